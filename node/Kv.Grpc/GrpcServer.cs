@@ -64,11 +64,11 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
 
     /// <summary>Listens without TLS.</summary>
     /// <exception cref="IOException">An address is already in use.</exception>
-    public Task StartAsync(IEnumerable<EndPoint> endPoints, CancellationToken cancelled = default) =>
-        StartAsync(endPoints.Select(endPoint => new GrpcEndPoint(endPoint)), cancelled);
+    public Task StartAsync(IEnumerable<EndPoint> endPoints, CancellationToken cancellationToken = default) =>
+        StartAsync(endPoints.Select(endPoint => new GrpcEndPoint(endPoint)), cancellationToken);
 
     /// <exception cref="IOException">An address is already in use, or nghttp2 is not installed.</exception>
-    public async Task StartAsync(IEnumerable<GrpcEndPoint> endPoints, CancellationToken cancelled = default)
+    public async Task StartAsync(IEnumerable<GrpcEndPoint> endPoints, CancellationToken cancellationToken = default)
     {
         Invariant.Require(_server is null);
         Nghttp2.EnsureLoaded();
@@ -80,7 +80,7 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
 
         _host = ServerHost.Build(options with { PlainHttp = _plain }, _methods, endPoints);
         _server = (MultiplexedServer)_host.Services.GetRequiredService<IServer>();
-        await _host.StartAsync(cancelled);
+        await _host.StartAsync(cancellationToken);
     }
 
     /// <summary>Stops accepting connections and sends GOAWAY on the open ones. Calls in flight may finish during the
@@ -88,9 +88,9 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
     public async Task StopAsync(TimeSpan grace)
     {
         // The server is the host's only service. Stopping it directly avoids the host's own shutdown timeout.
-        using var patience = new CancellationTokenSource(grace);
+        using var timeout = new CancellationTokenSource(grace);
         if (_host is not null && _server is not null)
-            await _server.StopAsync(patience.Token);
+            await _server.StopAsync(timeout.Token);
     }
 
     public async ValueTask DisposeAsync()

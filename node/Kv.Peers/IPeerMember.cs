@@ -48,23 +48,23 @@ public interface IPeerMember
     /// can only promote a learner member which is in sync with leader</c>, otherwise 500.</summary>
     /// <param name="token">The client's token from the <c>Authorization</c> header; empty if there was none.</param>
     ValueTask<PeerResult<IReadOnlyList<ClusterMember>>> PromoteAsync(
-        NodeId id, string token, CancellationToken cancelled);
+        NodeId id, string token, CancellationToken cancellationToken);
 
     /// <summary>Returns the key hash at a revision. Errors are returned as 400 with the error text.</summary>
-    ValueTask<PeerResult<PeerHash>> HashAsync(long revision, CancellationToken cancelled);
+    ValueTask<PeerResult<PeerHash>> HashAsync(long revision, CancellationToken cancellationToken);
 
     /// <summary>Handles a lease renewal forwarded by a follower and returns the TTL in seconds. Errors: 404 <c>lease
     /// not found</c>, 408 <c>waiting for node to catch up its applied index has timed out</c>, otherwise 400.
     /// </summary>
-    ValueTask<PeerResult<long>> KeepAliveAsync(long lease, CancellationToken cancelled);
+    ValueTask<PeerResult<long>> KeepAliveAsync(long lease, CancellationToken cancellationToken);
 
     /// <summary>Handles a TTL query forwarded by a follower. It fails like <see cref="KeepAliveAsync"/>, and also with
     /// 500 if this member loses leadership during the call.</summary>
     ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
-        LeaseTimeToLiveRequest request, CancellationToken cancelled);
+        LeaseTimeToLiveRequest request, CancellationToken cancellationToken);
 
     /// <summary>Checks with a linearizable read whether a downgrade is enabled. Errors are returned as 500.</summary>
-    ValueTask<PeerResult<bool>> IsDowngradeEnabledAsync(CancellationToken cancelled);
+    ValueTask<PeerResult<bool>> IsDowngradeEnabledAsync(CancellationToken cancellationToken);
 }
 
 /// <summary>The result of a peer request: either a value, or an HTTP status with etcd's error text.</summary>

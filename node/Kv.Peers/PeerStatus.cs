@@ -24,7 +24,7 @@ internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider
     private const PeerLinks Streams =
         PeerLinks.AppendsIn | PeerLinks.MessagesIn | PeerLinks.AppendsOut | PeerLinks.MessagesOut;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private PeerLinks _up;
     private DateTimeOffset _since;
 
@@ -33,14 +33,14 @@ internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _up == PeerLinks.None ? null : _since;
         }
     }
 
     public void SetUp(PeerLinks link)
     {
-        lock (_gate)
+        lock (_lock)
         {
             bool isFirst = _up == PeerLinks.None;
             _up |= link;
@@ -58,7 +58,7 @@ internal sealed class PeerStatus(NodeId id, IPeerObserver observer, TimeProvider
     /// <param name="error">The reason to log.</param>
     public void SetDown(PeerLinks link, string error)
     {
-        lock (_gate)
+        lock (_lock)
         {
             PeerLinks before = _up;
             _up &= ~link;

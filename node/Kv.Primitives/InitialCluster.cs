@@ -42,14 +42,14 @@ public static class InitialCluster
 
     /// <summary>Describes how a member's entry differs from its advertised URLs; null if they match.</summary>
     public static async Task<string?> CompareAsync(
-        InitialMember own, IReadOnlyList<NodeUrl> advertised, CancellationToken cancelled)
+        InitialMember own, IReadOnlyList<NodeUrl> advertised, CancellationToken cancellationToken)
     {
         NodeUrl[] differing = [.. own.PeerUrls.Except(advertised), .. advertised.Except(own.PeerUrls)];
         if (differing.Length == 0)
             return null;
         if (PeerAddresses.CannotMatch(own.PeerUrls, advertised))
             return Mismatch(own, advertised);
-        PeerAddresses addresses = await PeerAddresses.ResolveAsync(differing, cancelled);
+        PeerAddresses addresses = await PeerAddresses.ResolveAsync(differing, cancellationToken);
         if (addresses.AreSame(own.PeerUrls, advertised))
             return null;
         NodeUrl? unknown = differing.FirstOrDefault(url => !addresses.IsKnown(url));

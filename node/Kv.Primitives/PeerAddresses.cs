@@ -8,18 +8,19 @@ namespace Kv.Primitives;
 public sealed class PeerAddresses
 {
     // The DNS record of a new pod appears some seconds after the pod starts. etcd waits equally long.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, IPAddress[]> _resolved =
         new(StringComparer.OrdinalIgnoreCase) { ["localhost"] = [IPAddress.Loopback] };
 
     /// <summary>Looks up the host names until all of them are known or the time is up.</summary>
-    public static async Task<PeerAddresses> ResolveAsync(IReadOnlyList<NodeUrl> urls, CancellationToken cancelled)
+    public static async Task<PeerAddresses> ResolveAsync(
+        IReadOnlyList<NodeUrl> urls, CancellationToken cancellationToken)
     {
         var addresses = new PeerAddresses();
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        deadline.CancelAfter(Patience);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(WaitTimeout);
         using var timer = new PeriodicTimer(RetryInterval);
         try
         {
@@ -30,7 +31,7 @@ public sealed class PeerAddresses
             }
             while (!urls.All(addresses.IsKnown) && await timer.WaitForNextTickAsync(deadline.Token));
         }
-        catch (OperationCanceledException) when (!cancelled.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             // The caller reports the URLs that do not match.
         }
@@ -64,11 +65,11 @@ public sealed class PeerAddresses
         ? [address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address]
         : _resolved.GetValueOrDefault(host, []);
 
-    private async Task LookUpAsync(string host, CancellationToken cancelled)
+    private async Task LookUpAsync(string host, CancellationToken cancellationToken)
     {
         try
         {
-            _resolved[host] = await Dns.GetHostAddressesAsync(host, cancelled).WaitAsync(cancelled);
+            _resolved[host] = await Dns.GetHostAddressesAsync(host, cancellationToken).WaitAsync(cancellationToken);
         }
         catch (Exception fault) when (fault is SocketException or ArgumentException)
         {

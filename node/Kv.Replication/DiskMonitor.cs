@@ -9,12 +9,12 @@ internal sealed class DiskMonitor(ReplicaOptions options)
 {
     // A disk has stalled after this time plus one election timeout. The sum is above the fsyncs of a busy machine, and
     // leaves time for a new leader before requests time out.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(3);
 
     // A very slow disk looks healthy at the start of each call, so it counts as slow for this long afterwards.
     private static readonly TimeSpan Probation = TimeSpan.FromSeconds(10);
 
-    private readonly int _stallTicks = (int)(Patience / options.TickInterval) + options.ElectionTicks;
+    private readonly int _stallTicks = (int)(WaitTimeout / options.TickInterval) + options.ElectionTicks;
     private readonly int _probationTicks = (int)Math.Ceiling(Probation / options.TickInterval);
     private int _slowTicksLeft;
 

@@ -31,15 +31,15 @@ public sealed class EntryApplier(
 
     public ForwardedRequests Forwarded => _forwarded;
 
-    public void Apply(RaftBatch turn) => lane.Post(() =>
+    public void Apply(RaftBatch batch) => lane.Post(() =>
     {
-        if (turn.Output.Snapshot is { } snapshot)
+        if (batch.Output.Snapshot is { } snapshot)
             Install(snapshot);
         else
-            ApplyEntries(turn.Output.Committed);
+            ApplyEntries(batch.Output.Committed);
 
         // This returns the batch to the replica, which may reuse it immediately.
-        inbox.Post(ReplicaEvent.Applied(turn));
+        inbox.Post(ReplicaEvent.Applied(batch));
     });
 
     /// <summary>Forces a commit so that the snapshot contains all applied entries. The apply thread does not wait for

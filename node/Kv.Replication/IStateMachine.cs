@@ -11,7 +11,7 @@ public interface IStateMachine
 
     /// <summary>Applies a batch's entries or installs its snapshot. The snapshot must already be recorded in the WAL.
     /// </summary>
-    void Apply(RaftBatch turn);
+    void Apply(RaftBatch batch);
 
     /// <summary>Prepares a snapshot for a follower in the background, and passes it to <paramref name="ready"/> on any
     /// thread. Reports a failure with <see cref="ReplicaEvent.SnapshotSent"/>.</summary>

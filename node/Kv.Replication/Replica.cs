@@ -72,8 +72,8 @@ public sealed class Replica
 
     public void Handle(ReadOnlySpan<ReplicaEvent> events)
     {
-        foreach (ref readonly ReplicaEvent happened in events)
-            Dispatch(happened);
+        foreach (ref readonly ReplicaEvent replicaEvent in events)
+            Dispatch(replicaEvent);
 
         // Take the output once for all events, so that entries are written, sent and applied in batches.
         CampaignIfAlone();
@@ -82,39 +82,39 @@ public sealed class Replica
         View.Publish(_raft, _applied, _ownTermStart);
     }
 
-    private void Dispatch(in ReplicaEvent happened)
+    private void Dispatch(in ReplicaEvent replicaEvent)
     {
-        switch (happened.Kind)
+        switch (replicaEvent.Kind)
         {
             case EventKind.Propose:
-                _pending.Propose((Proposal)happened.Subject!);
+                _pending.Propose((Proposal)replicaEvent.Subject!);
                 break;
             case EventKind.Persisted:
-                OnPersisted((RaftBatch)happened.Subject!);
+                OnPersisted((RaftBatch)replicaEvent.Subject!);
                 break;
             case EventKind.Applied:
-                OnApplied((RaftBatch)happened.Subject!);
+                OnApplied((RaftBatch)replicaEvent.Subject!);
                 break;
             case EventKind.Received:
-                OnReceived((Message)happened.Subject!);
+                OnReceived((Message)replicaEvent.Subject!);
                 break;
             case EventKind.Tick:
                 OnTick();
                 break;
             case EventKind.Read:
-                _reads.Add((ReadBatch)happened.Subject!, _raft);
+                _reads.Add((ReadBatch)replicaEvent.Subject!, _raft);
                 break;
             case EventKind.ProposeChange:
-                _pending.Propose((ConfProposal)happened.Subject!);
+                _pending.Propose((ConfProposal)replicaEvent.Subject!);
                 break;
             case EventKind.ConfApplied:
-                OnConfApplied(happened.Number, (ConfChangeV2)happened.Subject!);
+                OnConfApplied(replicaEvent.Number, (ConfChangeV2)replicaEvent.Subject!);
                 break;
             case EventKind.SnapshotTaken:
-                OnSnapshotTaken(happened.Number);
+                OnSnapshotTaken(replicaEvent.Number);
                 break;
             case EventKind.Transfer:
-                _raft.TransferLeader(new NodeId(happened.Number));
+                _raft.TransferLeader(new NodeId(replicaEvent.Number));
                 break;
             case EventKind.Campaign:
                 _raft.Campaign();
@@ -122,38 +122,38 @@ public sealed class Replica
             case EventKind.Nothing:
                 break;
             default:
-                DispatchRare(happened);
+                DispatchRare(replicaEvent);
                 break;
         }
     }
 
-    private void DispatchRare(in ReplicaEvent happened)
+    private void DispatchRare(in ReplicaEvent replicaEvent)
     {
-        switch (happened.Kind)
+        switch (replicaEvent.Kind)
         {
             case EventKind.ReceivedSnapshot:
-                _raft.Step((Message)happened.Subject!);
+                _raft.Step((Message)replicaEvent.Subject!);
                 break;
             case EventKind.SnapshotSent:
-                OnSnapshotSent(new NodeId(happened.Number), isSuccess: true);
+                OnSnapshotSent(new NodeId(replicaEvent.Number), isSuccess: true);
                 break;
             case EventKind.SnapshotFailed:
-                OnSnapshotSent(new NodeId(happened.Number), isSuccess: false);
+                OnSnapshotSent(new NodeId(replicaEvent.Number), isSuccess: false);
                 break;
             case EventKind.Unreachable:
-                _raft.ReportUnreachable(new NodeId(happened.Number));
+                _raft.ReportUnreachable(new NodeId(replicaEvent.Number));
                 break;
             case EventKind.Refused:
-                _raft.ReportRefused(new NodeId(happened.Number));
+                _raft.ReportRefused(new NodeId(replicaEvent.Number));
                 break;
             case EventKind.Ask:
-                ((StatusQuery)happened.Subject!).Answer(_raft.Status);
+                ((StatusQuery)replicaEvent.Subject!).Answer(_raft.Status);
                 break;
             case EventKind.SkipTicks:
-                SkipTicks(happened.Number);
+                SkipTicks(replicaEvent.Number);
                 break;
             default:
-                throw new UnreachableException($"Unexpected event {happened.Kind}.");
+                throw new UnreachableException($"Unexpected event {replicaEvent.Kind}.");
         }
     }
 
@@ -177,25 +177,25 @@ public sealed class Replica
             || (message.Type == MessageType.Propose && message.Entries.Span[0].Bytes > SmallBytes);
     }
 
-    private void OnPersisted(RaftBatch turn)
+    private void OnPersisted(RaftBatch batch)
     {
-        foreach (Message promise in turn.Output.MessagesAfterPersist)
+        foreach (Message promise in batch.Output.MessagesAfterPersist)
             _network.Send(promise);
 
         // Install the snapshot after it is in the WAL, so that the database is never ahead of the WAL, and before Raft
         // hands out later entries.
-        if (turn.Output.Snapshot is not null)
-            _store.Apply(turn);
-        _raft.OnPersisted(turn.Output.WriteNumber);
-        Return(turn);
+        if (batch.Output.Snapshot is not null)
+            _store.Apply(batch);
+        _raft.OnPersisted(batch.Output.WriteNumber);
+        Return(batch);
     }
 
-    private void OnApplied(RaftBatch turn)
+    private void OnApplied(RaftBatch batch)
     {
-        _applied = turn.Output.Snapshot is { } snapshot ? snapshot.Id.Index : turn.Output.Committed[^1].Index;
+        _applied = batch.Output.Snapshot is { } snapshot ? snapshot.Id.Index : batch.Output.Committed[^1].Index;
         _raft.OnApplied(_applied);
         _reads.OnApplied(_applied);
-        Return(turn);
+        Return(batch);
     }
 
     private void OnConfApplied(ulong index, ConfChangeV2 change)
@@ -279,11 +279,11 @@ public sealed class Replica
     // Takes one output from Raft and dispatches it. Returns false if there was none.
     private bool DispatchOutput()
     {
-        RaftBatch turn = _idleTurns.TryPop(out RaftBatch? idle) ? idle : new RaftBatch();
-        Output output = turn.Output;
+        RaftBatch batch = _idleTurns.TryPop(out RaftBatch? idle) ? idle : new RaftBatch();
+        Output output = batch.Output;
         if (!_raft.TakeOutput(output))
         {
-            _idleTurns.Push(turn);
+            _idleTurns.Push(batch);
             return false;
         }
 
@@ -291,8 +291,8 @@ public sealed class Replica
             Send(message);
         foreach (Entry dropped in output.Dropped)
             _pending.OnDropped(dropped);
-        foreach (Contradiction found in output.Contradictions)
-            Contradicted?.Invoke(found);
+        foreach (Contradiction contradiction in output.Contradictions)
+            Contradicted?.Invoke(contradiction);
         foreach (ReadState state in output.ReadStates)
             _reads.OnReadState(state, _applied, _raft);
         if (output.SoftState is { } soft)
@@ -311,18 +311,18 @@ public sealed class Replica
         bool installs = output.Snapshot is not null; // once it is persisted
         if (writes)
         {
-            turn.HardState = _unwrittenState;
+            batch.HardState = _unwrittenState;
             _unwrittenState = null;
         }
 
         // Set the reference count before passing the batch to either thread, because the first may finish immediately.
-        turn.Holders = (writes ? 1 : 0) + (applies || installs ? 1 : 0);
+        batch.Holders = (writes ? 1 : 0) + (applies || installs ? 1 : 0);
         if (writes)
-            _log.Persist(turn);
+            _log.Persist(batch);
         if (applies)
-            _store.Apply(turn);
-        if (turn.Holders == 0)
-            _idleTurns.Push(turn);
+            _store.Apply(batch);
+        if (batch.Holders == 0)
+            _idleTurns.Push(batch);
         return true;
     }
 
@@ -351,10 +351,10 @@ public sealed class Replica
         View.OnSoftState(soft, _raft.Term, leaderChanged);
     }
 
-    private void Return(RaftBatch turn)
+    private void Return(RaftBatch batch)
     {
-        turn.Holders--;
-        if (turn.Holders == 0)
-            _idleTurns.Push(turn);
+        batch.Holders--;
+        if (batch.Holders == 0)
+            _idleTurns.Push(batch);
     }
 }

@@ -18,13 +18,13 @@ internal static class RequestNames
             .ToFrozenDictionary(field => field.FieldNumber);
 
     /// <summary>The PascalCase name, such as <c>Put</c> or <c>LeaseGrant</c>.</summary>
-    public static string Of(int field) => Fields.TryGetValue(field, out FieldDescriptor? found)
-        ? found.PropertyName
+    public static string Of(int field) => Fields.TryGetValue(field, out FieldDescriptor? descriptor)
+        ? descriptor.PropertyName
         : Unknown;
 
     /// <summary>The protobuf field name, such as <c>put</c> or <c>lease_grant</c>.</summary>
-    public static string FieldOf(int field) => Fields.TryGetValue(field, out FieldDescriptor? found)
-        ? found.Name
+    public static string FieldOf(int field) => Fields.TryGetValue(field, out FieldDescriptor? descriptor)
+        ? descriptor.Name
         : Unknown;
 
     /// <summary>Describes a request's type and size for a log line, without keys or values.</summary>

@@ -12,7 +12,7 @@ public sealed record LatestSnapshot(int Count, string? Location, DateTime? Time)
     /// <summary>Searches a folder and its subfolders. A missing folder has no snapshots.</summary>
     /// <param name="before">Later snapshots are ignored; null for no limit.</param>
     public static async Task<LatestSnapshot> FindAsync(
-        Uri folder, DateTimeOffset? before, S3Settings settings, CancellationToken stop)
+        Uri folder, DateTimeOffset? before, S3Settings settings, CancellationToken cancellationToken)
     {
         var latest = new LatestSnapshot(0, null, null);
         void Consider(string location, DateTime time)
@@ -26,7 +26,7 @@ public sealed record LatestSnapshot(int Count, string? Location, DateTime? Time)
 
         string path = Uri.UnescapeDataString(folder.AbsolutePath).TrimEnd('/') + "/";
         if (folder is { Scheme: "s3", Host.Length: > 0 })
-            await ListS3Async(folder.Host, path[1..], settings, Consider, stop);
+            await ListS3Async(folder.Host, path[1..], settings, Consider, cancellationToken);
         else if (folder is { Scheme: "file", Host.Length: 0 })
             ListFiles(path, Consider);
         else
@@ -58,9 +58,13 @@ public sealed record LatestSnapshot(int Count, string? Location, DateTime? Time)
 
     // A separate method, so that the large S3 SDK is loaded only when it is needed.
     private static async Task ListS3Async(
-        string bucket, string prefix, S3Settings settings, Action<string, DateTime> onFound, CancellationToken stop)
+        string bucket,
+        string prefix,
+        S3Settings settings,
+        Action<string, DateTime> onFound,
+        CancellationToken cancellationToken)
     {
         using var storage = S3SnapshotStorage.Open(bucket, prefix, settings);
-        await storage.ListAsync(onFound, stop);
+        await storage.ListAsync(onFound, cancellationToken);
     }
 }

@@ -10,14 +10,14 @@ public readonly record struct BlockedCall(string Name, string Path, int Samples)
 /// </summary>
 public sealed class DiskActivity
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<DiskCalls> _tracked = []; // guarded by _gate
 
     /// <summary>Tracks the calls on a file or directory until the result is disposed.</summary>
     public DiskCalls Track(string path)
     {
         var calls = new DiskCalls(this, path);
-        lock (_gate)
+        lock (_lock)
             _tracked.Add(calls);
         return calls;
     }
@@ -26,7 +26,7 @@ public sealed class DiskActivity
     public BlockedCall? Sample()
     {
         BlockedCall? longest = null;
-        lock (_gate)
+        lock (_lock)
         {
             foreach (DiskCalls calls in _tracked)
             {
@@ -40,7 +40,7 @@ public sealed class DiskActivity
 
     internal void Forget(DiskCalls calls)
     {
-        lock (_gate)
+        lock (_lock)
             _tracked.Remove(calls);
     }
 }

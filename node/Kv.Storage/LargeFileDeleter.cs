@@ -13,7 +13,7 @@ public sealed class LargeFileDeleter
     // The pause between steps lets other fsyncs through.
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Queue<FileStream> _waiting = new(); // this field and the next are guarded by _gate
     private bool _isRunning;
 
@@ -53,7 +53,7 @@ public sealed class LargeFileDeleter
     /// queue is empty. If the process exits first, the kernel frees the file.</summary>
     internal void Free(FileStream nameless)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _waiting.Enqueue(nameless);
             if (_isRunning)
@@ -91,7 +91,7 @@ public sealed class LargeFileDeleter
 
     private bool TryTake([NotNullWhen(true)] out FileStream? file)
     {
-        lock (_gate)
+        lock (_lock)
             return _isRunning = _waiting.TryDequeue(out file);
     }
 }

@@ -8,7 +8,7 @@ public sealed class ExportLosses(string signal, TimeProvider clock, Action<strin
     /// <summary>The minimum time between two reports for the same signal.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMinutes(5);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private long _untold;
     private long? _toldAt;
 
@@ -18,7 +18,7 @@ public sealed class ExportLosses(string signal, TimeProvider clock, Action<strin
     public void Add(long count)
     {
         long toTell;
-        lock (_gate)
+        lock (_lock)
         {
             Total += count;
             _untold += count;

@@ -102,7 +102,8 @@ public sealed class CommandLine
     {
         var address = new Argument<string>("address") { Description = "host:port to listen on." };
         var command = new Command("collector", "Takes metrics and traces by OTLP, and forgets them.") { address };
-        command.SetAction((parsed, stop) => OtlpSink.RunAsync(IPEndPoint.Parse(parsed.GetValue(address)!), stop));
+        command.SetAction((parsed, cancellationToken) =>
+            OtlpSink.RunAsync(IPEndPoint.Parse(parsed.GetValue(address)!), cancellationToken));
         return command;
     }
 

@@ -12,7 +12,7 @@ internal sealed class SeedRun(int from, int threads, Action<string> tell)
     private readonly ConcurrentQueue<string> _failures = new();
     private readonly ConcurrentQueue<SimulationReport> _reports = new();
     private readonly Stopwatch _watch = Stopwatch.StartNew();
-    private long _told;
+    private long _reported;
     private int _next = from - 1;
 
     /// <summary>The run stops after this many seeds have failed.</summary>
@@ -80,9 +80,9 @@ internal sealed class SeedRun(int from, int threads, Action<string> tell)
 
     private void TellNowAndThen()
     {
-        long told = Volatile.Read(ref _told);
-        if (_watch.Elapsed.Ticks - told >= TellInterval.Ticks
-            && Interlocked.CompareExchange(ref _told, _watch.Elapsed.Ticks, told) == told)
+        long reported = Volatile.Read(ref _reported);
+        if (_watch.Elapsed.Ticks - reported >= TellInterval.Ticks
+            && Interlocked.CompareExchange(ref _reported, _watch.Elapsed.Ticks, reported) == reported)
         {
             tell(Summary);
         }

@@ -18,7 +18,7 @@ internal sealed class Simulation : IDisposable
     private const int FullLogBytes = 2000;
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(120);
 
     private readonly SimulatedWorld _world;
     private readonly SimulationPlan _plan;
@@ -159,7 +159,7 @@ internal sealed class Simulation : IDisposable
             }
         }
 
-        if (!_world.RunUntil(() => open == 0, Look, Patience))
+        if (!_world.RunUntil(() => open == 0, Look, WaitTimeout))
             throw new SimulationFailedException($"{open} reads of a healthy cluster were not answered");
     }
 
@@ -168,7 +168,7 @@ internal sealed class Simulation : IDisposable
     {
         long current = _cluster.Running[0].Member.Store.Kv.CurrentRevision;
         bool areDone = _world.RunUntil(
-            () => _watchers.TrueForAll(watcher => watcher.Next > current), Look, Patience);
+            () => _watchers.TrueForAll(watcher => watcher.Next > current), Look, WaitTimeout);
         if (!areDone)
         {
             string reached = string.Join(", ", _watchers.Select(static watcher => watcher.Next - 1));

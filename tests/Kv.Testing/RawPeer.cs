@@ -36,30 +36,30 @@ public sealed class RawPeer : IAsyncDisposable
     public int Streams => Volatile.Read(ref _streams);
 
     /// <summary>Sends these bytes on each stream, then keeps it open and idle.</summary>
-    public static RawPeer Streaming(byte[] content) => new(async (head, connection, stop) =>
+    public static RawPeer Streaming(byte[] content) => new(async (head, connection, cancellationToken) =>
     {
         if (!IsForStream(head))
             return;
-        await connection.WriteAsync(Encoding.ASCII.GetBytes(StreamHead), stop);
-        await connection.WriteAsync(Chunk(content), stop);
-        await HoldAsync(connection, stop);
+        await connection.WriteAsync(Encoding.ASCII.GetBytes(StreamHead), cancellationToken);
+        await connection.WriteAsync(Chunk(content), cancellationToken);
+        await HoldAsync(connection, cancellationToken);
     });
 
     /// <summary>Keeps the connection idle until the other side closes it or the test ends.</summary>
-    public static async Task HoldAsync(NetworkStream connection, CancellationToken stop) =>
-        await connection.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, stop);
+    public static async Task HoldAsync(NetworkStream connection, CancellationToken cancellationToken) =>
+        await connection.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, cancellationToken);
 
     /// <summary>Waits for the end of the test without reading from the connection.</summary>
-    public static async Task FreezeAsync(CancellationToken stop)
+    public static async Task FreezeAsync(CancellationToken cancellationToken)
     {
         var over = new TaskCompletionSource();
-        await using CancellationTokenRegistration ending = stop.Register(over.SetResult);
+        await using CancellationTokenRegistration ending = cancellationToken.Register(over.SetResult);
         await over.Task;
     }
 
     /// <summary>Sends the same response to every request.</summary>
-    public static RawPeer Answering(string response) => new(async (_, connection, stop) =>
-        await connection.WriteAsync(Encoding.ASCII.GetBytes(response), stop));
+    public static RawPeer Answering(string response) => new(async (_, connection, cancellationToken) =>
+        await connection.WriteAsync(Encoding.ASCII.GetBytes(response), cancellationToken));
 
     public static byte[] Chunk(byte[] content) => content.Length == 0
         ? []
@@ -110,13 +110,13 @@ public sealed class RawPeer : IAsyncDisposable
 
     private static bool IsForStream(string head) => head.StartsWith("GET /raft/stream/", StringComparison.Ordinal);
 
-    private static async Task<string> ReadHeadAsync(NetworkStream connection, CancellationToken stop)
+    private static async Task<string> ReadHeadAsync(NetworkStream connection, CancellationToken cancellationToken)
     {
         var head = new StringBuilder();
         byte[] one = new byte[1];
         while (!head.ToString().EndsWith("\r\n\r\n", StringComparison.Ordinal))
         {
-            if (await connection.ReadAsync(one, stop) == 0)
+            if (await connection.ReadAsync(one, cancellationToken) == 0)
                 throw new IOException("The connection ended in the head.");
             head.Append((char)one[0]);
         }

@@ -41,7 +41,7 @@ public sealed class S3rver : IDisposable
         store.run().then(({ port }) => console.log(port), fault => { console.error(fault); process.exit(1); });
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly TempDirectory _directory = new();
     private readonly Process _process;
@@ -82,7 +82,7 @@ public sealed class S3rver : IDisposable
     }
 
     /// <summary>Reads the process's next output line. Returns null if it has exited.</summary>
-    public Task<string?> ReadLineAsync() => _process.StandardOutput.ReadLineAsync().WaitAsync(Patience);
+    public Task<string?> ReadLineAsync() => _process.StandardOutput.ReadLineAsync().WaitAsync(WaitTimeout);
 
     public void Dispose()
     {

@@ -38,7 +38,7 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
     {
         get
         {
-            lock (Gate)
+            lock (StateLock)
                 return _names.Files().Sum(file => file.AllocatedBytes);
         }
     }
@@ -48,13 +48,13 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
 
     internal int Life { get; private set; }
 
-    internal Lock Gate { get; } = new();
+    internal Lock StateLock { get; } = new();
 
     /// <summary>Power-cycles the disk. Open files become unusable. Synced data survives, along with a random part of
     /// the unsynced data.</summary>
     public void Crash()
     {
-        lock (Gate)
+        lock (StateLock)
         {
             Func<int, int> pick = PickVersions();
             _names.Crash(pick);
@@ -72,7 +72,7 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
 
     public IReadOnlyList<string> List(string directory)
     {
-        lock (Gate)
+        lock (StateLock)
         {
             RequireAlive(Life);
             return _names.List(directory);
@@ -81,7 +81,7 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
 
     public IFile Open(string path, FileAccessMode mode)
     {
-        lock (Gate)
+        lock (StateLock)
         {
             RequireAlive(Life);
             var content = _names.Find(path) as SimulatedContent;
@@ -145,7 +145,7 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
 
     public void SyncDirectory(string path)
     {
-        lock (Gate)
+        lock (StateLock)
         {
             if (BeginSync(Life))
                 _names.Sync(path);
@@ -215,7 +215,7 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
 
     private object? Find(string path)
     {
-        lock (Gate)
+        lock (StateLock)
         {
             RequireAlive(Life);
             return _names.Find(path);
@@ -224,7 +224,7 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
 
     private void Change(string path, Action change)
     {
-        lock (Gate)
+        lock (StateLock)
         {
             Begin(Life);
             change();

@@ -14,7 +14,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
 
     public int Read(long offset, Span<byte> destination)
     {
-        lock (disk.Gate)
+        lock (disk.StateLock)
         {
             disk.RequireAlive(_life);
             return content.Read(offset, destination);
@@ -23,7 +23,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
 
     public void Write(long offset, ReadOnlySpan<byte> source)
     {
-        lock (disk.Gate)
+        lock (disk.StateLock)
         {
             RequireWritable();
             int fits = (int)disk.BeginWrite(_life, content, offset, source.Length);
@@ -35,7 +35,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
 
     public void SetLength(long length)
     {
-        lock (disk.Gate)
+        lock (disk.StateLock)
         {
             RequireWritable();
             disk.Begin(_life);
@@ -46,7 +46,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
 
     public void Preallocate(long length)
     {
-        lock (disk.Gate)
+        lock (disk.StateLock)
         {
             RequireWritable();
             long fits = disk.BeginWrite(_life, content, offset: 0, length);
@@ -58,7 +58,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
 
     public void Sync()
     {
-        lock (disk.Gate)
+        lock (disk.StateLock)
         {
             if (disk.BeginSync(_life))
                 content.Sync();
@@ -70,7 +70,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
 
     public bool TryLock()
     {
-        lock (disk.Gate)
+        lock (disk.StateLock)
         {
             disk.RequireAlive(_life);
             content.LockedBy ??= this;
@@ -82,7 +82,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
 
     public void Dispose()
     {
-        lock (disk.Gate)
+        lock (disk.StateLock)
         {
             if (content.LockedBy == this)
                 content.LockedBy = null;
@@ -91,7 +91,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
 
     private T Guarded<T>(Func<SimulatedContent, T> ask)
     {
-        lock (disk.Gate)
+        lock (disk.StateLock)
         {
             disk.RequireAlive(_life);
             return ask(content);

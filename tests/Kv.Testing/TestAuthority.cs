@@ -21,10 +21,10 @@ public sealed class TestAuthority
     }
 
     /// <summary>Creates a CA with custom, possibly invalid, certificate options.</summary>
-    public TestAuthority(string name, TestCertificateOptions wishes, TestAuthority? issuer)
+    public TestAuthority(string name, TestCertificateOptions options, TestAuthority? issuer)
     {
         _issuer = issuer;
-        Certificate = Make(name, wishes, issuer);
+        Certificate = Make(name, options, issuer);
     }
 
     public X509Certificate2 Certificate { get; }
@@ -34,9 +34,9 @@ public sealed class TestAuthority
     /// <summary>This CA and its parents, excluding the root, which the verifier must already trust.</summary>
     private string ChainPem => _issuer is null ? "" : Pem + _issuer.ChainPem;
 
-    public TestCertificate Issue(string commonName, TestCertificateOptions? wishes = null)
+    public TestCertificate Issue(string commonName, TestCertificateOptions? options = null)
     {
-        X509Certificate2 certificate = Make(commonName, wishes ?? new TestCertificateOptions(), this);
+        X509Certificate2 certificate = Make(commonName, options ?? new TestCertificateOptions(), this);
         return new TestCertificate(certificate, certificate.ExportCertificatePem() + "\n" + ChainPem);
     }
 
@@ -51,49 +51,49 @@ public sealed class TestAuthority
 
     public static string ToPem(byte[] revocationList) => PemEncoding.WriteString("X509 CRL", revocationList) + "\n";
 
-    private static X509Certificate2 Make(string commonName, TestCertificateOptions wishes, TestAuthority? issuer)
+    private static X509Certificate2 Make(string commonName, TestCertificateOptions options, TestAuthority? issuer)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
-        DateTimeOffset from = now + wishes.From;
-        DateTimeOffset end = now + wishes.End;
-        using var rsa = wishes.IsRsa ? RSA.Create(2048) : null;
+        DateTimeOffset from = now + options.From;
+        DateTimeOffset end = now + options.End;
+        using var rsa = options.IsRsa ? RSA.Create(2048) : null;
         using var ec = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         string subject = commonName.Contains('=') ? commonName : $"CN={commonName}";
         CertificateRequest request = rsa is null
             ? new CertificateRequest(subject, ec, HashAlgorithmName.SHA256)
             : new CertificateRequest(subject, rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
-        Extend(request, wishes);
+        Extend(request, options);
         if (issuer is null)
             return request.CreateSelfSigned(from, end);
 
         byte[] serial = RandomNumberGenerator.GetBytes(SerialBytes);
         serial[0] &= 0x7f;
         using var forged = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using ECDsa signer = wishes.IsForged ? forged : issuer.Certificate.GetECDsaPrivateKey()!;
+        using ECDsa signer = options.IsForged ? forged : issuer.Certificate.GetECDsaPrivateKey()!;
         using X509Certificate2 bare = request.Create(
             issuer.Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(signer), from, end, serial);
         return rsa is null ? bare.CopyWithPrivateKey(ec) : bare.CopyWithPrivateKey(rsa);
     }
 
-    private static void Extend(CertificateRequest request, TestCertificateOptions wishes)
+    private static void Extend(CertificateRequest request, TestCertificateOptions options)
     {
-        if (wishes.HasConstraints)
-            request.CertificateExtensions.Add(new X509BasicConstraintsExtension(wishes.IsAuthority, false, 0, true));
-        X509KeyUsageFlags uses = wishes.IsAuthority && wishes.MaySign
+        if (options.HasConstraints)
+            request.CertificateExtensions.Add(new X509BasicConstraintsExtension(options.IsAuthority, false, 0, true));
+        X509KeyUsageFlags uses = options.IsAuthority && options.MaySign
             ? X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign
             : X509KeyUsageFlags.DigitalSignature;
         request.CertificateExtensions.Add(new X509KeyUsageExtension(uses, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        if (wishes.Uses.Count > 0)
+        if (options.Uses.Count > 0)
         {
             var oids = new OidCollection();
-            foreach (string use in wishes.Uses)
+            foreach (string use in options.Uses)
                 oids.Add(new Oid(use));
             request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(oids, critical: false));
         }
 
-        if (wishes.Hosts.Count > 0)
-            request.CertificateExtensions.Add(NamesOf(wishes.Hosts));
+        if (options.Hosts.Count > 0)
+            request.CertificateExtensions.Add(NamesOf(options.Hosts));
     }
 
     private static X509Extension NamesOf(IReadOnlyList<string> hosts)

@@ -88,9 +88,9 @@ internal static class LockCommands
     }
 
     private static async Task RenewAsync(
-        ClusterClient client, LeaseGrantResponse lease, Claim claim, CancellationToken stop)
+        ClusterClient client, LeaseGrantResponse lease, Claim claim, CancellationToken cancellationToken)
     {
-        await new LeaseRenewal(client, lease.ID).RunAsync(TimeSpan.FromSeconds(lease.TTL), _ => { }, stop);
+        await new LeaseRenewal(client, lease.ID).RunAsync(TimeSpan.FromSeconds(lease.TTL), _ => { }, cancellationToken);
         throw new CommandException(ExitCode.Error, claim.ExpiryMessage);
     }
 

@@ -15,7 +15,7 @@ internal sealed class LockQueue(ClusterClient client, string name)
 
     /// <summary>Joins the queue and waits for its turn. Returns the contender's own key, or no key if that was
     /// deleted in the meantime.</summary>
-    public async Task<RangeResponse> AcquireAsync(long lease, string value, CancellationToken cancelled)
+    public async Task<RangeResponse> AcquireAsync(long lease, string value, CancellationToken cancellationToken)
     {
         ByteString key = $"{name}/{lease:x}".ToBytes();
         var own = new RangeRequest { Key = key };
@@ -26,32 +26,34 @@ internal sealed class LockQueue(ClusterClient client, string name)
             Failure = { new RequestOp { RequestRange = own } },
         };
         TxnResponse joined = await client.CallAsync(
-            (member, call) => member.Keys.TxnAsync(join, call), new(IsRepeatable: true, TimeLimit: null), cancelled);
+            (member, call) => member.Keys.TxnAsync(join, call),
+            new(IsRepeatable: true, TimeLimit: null),
+            cancellationToken);
         RangeRequest ahead = First(SortOrder.Descend);
         ahead.MaxCreateRevision =
             (joined.Succeeded ? joined.Header.Revision : joined.Responses[0].ResponseRange.Kvs[0].CreateRevision) - 1;
-        while (await client.GetEventuallyAsync(ahead, cancelled) is { Kvs: [var previous] } found)
-            await WatchAsync(new(previous.Key, ByteString.Empty), found, IsPut, cancelled);
-        return await client.GetEventuallyAsync(own, cancelled);
+        while (await client.GetEventuallyAsync(ahead, cancellationToken) is { Kvs: [var previous] } response)
+            await WatchAsync(new(previous.Key, ByteString.Empty), response, IsPut, cancellationToken);
+        return await client.GetEventuallyAsync(own, cancellationToken);
     }
 
     /// <summary>Reports the leader's key whenever the leader or its value changes.</summary>
-    public async Task ObserveAsync(Action<RangeResponse> report, CancellationToken cancelled)
+    public async Task ObserveAsync(Action<RangeResponse> report, CancellationToken cancellationToken)
     {
         while (true)
         {
-            RangeResponse found = await client.GetEventuallyAsync(First(SortOrder.Ascend), cancelled);
-            KeyValue? leader = found.Kvs.FirstOrDefault();
+            RangeResponse response = await client.GetEventuallyAsync(First(SortOrder.Ascend), cancellationToken);
+            KeyValue? leader = response.Kvs.FirstOrDefault();
             if (leader is not null)
-                report(new RangeResponse { Header = found.Header, Kvs = { leader } });
-            await WatchAsync(_span, found, OnEvent, cancelled);
+                report(new RangeResponse { Header = response.Header, Kvs = { leader } });
+            await WatchAsync(_span, response, OnEvent, cancellationToken);
 
             bool OnEvent(Event change)
             {
                 leader ??= change.Kv;
                 if (change.Kv.Key != leader.Key)
                     return true;
-                var header = new ResponseHeader(found.Header) { Revision = change.Kv.ModRevision };
+                var header = new ResponseHeader(response.Header) { Revision = change.Kv.ModRevision };
                 if (IsPut(change))
                     report(new RangeResponse { Header = header, Kvs = { change.Kv } });
                 return IsPut(change);
@@ -66,11 +68,12 @@ internal sealed class LockQueue(ClusterClient client, string name)
 
     /// <summary>Follows the events after a read. Also returns after a compaction: callers then read again.</summary>
     private async Task WatchAsync(
-        KeySpan span, RangeResponse read, Func<Event, bool> continues, CancellationToken cancelled)
+        KeySpan span, RangeResponse read, Func<Event, bool> continues, CancellationToken cancellationToken)
     {
         var watcher = new Watcher(
             client, new() { Key = span.Key, RangeEnd = span.End, StartRevision = read.Header.Revision + 1 });
-        var last = await watcher.RunAsync(response => Task.FromResult(response.Events.All(continues)), cancelled);
+        var last =
+            await watcher.RunAsync(response => Task.FromResult(response.Events.All(continues)), cancellationToken);
         if (last is { Canceled: true, CompactRevision: 0 })
             throw new CommandException(ExitCode.Error, last.CancelReason);
     }

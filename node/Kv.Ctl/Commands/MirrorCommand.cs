@@ -23,7 +23,7 @@ internal sealed class MirrorCommand(CommandContext context, ClusterClient destin
         NoPrefix = new("no-dest-prefix", FlagKind.Switch, "remove --prefix from the keys at the destination");
 
     private readonly ByteString _prefix = context.Arguments.Text(Prefix).ToBytes();
-    private readonly CancellationToken _stop = context.Terminal.Interrupted;
+    private readonly CancellationToken _cancellationToken = context.Terminal.Interrupted;
     private long _changeCount;
 
     public static Command Definition =>
@@ -52,7 +52,7 @@ internal sealed class MirrorCommand(CommandContext context, ClusterClient destin
 
     private async Task ReportAsync(PeriodicTimer timer)
     {
-        while (await timer.WaitForNextTickAsync(_stop))
+        while (await timer.WaitForNextTickAsync(_cancellationToken))
             context.Terminal.WriteLine($"{Interlocked.Read(ref _changeCount)}");
     }
 
@@ -61,7 +61,8 @@ internal sealed class MirrorCommand(CommandContext context, ClusterClient destin
         var span = KeySpan.OfPrefix(_prefix);
         long start = context.Arguments.Number(Revision) is > 1 and long given ? given : await CopyAsync(span) + 1;
         var watcher = new Watcher(context.Client, new() { Key = span.Key, RangeEnd = span.End, StartRevision = start });
-        throw new CommandException(ExitCode.Error, Watcher.ReasonOf(await watcher.RunAsync(ReplayAsync, _stop)));
+        throw new CommandException(
+            ExitCode.Error, Watcher.ReasonOf(await watcher.RunAsync(ReplayAsync, _cancellationToken)));
     }
 
     /// <summary>Returns the revision that was copied.</summary>
@@ -70,7 +71,7 @@ internal sealed class MirrorCommand(CommandContext context, ClusterClient destin
         var request = new RangeRequest { Key = span.Key, RangeEnd = span.End, Limit = PageKeysMax };
         while (true)
         {
-            RangeResponse page = await context.Client.GetEventuallyAsync(request, _stop);
+            RangeResponse page = await context.Client.GetEventuallyAsync(request, _cancellationToken);
             if (request.Revision == 0)
                 request.Revision = page.Header.Revision;
             foreach (KeyValue pair in page.Kvs)
@@ -94,7 +95,9 @@ internal sealed class MirrorCommand(CommandContext context, ClusterClient destin
     {
         var request = new TxnRequest { Success = { changes.Select(ToOperation) } };
         await destination.CallAsync(
-            (member, call) => member.Keys.TxnAsync(request, call), new(IsRepeatable: false, TimeLimit: null), _stop);
+            (member, call) => member.Keys.TxnAsync(request, call),
+            new(IsRepeatable: false, TimeLimit: null),
+            _cancellationToken);
         Interlocked.Add(ref _changeCount, changes.Length);
     }
 

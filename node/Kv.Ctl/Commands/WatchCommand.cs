@@ -69,7 +69,7 @@ internal sealed class WatchCommand(CommandContext context)
         return await line;
     }
 
-    private async Task ExecuteAsync(string line, CancellationToken stop)
+    private async Task ExecuteAsync(string line, CancellationToken cancellationToken)
     {
         switch (GoString.Split(line))
         {
@@ -80,7 +80,7 @@ internal sealed class WatchCommand(CommandContext context)
                 _terminal.WriteErrorLine($"Invalid command {line} (command type or key is not provided)");
                 break;
             case ["watch", .. var words]:
-                Task watch = Start(new Arguments(Definition.Flags, words), stop);
+                Task watch = Start(new Arguments(Definition.Flags, words), cancellationToken);
                 await Task.WhenAny(watch, _running[watch].Created);
                 break;
             case ["progress", ..]:
@@ -92,7 +92,7 @@ internal sealed class WatchCommand(CommandContext context)
         }
     }
 
-    private Task Start(Arguments flags, CancellationToken stop)
+    private Task Start(Arguments flags, CancellationToken cancellationToken)
     {
         string[] keys = flags.Words[..(flags.SeparatorIndex ?? flags.Words.Length)];
         string[] command = flags.Words[keys.Length..];
@@ -117,17 +117,17 @@ internal sealed class WatchCommand(CommandContext context)
             ProgressNotify = flags.IsOn(Progress),
         };
         var watcher = new Watcher(context.Client, request) { RequiresLeader = true };
-        Task watch = FollowAsync(watcher, command, stop);
+        Task watch = FollowAsync(watcher, command, cancellationToken);
         _running[watch] = watcher;
         return watch;
     }
 
-    private async Task FollowAsync(Watcher watcher, string[] command, CancellationToken stop)
+    private async Task FollowAsync(Watcher watcher, string[] command, CancellationToken cancellationToken)
     {
         WatchResponse last;
         try
         {
-            last = await watcher.RunAsync(response => DeliverAsync(response, command), stop);
+            last = await watcher.RunAsync(response => DeliverAsync(response, command), cancellationToken);
         }
         catch (RequestException failure)
         {

@@ -43,23 +43,27 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
         CallAsync(call, new(IsRepeatable: false, CommandTimeout), terminal.Interrupted);
 
     /// <summary>Reads keys for a long-running command, which must outlast any outage.</summary>
-    public Task<RangeResponse> GetEventuallyAsync(RangeRequest request, CancellationToken cancelled) => CallAsync(
-        (member, call) => member.Keys.RangeAsync(request, call), new(IsRepeatable: true, TimeLimit: null), cancelled);
+    public Task<RangeResponse> GetEventuallyAsync(RangeRequest request, CancellationToken cancellationToken) =>
+        CallAsync(
+            (member, call) => member.Keys.RangeAsync(request, call),
+            new(IsRepeatable: true, TimeLimit: null),
+            cancellationToken);
 
-    public Task<T> CallAsync<T>(UnaryCall<T> call, CallPolicy policy, CancellationToken cancelled) =>
-        RunAsync((member, options) => call(member, options).ResponseAsync, policy, cancelled);
+    public Task<T> CallAsync<T>(UnaryCall<T> call, CallPolicy policy, CancellationToken cancellationToken) =>
+        RunAsync((member, options) => call(member, options).ResponseAsync, policy, cancellationToken);
 
     /// <summary>Runs <paramref name="attempt"/>, which may use a stream, until it succeeds or may not be retried.
     /// </summary>
     public async Task<T> RunAsync<T>(
-        Func<MemberConnection, CallOptions, Task<T>> attempt, CallPolicy policy, CancellationToken cancelled)
+        Func<MemberConnection, CallOptions, Task<T>> attempt, CallPolicy policy, CancellationToken cancellationToken)
     {
         if (_token is null)
         {
             TimeSpan limit = settings.Flags.Duration(GlobalFlags.DialTimeout);
             try
             {
-                await RetryAsync(LogInAsync, new(IsRepeatable: true, limit > TimeSpan.Zero ? limit : null), cancelled);
+                await RetryAsync(
+                    LogInAsync, new(IsRepeatable: true, limit > TimeSpan.Zero ? limit : null), cancellationToken);
             }
             catch (RequestException failure)
             {
@@ -67,7 +71,7 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
             }
         }
 
-        return await RetryAsync(attempt, policy, cancelled);
+        return await RetryAsync(attempt, policy, cancellationToken);
     }
 
     /// <summary>Returns whether the server refused an outdated identity, which a retry renews. A certificate is checked
@@ -81,9 +85,9 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
         "invalid auth token" or OldAuthRevision or "user name is empty";
 
     private async Task<T> RetryAsync<T>(
-        Func<MemberConnection, CallOptions, Task<T>> attempt, CallPolicy policy, CancellationToken cancelled)
+        Func<MemberConnection, CallOptions, Task<T>> attempt, CallPolicy policy, CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var options = new CallOptions(cancellationToken: limit.Token);
         if (policy.TimeLimit is { } time && time < TimerMax)
         {
@@ -114,7 +118,7 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
         }
         catch (Exception failure) when (failure is RpcException or OperationCanceledException)
         {
-            cancelled.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             string[] causes = [_picker.ConnectionErrors, lastError, RequestException.TimedOut];
             throw Report(new Status(StatusCode.DeadlineExceeded, causes.First(cause => cause.Length > 0)));
         }

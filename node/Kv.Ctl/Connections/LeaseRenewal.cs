@@ -20,19 +20,22 @@ internal sealed class LeaseRenewal(ClusterClient client, long id)
     public bool WasAnswered { get; private set; }
 
     /// <summary>The response has a TTL of 0 if the lease does not exist.</summary>
-    public Task<LeaseKeepAliveResponse> RenewAsync(TimeSpan limit, CancellationToken cancelled)
+    public Task<LeaseKeepAliveResponse> RenewAsync(TimeSpan limit, CancellationToken cancellationToken)
     {
         (_renewedAt, _lifetime) = (Stopwatch.GetTimestamp(), limit);
         return client.RunAsync(
-            (member, call) => FollowAsync(member, call, renewed: null), new(IsRepeatable: true, limit), cancelled);
+            (member, call) => FollowAsync(member, call, renewed: null),
+            new(IsRepeatable: true, limit),
+            cancellationToken);
     }
 
     /// <summary>Returns when the lease is revoked, or has not been renewed within its TTL.</summary>
     /// <param name="remaining">The time limit for the first renewal.</param>
-    public async Task RunAsync(TimeSpan remaining, Action<LeaseKeepAliveResponse> renewed, CancellationToken cancelled)
+    public async Task RunAsync(
+        TimeSpan remaining, Action<LeaseKeepAliveResponse> renewed, CancellationToken cancellationToken)
     {
         (_renewedAt, _lifetime) = (Stopwatch.GetTimestamp(), remaining);
-        using var expiry = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        using var expiry = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         expiry.CancelAfter(Limit(remaining, RenewalsPerLifetime * IntervalMax));
         try
         {
@@ -41,7 +44,7 @@ internal sealed class LeaseRenewal(ClusterClient client, long id)
                 new(IsRepeatable: true, TimeLimit: null),
                 expiry.Token);
         }
-        catch (OperationCanceledException) when (!cancelled.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             // The lease must be presumed expired.
         }

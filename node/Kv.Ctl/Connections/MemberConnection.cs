@@ -32,7 +32,7 @@ internal sealed class MemberConnection : IDisposable
         {
             ActivityHeadersPropagator = null,
             AllowAutoRedirect = false,
-            ConnectCallback = (_, cancelled) => ConnectAsync(cancelled),
+            ConnectCallback = (_, cancellationToken) => ConnectAsync(cancellationToken),
             ConnectTimeout = ConnectTimeout,
             EnableMultipleHttp2Connections = true,
             KeepAlivePingDelay = ToPingTime(flags.Duration(GlobalFlags.KeepAliveTime), PingIntervalMin),
@@ -67,16 +67,16 @@ internal sealed class MemberConnection : IDisposable
 
     /// <summary>Returns whether the server responds to gRPC, even with an error. An open socket is not enough: the
     /// kernel accepts connections for a frozen process.</summary>
-    public async Task<bool> RespondsAsync(CancellationToken cancelled)
+    public async Task<bool> RespondsAsync(CancellationToken cancellationToken)
     {
         string? error = null;
         try
         {
-            await new Health.HealthClient(_channel).CheckAsync(new(), cancellationToken: cancelled);
+            await new Health.HealthClient(_channel).CheckAsync(new(), cancellationToken: cancellationToken);
         }
         catch (RpcException failure)
         {
-            if (cancelled.IsCancellationRequested)
+            if (cancellationToken.IsCancellationRequested)
                 return false;
             error = failure.Status.DebugException?.GetBaseException().Message;
         }
@@ -85,10 +85,10 @@ internal sealed class MemberConnection : IDisposable
         return error is null;
     }
 
-    public async Task<string> GetMetricsAsync(CancellationToken cancelled)
+    public async Task<string> GetMetricsAsync(CancellationToken cancellationToken)
     {
         using var http = new HttpClient(_handler, disposeHandler: false);
-        return await http.GetStringAsync(new Uri(_address.Url, "/metrics"), cancelled);
+        return await http.GetStringAsync(new Uri(_address.Url, "/metrics"), cancellationToken);
     }
 
     public void Dispose()
@@ -102,14 +102,14 @@ internal sealed class MemberConnection : IDisposable
     private static TimeSpan ToPingTime(TimeSpan wanted, TimeSpan min) =>
         wanted <= TimeSpan.Zero ? Timeout.InfiniteTimeSpan : TimeSpan.FromTicks(Math.Max(wanted.Ticks, min.Ticks));
 
-    private async ValueTask<Stream> ConnectAsync(CancellationToken cancelled)
+    private async ValueTask<Stream> ConnectAsync(CancellationToken cancellationToken)
     {
         Socket socket = _address.Socket is UnixDomainSocketEndPoint
             ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
             : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(_address.Socket, cancelled);
+            await socket.ConnectAsync(_address.Socket, cancellationToken);
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch

@@ -22,11 +22,11 @@ internal sealed class MemberPicker(ClientSettings settings) : IDisposable
     public string ConnectionErrors => _current is not null ? "" : string.Join(
         "; ", _members.Where(each => each.LastError is not null).Select(each => $"{each.Endpoint}: {each.LastError}"));
 
-    public async Task<MemberConnection> PickAsync(CancellationToken cancelled)
+    public async Task<MemberConnection> PickAsync(CancellationToken cancellationToken)
     {
         if (Volatile.Read(ref _current) is { } current)
             return current;
-        using var race = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        using var race = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task<MemberConnection> first = await Task.WhenAny(_members.Select(member => ReachAsync(member, race.Token)));
         await race.CancelAsync();
         return _current = await first;
@@ -40,13 +40,13 @@ internal sealed class MemberPicker(ClientSettings settings) : IDisposable
 
     public void Dispose() => Array.ForEach(_members, member => member.Dispose());
 
-    private async Task<MemberConnection> ReachAsync(MemberConnection member, CancellationToken cancelled)
+    private async Task<MemberConnection> ReachAsync(MemberConnection member, CancellationToken cancellationToken)
     {
         int fewest = _members.Min(each => _failureCounts.GetValueOrDefault(each));
         int behind = _failureCounts.GetValueOrDefault(member) - fewest;
-        await Task.Delay(Handicap * Math.Clamp(behind, 0, HandicapsMax), cancelled);
-        for (int steps = 1; !await member.RespondsAsync(cancelled); steps = Math.Min(2 * steps, RetryStepsMax))
-            await Task.Delay(RetryStep * steps, cancelled);
+        await Task.Delay(Handicap * Math.Clamp(behind, 0, HandicapsMax), cancellationToken);
+        for (int steps = 1; !await member.RespondsAsync(cancellationToken); steps = Math.Min(2 * steps, RetryStepsMax))
+            await Task.Delay(RetryStep * steps, cancellationToken);
         return member;
     }
 }

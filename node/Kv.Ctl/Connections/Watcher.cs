@@ -20,11 +20,11 @@ internal sealed class Watcher(ClusterClient client, WatchCreateRequest request)
 
     /// <summary>Delivers responses until <paramref name="deliver"/> returns false or the server cancels the watch.
     /// Returns the last response.</summary>
-    public Task<WatchResponse> RunAsync(Func<WatchResponse, Task<bool>> deliver, CancellationToken cancelled) =>
+    public Task<WatchResponse> RunAsync(Func<WatchResponse, Task<bool>> deliver, CancellationToken cancellationToken) =>
         client.RunAsync(
             (member, call) => FollowAsync(member, call, deliver),
             new(IsRepeatable: true, TimeLimit: null, RequiresLeader),
-            cancelled);
+            cancellationToken);
 
     public Task RequestProgressAsync() =>
         _requests?.SendAsync(new WatchRequest { ProgressRequest = new() }) ?? Task.CompletedTask;

@@ -27,7 +27,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
     // A lowered limit never goes below this divisor of the usual one.
     private const int AllowedPartMin = 16;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly HashSet<ConnectionSlot> _slots = [];
     private readonly long[] _refused = new long[Enum.GetValues<ConnectionLimit>().Length];
     private long _bytes;
@@ -49,7 +49,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _slots.Count;
         }
     }
@@ -75,7 +75,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
     {
         var slot = new ConnectionSlot(this, remote, abort);
         ConnectionSlot? replaced;
-        lock (_gate)
+        lock (_lock)
         {
             slot.IsSpare = _slots.Count >= countMax && Spare is not null;
             replaced = (slot.IsSpare ? Spare! : this).Add(slot);
@@ -92,7 +92,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
 
     internal bool TryPromote(ConnectionSlot slot)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (slot.IsSpare && _slots.Count < countMax && Spare!.Remove(slot))
             {
@@ -106,7 +106,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
 
     internal void Release(ConnectionSlot slot)
     {
-        lock (_gate)
+        lock (_lock)
             (slot.IsSpare ? Spare! : this).Remove(slot);
     }
 
@@ -126,7 +126,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
     // newest, because a peer's streams are older than the requests that crowd them.
     private ConnectionSlot? Add(ConnectionSlot slot)
     {
-        lock (_gate)
+        lock (_lock)
         {
             ConnectionSlot? replaced = null;
             if (_slots.Count >= countMax)
@@ -143,20 +143,20 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
 
     private bool Remove(ConnectionSlot slot)
     {
-        lock (_gate)
+        lock (_lock)
             return _slots.Remove(slot);
     }
 
     private ConnectionSlot[] Slots()
     {
-        lock (_gate)
+        lock (_lock)
             return [.. _slots, .. Spare?.Slots() ?? []];
     }
 
     // Rejecting new calls instead would let one client that never reads lock out all others.
     private void EvictLargest()
     {
-        lock (_gate)
+        lock (_lock)
         {
             List<ConnectionSlot> open = [.. Slots().Where(slot => !slot.IsEvicted)];
             while (open.Sum(slot => slot.Bytes) > BytesMax && open.MaxBy(slot => slot.Bytes) is { } largest)

@@ -25,13 +25,13 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
     }
 
     /// <summary>Closes all connections gracefully. The ports must have stopped accepting connections.</summary>
-    public async Task StopAsync(CancellationToken impatient)
+    public async Task StopAsync(CancellationToken cancellationToken)
     {
         await Task.WhenAll(_accepting);
         foreach (Http2Connection connection in _connections.Keys)
             connection.Leave();
         var ended = Task.WhenAll(_connections.Keys.Select(connection => connection.Ended));
-        await ended.WaitAsync(impatient).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ended.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (Http2Connection connection in _connections.Keys)
             connection.HangUp();
         await ended.WaitAsync(HangUpMax, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

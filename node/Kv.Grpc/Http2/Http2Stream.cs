@@ -43,7 +43,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     private readonly RequestBody _request;
     private readonly HttpRequestFeature _requestFeature;
     private readonly Answer _answer;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Action _onAnswered;
     private readonly Action _onRead;
     private CancellationTokenSource? _aborted;
@@ -120,7 +120,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
                 _aborted ??= new CancellationTokenSource();
                 if (_isGone)
@@ -284,7 +284,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         {
             if (!IsRequestWhole)
                 _request.Break(new IOException("The client disconnected."));
-            lock (_gate)
+            lock (_lock)
             {
                 _isGone = true;
                 _ = _aborted?.CancelAsync(); // run arbitrary callbacks on the thread pool

@@ -19,7 +19,7 @@ internal sealed class LocalCall<TRequest, TResponse>
     private readonly Method<TRequest, TResponse> _method;
     private readonly CallOrigin _origin;
     private readonly LocalExchange _exchange;
-    private readonly CancellationToken _given;
+    private readonly CancellationToken _cancellationToken;
     private readonly CancellationTokenRegistration _giveUp;
     private readonly ReadingContext _reading = new();
     private TResponse? _current;
@@ -32,8 +32,9 @@ internal sealed class LocalCall<TRequest, TResponse>
         _method = method;
         _exchange = new LocalExchange(method.FullName, HeadersOf(options), origin);
         _origin = origin;
-        _given = options.CancellationToken;
-        _giveUp = _given.UnsafeRegister(static exchange => ((LocalExchange)exchange!).CancelCall(), _exchange);
+        _cancellationToken = options.CancellationToken;
+        _giveUp =
+            _cancellationToken.UnsafeRegister(static exchange => ((LocalExchange)exchange!).CancelCall(), _exchange);
         Charge(CallBytes);
     }
 
@@ -174,7 +175,7 @@ internal sealed class LocalCall<TRequest, TResponse>
     private ReadOnlyMemory<byte> Frame(TRequest message) =>
         ClientFrame.Of(_method.RequestMarshaller, message);
 
-    private async ValueTask<ReadResult> ReadAsync(CancellationToken cancelled)
+    private async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -188,8 +189,8 @@ internal sealed class LocalCall<TRequest, TResponse>
         catch (OperationCanceledException)
         {
             End();
-            cancelled.ThrowIfCancellationRequested();
-            _given.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
+            _cancellationToken.ThrowIfCancellationRequested();
             throw;
         }
     }
@@ -214,7 +215,7 @@ internal sealed class LocalCall<TRequest, TResponse>
         if (_isOver)
             return;
         Charge(CallBytes + (responseBytes * _origin.Copies));
-        if (_origin.Slot is not { IsEvicted: true } || !_given.CanBeCanceled)
+        if (_origin.Slot is not { IsEvicted: true } || !_cancellationToken.CanBeCanceled)
             return;
         Dispose();
         throw new OperationCanceledException("The client's connection held too much memory.");

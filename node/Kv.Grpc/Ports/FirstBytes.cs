@@ -12,11 +12,11 @@ internal static class FirstBytes
     private static readonly byte[] Preface = "PRI"u8.ToArray();
 
     /// <summary>Whether the connection uses HTTP/2. No HTTP/1 request begins with <c>PRI</c>.</summary>
-    public static async ValueTask<bool> AreHttp2Async(PipeReader input, CancellationToken cancelled)
+    public static async ValueTask<bool> AreHttp2Async(PipeReader input, CancellationToken cancellationToken)
     {
         while (true)
         {
-            ReadResult read = await input.ReadAsync(cancelled);
+            ReadResult read = await input.ReadAsync(cancellationToken);
             bool? isHttp2 = Compare(read.Buffer);
             bool isOver = read.IsCompleted && isHttp2 is null;
 
@@ -31,9 +31,9 @@ internal static class FirstBytes
 
     /// <summary>Whether the connection uses TLS and, if not, whether it could be plaintext HTTP.</summary>
     public static async ValueTask<(bool AreTls, bool AreText)> AreTlsAsync(
-        PipeReader input, CancellationToken cancelled)
+        PipeReader input, CancellationToken cancellationToken)
     {
-        ReadResult read = await input.ReadAsync(cancelled);
+        ReadResult read = await input.ReadAsync(cancellationToken);
         if (read.Buffer.IsEmpty)
             throw new ConnectionAbortedException("The connection closed before the client sent any data.");
         byte first = read.Buffer.FirstSpan[0];

@@ -31,7 +31,7 @@ internal sealed class MultiplexedPort(
     private readonly Channel<ConnectionContext> _http1 = Channel.CreateBounded<ConnectionContext>(AcceptedMax);
     private readonly Channel<ConnectionContext> _http2 = Channel.CreateBounded<ConnectionContext>(AcceptedMax);
     private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly HashSet<Task> _sorting = [];
     private IConnectionListener? _listener;
     private Task _accepting = Task.CompletedTask;
@@ -40,11 +40,11 @@ internal sealed class MultiplexedPort(
     public EndPoint EndPoint => _listener?.EndPoint ?? wanted.Address;
 
     /// <exception cref="IOException">The address is in use or cannot be bound.</exception>
-    public async Task BindAsync(CancellationToken cancelled)
+    public async Task BindAsync(CancellationToken cancellationToken)
     {
         try
         {
-            _listener = await sockets.BindAsync(wanted.Address, cancelled);
+            _listener = await sockets.BindAsync(wanted.Address, cancellationToken);
         }
         catch (Exception fault) when (fault is AddressInUseException or SocketException)
         {
@@ -56,10 +56,10 @@ internal sealed class MultiplexedPort(
 
     /// <summary>Returns the next connection that uses the given protocol, or null after the port has been unbound.
     /// </summary>
-    public async ValueTask<ConnectionContext?> NextAsync(bool isHttp2, CancellationToken cancelled)
+    public async ValueTask<ConnectionContext?> NextAsync(bool isHttp2, CancellationToken cancellationToken)
     {
         ChannelReader<ConnectionContext> reader = (isHttp2 ? _http2 : _http1).Reader;
-        while (await reader.WaitToReadAsync(cancelled))
+        while (await reader.WaitToReadAsync(cancellationToken))
         {
             if (reader.TryRead(out ConnectionContext? connection))
                 return connection;
@@ -89,7 +89,7 @@ internal sealed class MultiplexedPort(
 
     private Task[] Sorting()
     {
-        lock (_gate)
+        lock (_lock)
             return [.. _sorting];
     }
 
@@ -104,7 +104,7 @@ internal sealed class MultiplexedPort(
             Task sorting = DetectProtocolAsync(new CountedConnection(connection, quota));
             if (sorting.IsCompleted)
                 continue;
-            lock (_gate)
+            lock (_lock)
                 _sorting.Add(sorting);
             _ = ForgetAsync(sorting);
         }
@@ -113,7 +113,7 @@ internal sealed class MultiplexedPort(
     private async Task ForgetAsync(Task sorting)
     {
         await sorting;
-        lock (_gate)
+        lock (_lock)
             _sorting.Remove(sorting);
     }
 
@@ -124,13 +124,13 @@ internal sealed class MultiplexedPort(
         ConnectionContext connection = accepted;
         try
         {
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-            patience.CancelAfter(firstBytesTimeout);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+            timeout.CancelAfter(firstBytesTimeout);
             if (wanted.Tls is not null)
-                connection = await SecureAsync(accepted, wanted.Tls, patience.Token);
+                connection = await SecureAsync(accepted, wanted.Tls, timeout.Token);
             bool isHttp2 = connection is SecuredConnection secured
-                ? await DetectTlsProtocolAsync(secured, patience.Token)
-                : await FirstBytes.AreHttp2Async(connection.Transport.Input, patience.Token);
+                ? await DetectTlsProtocolAsync(secured, timeout.Token)
+                : await FirstBytes.AreHttp2Async(connection.Transport.Input, timeout.Token);
             await (isHttp2 ? _http2 : _http1).Writer.WriteAsync(connection, _stop.Token);
         }
         catch (AuthenticationException)
@@ -149,14 +149,15 @@ internal sealed class MultiplexedPort(
         + $"Content-Length: {text.Length}\r\n\r\n{text}");
 
     private async Task<ConnectionContext> SecureAsync(
-        ConnectionContext plain, IServerTls tls, CancellationToken cancelled)
+        ConnectionContext plain, IServerTls tls, CancellationToken cancellationToken)
     {
         await Task.Yield(); // keep the expensive handshake out of the accept loop
-        (bool areTls, bool areText) = await FirstBytes.AreTlsAsync(plain.Transport.Input, cancelled);
+        (bool areTls, bool areText) = await FirstBytes.AreTlsAsync(plain.Transport.Input, cancellationToken);
         if (areTls)
         {
             var stream = new PipeStream(plain.Transport);
-            return new SecuredConnection(plain, await tls.AuthenticateAsync(stream, plain.RemoteEndPoint, cancelled));
+            return new SecuredConnection(
+                plain, await tls.AuthenticateAsync(stream, plain.RemoteEndPoint, cancellationToken));
         }
 
         if (wanted.AllowsClearText)
@@ -165,16 +166,16 @@ internal sealed class MultiplexedPort(
         const string Reason = "tls: first record does not look like a TLS handshake";
         tls.OnRefused(plain.RemoteEndPoint, Reason);
         if (areText)
-            await plain.Transport.Output.WriteAsync(InClear, cancelled);
+            await plain.Transport.Output.WriteAsync(InClear, cancellationToken);
         throw new AuthenticationException(Reason);
     }
 
     private static async ValueTask<bool> DetectTlsProtocolAsync(
-        SecuredConnection connection, CancellationToken cancelled)
+        SecuredConnection connection, CancellationToken cancellationToken)
     {
         if (connection.IsHttp2 is { } agreed)
             return agreed;
-        bool isHttp2 = await FirstBytes.AreHttp2Async(connection.Transport.Input, cancelled);
+        bool isHttp2 = await FirstBytes.AreHttp2Async(connection.Transport.Input, cancellationToken);
         connection.Speaks(isHttp2 ? SslApplicationProtocol.Http2 : SslApplicationProtocol.Http11);
         return isHttp2;
     }

@@ -12,7 +12,7 @@ internal sealed class CallCancellation
     private CancellationTokenSource? _source;
     private CancellationTokenRegistration _abort;
     private CancellationToken _aborted;
-    private CancellationToken _token;
+    private CancellationToken _cancellationToken;
     private bool _isMade;
     private bool _hasSource;
     private long _dueTimestamp;
@@ -22,7 +22,7 @@ internal sealed class CallCancellation
     /// <summary>Whether the deadline has passed or its timer has fired. The timer may fire slightly early.</summary>
     public bool IsDeadlineOver => HasDeadline
         && (Stopwatch.GetTimestamp() >= _dueTimestamp
-            || (_isMade && _token.IsCancellationRequested && !_aborted.IsCancellationRequested));
+            || (_isMade && _cancellationToken.IsCancellationRequested && !_aborted.IsCancellationRequested));
 
     /// <summary>The deadline as UTC time, for passing to other calls. The maximum value if there is no deadline.
     /// </summary>
@@ -44,18 +44,20 @@ internal sealed class CallCancellation
     {
         if (!_isMade)
         {
-            _token = HasDeadline ? MakeSource(transport.Lifetime.RequestAborted) : transport.Lifetime.RequestAborted;
+            _cancellationToken = HasDeadline
+                ? MakeSource(transport.Lifetime.RequestAborted)
+                : transport.Lifetime.RequestAborted;
             _isMade = true;
         }
 
-        return _token;
+        return _cancellationToken;
     }
 
     /// <summary>Enables <see cref="Cancel"/> until <see cref="End"/> is called. Must be called before the token is
     /// first read.</summary>
     public void Allow(CallTransport transport)
     {
-        _token = MakeSource(transport.Lifetime.RequestAborted);
+        _cancellationToken = MakeSource(transport.Lifetime.RequestAborted);
         _isMade = true;
     }
 
@@ -75,7 +77,7 @@ internal sealed class CallCancellation
         }
     }
 
-    private CancellationToken MakeSource(CancellationToken aborted)
+    private CancellationToken MakeSource(CancellationToken cancellationToken)
     {
         _source ??= new CancellationTokenSource();
         _hasSource = true;
@@ -84,8 +86,9 @@ internal sealed class CallCancellation
             _source.CancelAfter(remaining);
         else
             _source.Cancel();
-        _aborted = aborted;
-        _abort = aborted.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), _source);
+        _aborted = cancellationToken;
+        _abort =
+            cancellationToken.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), _source);
         return _source.Token;
     }
 }

@@ -159,9 +159,9 @@ public sealed class GrpcCall : ServerCallContext
 
         Requests.Start(
             Transport.RequestBody.Reader, new MessageLimits(options.ReceiveMaxBytes, isGzip), options.Budget, Share);
-        if (_observer?.OnBegun(this) is not { } wish || wish.StatusCode == StatusCode.OK)
+        if (_observer?.OnBegun(this) is not { } requested || requested.StatusCode == StatusCode.OK)
             return true;
-        End(wish);
+        End(requested);
         return false;
     }
 
@@ -215,9 +215,9 @@ public sealed class GrpcCall : ServerCallContext
         return FlushAsync(CancellationToken);
     }
 
-    internal async ValueTask<FlushResult> FlushAsync(CancellationToken cancelled)
+    internal async ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken)
     {
-        FlushResult flushed = await Transport.ResponseBody.Writer.FlushAsync(cancelled);
+        FlushResult flushed = await Transport.ResponseBody.Writer.FlushAsync(cancellationToken);
         return flushed.IsCompleted
             ? throw new OperationCanceledException("The client disconnected.", CancellationToken)
             : flushed;
@@ -327,14 +327,14 @@ public sealed class GrpcCall : ServerCallContext
         return status.StatusCode != StatusCode.Unknown || fault is RpcException;
     }
 
-    private bool TryUseEncoding(string name, TimeSpan patience, out bool isGzip)
+    private bool TryUseEncoding(string name, TimeSpan timeout, out bool isGzip)
     {
         isGzip = name == Gzip.Name;
         if (isGzip)
         {
             // A gzip request gets a gzip response, as in grpc-go.
             Transport.Response.Headers.GrpcEncoding = Gzip.Name;
-            Reply.Start(Transport.ResponseBody.Writer, compresses: true, patience);
+            Reply.Start(Transport.ResponseBody.Writer, compresses: true, timeout);
             return true;
         }
 

@@ -16,7 +16,7 @@ public sealed class MessageWriter : IBufferWriter<byte>
     private const long Undeclared = -1;
 
     private PipeWriter? _pipe;
-    private TimeSpan _patience;
+    private TimeSpan _timeout;
     private CancellationTokenSource? _waiting;
     private ArrayBufferWriter<byte>? _staging;
     private bool _compresses;
@@ -79,7 +79,7 @@ public sealed class MessageWriter : IBufferWriter<byte>
         HandOver();
         CancellationTokenSource waiting = _waiting ?? new CancellationTokenSource();
         _waiting = null; // put back for reuse only if it does not fire
-        waiting.CancelAfter(_patience);
+        waiting.CancelAfter(_timeout);
         FlushResult flushed = await _pipe!.FlushAsync(waiting.Token);
         if (flushed.IsCompleted || !waiting.TryReset())
             throw new OperationCanceledException("The client stopped reading the response.");
@@ -88,11 +88,11 @@ public sealed class MessageWriter : IBufferWriter<byte>
 
     /// <param name="pipe">The response pipe.</param>
     /// <param name="compresses">Whether messages are compressed.</param>
-    /// <param name="patience">How long a client may stop reading a message that is sent in chunks.</param>
-    internal void Start(PipeWriter pipe, bool compresses, TimeSpan patience)
+    /// <param name="timeout">How long a client may stop reading a message that is sent in chunks.</param>
+    internal void Start(PipeWriter pipe, bool compresses, TimeSpan timeout)
     {
         _pipe = pipe;
-        _patience = patience;
+        _timeout = timeout;
         _staging = compresses ? new ArrayBufferWriter<byte>() : null;
         HasSent = false;
         Clear();

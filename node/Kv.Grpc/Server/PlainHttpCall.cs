@@ -53,7 +53,7 @@ public sealed class PlainHttpCall
     public PipeWriter ResponseBody => _transport.ResponseBody.Writer;
 
     /// <summary>Fires when the client disconnects.</summary>
-    public CancellationToken Cancelled => _transport.Lifetime.RequestAborted;
+    public CancellationToken CancellationToken => _transport.Lifetime.RequestAborted;
 
     /// <summary>Features of the connection, such as certificates and addresses.</summary>
     public IFeatureCollection Features => _transport.Features!;
@@ -75,7 +75,7 @@ public sealed class PlainHttpCall
     {
         while (true)
         {
-            ReadResult read = await RequestBody.ReadAsync(Cancelled);
+            ReadResult read = await RequestBody.ReadAsync(CancellationToken);
             if (read.Buffer.Length > maxBytes)
                 return null;
             if (read.IsCompleted)
@@ -114,7 +114,7 @@ public sealed class PlainHttpCall
         ResponseHeaders.ContentType = contentType;
         ResponseHeaders.ContentLength = body.Length;
         if (!HttpMethods.IsHead(Method))
-            await ResponseBody.WriteAsync(body, Cancelled);
+            await ResponseBody.WriteAsync(body, CancellationToken);
     }
 
     /// <summary>Aborts the response, so that the client does not treat it as complete.</summary>

@@ -52,11 +52,11 @@ internal sealed class RequestReader
     }
 
     /// <summary>Reads the next message of a stream. Returns null at the end.</summary>
-    public async ValueTask<ReadOnlySequence<byte>?> ReadNextAsync(CancellationToken cancelled)
+    public async ValueTask<ReadOnlySequence<byte>?> ReadNextAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            ReadResult read = await ReadAsync(cancelled);
+            ReadResult read = await ReadAsync(cancellationToken);
             if (MessageFrame.TryRead(read.Buffer, _limits, out MessageFrame frame))
                 return Take(frame);
             if (read.IsCompleted)
@@ -116,11 +116,11 @@ internal sealed class RequestReader
         }
     }
 
-    private async ValueTask<ReadResult> ReadAsync(CancellationToken cancelled)
+    private async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken)
     {
         try
         {
-            ReadResult read = await _body!.ReadAsync(cancelled);
+            ReadResult read = await _body!.ReadAsync(cancellationToken);
             return read.IsCanceled ? throw CallCancelled(read) : read;
         }
         catch (IOException fault)

@@ -13,7 +13,7 @@ public sealed class WaitingCalls(object what)
     /// afterwards.</summary>
     public static readonly Status Waits = new((StatusCode)(-1), "");
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private List<IResumableStream>? _streams = [];
 
     /// <summary>Parks a call. Returns false if the call cannot be parked or the event has already happened; the handler
@@ -23,7 +23,7 @@ public sealed class WaitingCalls(object what)
         ArgumentNullException.ThrowIfNull(call);
         if (call.IsAwaited || call.Transport.Features is not IResumableStream stream)
             return false;
-        lock (_gate)
+        lock (_lock)
         {
             if (_streams is null)
                 return false;
@@ -37,7 +37,7 @@ public sealed class WaitingCalls(object what)
     public void Resume()
     {
         List<IResumableStream>? streams;
-        lock (_gate)
+        lock (_lock)
             (streams, _streams) = (_streams, null);
         if (streams is null)
             return;

@@ -4,19 +4,19 @@ using Kv.Grpc;
 namespace Kv.Peers.Inbound;
 
 /// <summary>Reads a request body with an idle timeout.</summary>
-internal sealed class IdleTimeoutReader(PlainHttpCall call, TimeSpan patience) : IDisposable
+internal sealed class IdleTimeoutReader(PlainHttpCall call, TimeSpan timeout) : IDisposable
 {
-    private readonly CancellationTokenSource _patience =
-        CancellationTokenSource.CreateLinkedTokenSource(call.Cancelled);
+    private readonly CancellationTokenSource _timeout =
+        CancellationTokenSource.CreateLinkedTokenSource(call.CancellationToken);
 
     /// <exception cref="OperationCanceledException">The read timed out or the sender disconnected.</exception>
     public async ValueTask<ReadResult> ReadAsync()
     {
         if (call.RequestBody.TryRead(out ReadResult there))
             return there;
-        _patience.CancelAfter(patience);
-        ReadResult read = await call.RequestBody.ReadAsync(_patience.Token);
-        _patience.CancelAfter(Timeout.InfiniteTimeSpan);
+        _timeout.CancelAfter(timeout);
+        ReadResult read = await call.RequestBody.ReadAsync(_timeout.Token);
+        _timeout.CancelAfter(Timeout.InfiniteTimeSpan);
         return read;
     }
 
@@ -25,5 +25,5 @@ internal sealed class IdleTimeoutReader(PlainHttpCall call, TimeSpan patience) :
     public void Advance(SequencePosition consumed, SequencePosition examined) =>
         call.RequestBody.AdvanceTo(consumed, examined);
 
-    public void Dispose() => _patience.Dispose();
+    public void Dispose() => _timeout.Dispose();
 }

@@ -73,7 +73,7 @@ internal sealed class PeerHttpHandler
             return;
         call.ResponseHeaders.ContentLength = answer.Body.Length;
         if (!HttpMethods.IsHead(call.Method))
-            await call.ResponseBody.WriteAsync(answer.Body, call.Cancelled);
+            await call.ResponseBody.WriteAsync(answer.Body, call.CancellationToken);
     }
 
     /// <summary>Returns null if the request has already been answered.</summary>

@@ -18,7 +18,7 @@ internal sealed class PeerLeaseHandler(IPeerMember member)
         (LeaseKeepAliveRequest? request, PlainResponse? refusal) = await ReadAsync(call, LeaseKeepAliveRequest.Parser);
         if (request is null)
             return refusal!;
-        PeerResult<long> answer = await member.KeepAliveAsync(request.ID, call.Cancelled);
+        PeerResult<long> answer = await member.KeepAliveAsync(request.ID, call.CancellationToken);
         return answer.IsRefused
             ? PlainResponse.Refuse(answer.Status, answer.Error)
             : Of(new LeaseKeepAliveResponse { ID = request.ID, TTL = answer.Value });
@@ -37,7 +37,7 @@ internal sealed class PeerLeaseHandler(IPeerMember member)
         }
 
         PeerResult<LeaseTimeToLiveResponse> answer =
-            await member.TimeToLiveAsync(request.LeaseTimeToLiveRequest, call.Cancelled);
+            await member.TimeToLiveAsync(request.LeaseTimeToLiveRequest, call.CancellationToken);
         if (answer.IsRefused)
             return PlainResponse.Refuse(answer.Status, answer.Error);
         LeaseTimeToLiveResponse life = answer.Value!;

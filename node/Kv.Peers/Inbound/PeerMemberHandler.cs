@@ -34,7 +34,7 @@ internal sealed class PeerMemberHandler(IPeerMember member, TimeProvider time)
 
         string token = call.RequestHeaders.Authorization.ToString();
         PeerResult<IReadOnlyList<ClusterMember>> answer =
-            await member.PromoteAsync(new NodeId(id), token, call.Cancelled);
+            await member.PromoteAsync(new NodeId(id), token, call.CancellationToken);
         return WithCluster(answer.IsRefused ? Refuse(answer) : Members(answer.Value!));
     }
 
@@ -49,7 +49,7 @@ internal sealed class PeerMemberHandler(IPeerMember member, TimeProvider time)
         if (body is null || !TryReadRevision(body, out long revision))
             return PlainResponse.Refuse(StatusCodes.Status400BadRequest, "error unmarshalling request");
 
-        PeerResult<PeerHash> answer = await member.HashAsync(revision, call.Cancelled);
+        PeerResult<PeerHash> answer = await member.HashAsync(revision, call.CancellationToken);
         return answer.IsRefused
             ? Refuse(answer)
             : WithCluster(PlainResponse.Of(StatusCodes.Status200OK, Json, ToJson(answer.Value)));
@@ -59,7 +59,7 @@ internal sealed class PeerMemberHandler(IPeerMember member, TimeProvider time)
     {
         if (!HttpMethods.IsGet(call.Method))
             return PlainResponse.OnlyGet();
-        PeerResult<bool> answer = await member.IsDowngradeEnabledAsync(call.Cancelled);
+        PeerResult<bool> answer = await member.IsDowngradeEnabledAsync(call.CancellationToken);
         return WithCluster(answer.IsRefused
             ? Refuse(answer)
             : PlainResponse.Of(StatusCodes.Status200OK, "text/plain", answer.Value ? "true" : "false"));

@@ -64,7 +64,7 @@ internal sealed class PeerMessageHandler(IPeerMember member, PeerTransport trans
         PlainResponse answer = WithCluster(
             PlainResponse.Refuse(StatusCodes.Status500InternalServerError, "error processing raft message"));
         PeerHttpHandler.WriteHead(call, answer);
-        await call.ResponseBody.WriteAsync(answer.Body, call.Cancelled);
+        await call.ResponseBody.WriteAsync(answer.Body, call.CancellationToken);
 
         // Throwing makes Kestrel flush the written data and then close the connection without ending the response, like
         // etcd.

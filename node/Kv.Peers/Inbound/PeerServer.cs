@@ -44,13 +44,13 @@ public sealed class PeerServer : IAsyncDisposable
     public IReadOnlyList<EndPoint> EndPoints => _server.EndPoints;
 
     /// <exception cref="IOException">An address is already in use.</exception>
-    public Task StartAsync(IEnumerable<GrpcEndPoint> endPoints, CancellationToken cancelled = default) =>
-        _server.StartAsync(endPoints, cancelled);
+    public Task StartAsync(IEnumerable<GrpcEndPoint> endPoints, CancellationToken cancellationToken = default) =>
+        _server.StartAsync(endPoints, cancellationToken);
 
     /// <summary>Listens without TLS.</summary>
     /// <exception cref="IOException">An address is already in use.</exception>
-    public Task StartAsync(IEnumerable<EndPoint> endPoints, CancellationToken cancelled = default) =>
-        _server.StartAsync(endPoints, cancelled);
+    public Task StartAsync(IEnumerable<EndPoint> endPoints, CancellationToken cancellationToken = default) =>
+        _server.StartAsync(endPoints, cancellationToken);
 
     /// <summary>Stops accepting connections and gives in-flight requests the grace period to finish.</summary>
     public Task StopAsync(TimeSpan grace) => _server.StopAsync(grace);

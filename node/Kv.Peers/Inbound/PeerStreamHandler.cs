@@ -29,12 +29,12 @@ internal sealed class PeerStreamHandler(IPeerMember member, PeerTransport transp
         call.StatusCode = StatusCodes.Status200OK;
         call.ResponseHeaders[PeerHeaders.ClusterId] = PeerHeaders.ToText(member.ClusterId);
         call.ResponseHeaders[PeerHeaders.Version] = member.Versions.Server;
-        await call.ResponseBody.FlushAsync(call.Cancelled);
+        await call.ResponseBody.FlushAsync(call.CancellationToken);
         try
         {
             // An HTTP/2 connection also carries other streams, so its counters say nothing about this one.
             Socket? socket = call.IsHttp2 ? null : call.Features.Get<IConnectionSocketFeature>()?.Socket;
-            await sender!.ServeAsync(call.ResponseBody, call.Abort, socket, call.Cancelled);
+            await sender!.ServeAsync(call.ResponseBody, call.Abort, socket, call.CancellationToken);
         }
         finally
         {

@@ -27,7 +27,7 @@ internal sealed class ProcessGate(IPeerMember member, PeerTransport transport, I
         bool isEtcd = call.RequestHeaders.UserAgent.ToString().StartsWith("Go-http-client", StringComparison.Ordinal);
         Task<string?> LookUpAsync() =>
             new ProcessLookup(peer, process, isListed, transport.Peers).RunAsync(pod, isEtcd);
-        if (await peer.Guard.EnterAsync(process, abort, LookUpAsync, call.Cancelled) is { } cause)
+        if (await peer.Guard.EnterAsync(process, abort, LookUpAsync, call.CancellationToken) is { } cause)
             return Refuse(call, peer, cause);
         try
         {

@@ -14,22 +14,22 @@ internal sealed class AddressCache(Func<string, IPAddress[]> resolve, TimeProvid
     private static readonly TimeSpan SlowLookup = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan AnswerLifetime = TimeSpan.FromSeconds(30);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<string, (Task<Answer> Latest, Answer? Previous)> _hosts = [];
 
     public static AddressCache Shared { get; } = new(Dns.GetHostAddresses, TimeProvider.System);
 
     /// <exception cref="SocketException">The name has no address.</exception>
-    public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancelled)
+    public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken)
     {
         (Task<Answer> lookup, Answer? answer) = Begin(host);
         if (answer is null || time.GetElapsedTime(answer.At) > AnswerLifetime)
         {
-            answer = await lookup.WaitAsync(cancelled);
+            answer = await lookup.WaitAsync(cancellationToken);
         }
         else
         {
-            await ((Task)lookup.WaitAsync(SlowLookup, time, cancelled))
+            await ((Task)lookup.WaitAsync(SlowLookup, time, cancellationToken))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             answer = lookup.IsCompleted ? await lookup : answer;
         }
@@ -39,7 +39,7 @@ internal sealed class AddressCache(Func<string, IPAddress[]> resolve, TimeProvid
 
     private (Task<Answer> Latest, Answer? Previous) Begin(string host)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_hosts.TryGetValue(host, out var known) && !known.Latest.IsCompleted)
                 return known;

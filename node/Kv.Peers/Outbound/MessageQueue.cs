@@ -10,7 +10,7 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
 {
     private const int Initial = 16;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private Message[] _filling = new Message[Initial];
     private ManualResetValueTaskSourceCore<bool> _wake;
     private int _count;
@@ -21,7 +21,7 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
     public QueueOutcome TryAdd(Message message)
     {
         bool wakes;
-        lock (_gate)
+        lock (_lock)
         {
             if (_isClosed)
                 return QueueOutcome.Closed;
@@ -41,7 +41,7 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
     public void AskHeartbeat()
     {
         bool wakes;
-        lock (_gate)
+        lock (_lock)
         {
             _isHeartbeatDue = true;
             wakes = TakeWaiter();
@@ -54,7 +54,7 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
     public void Close()
     {
         bool wakes;
-        lock (_gate)
+        lock (_lock)
         {
             _isClosed = true;
             wakes = TakeWaiter();
@@ -66,7 +66,7 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
     /// <summary>Waits until there is work or the queue is closed. Only one waiter is allowed.</summary>
     public ValueTask WaitAsync()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_count > 0 || _isHeartbeatDue || _isClosed)
                 return ValueTask.CompletedTask;
@@ -80,7 +80,7 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
     /// queue is closed and these are the last messages.</summary>
     public bool Take(ref Message[] buffer, out int count, out bool isHeartbeatDue)
     {
-        lock (_gate)
+        lock (_lock)
         {
             (count, _count) = (_count, 0);
             (isHeartbeatDue, _isHeartbeatDue) = (_isHeartbeatDue, false);

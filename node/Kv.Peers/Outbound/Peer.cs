@@ -18,7 +18,7 @@ internal sealed class Peer : IAsyncDisposable
     private readonly PipelineSender _posts;
     private readonly PeerSnapshotSender _snapshots;
     private readonly CancellationTokenSource _stop = new();
-    private readonly CancellationToken _stopped;
+    private readonly CancellationToken _cancellationToken;
     private readonly Task _running;
 
     public Peer(PeerScope scope, ConcurrencyLimit snapshotSlots)
@@ -28,12 +28,12 @@ internal sealed class Peer : IAsyncDisposable
         _messages = new StreamSender(scope, StreamKind.Messages);
         _posts = new PipelineSender(scope);
         _snapshots = new PeerSnapshotSender(scope, snapshotSlots);
-        _stopped = _stop.Token;
+        _cancellationToken = _stop.Token;
         _running = Task.WhenAll(
-            Task.Run(() => new StreamReceiver(scope, StreamKind.Appends).RunAsync(_stopped)),
-            Task.Run(() => new StreamReceiver(scope, StreamKind.Messages).RunAsync(_stopped)),
-            Task.Run(() => _posts.RunAsync(_stopped)),
-            Task.Run(() => new RoundTripProbe(scope).RunAsync(_stopped)));
+            Task.Run(() => new StreamReceiver(scope, StreamKind.Appends).RunAsync(_cancellationToken)),
+            Task.Run(() => new StreamReceiver(scope, StreamKind.Messages).RunAsync(_cancellationToken)),
+            Task.Run(() => _posts.RunAsync(_cancellationToken)),
+            Task.Run(() => new RoundTripProbe(scope).RunAsync(_cancellationToken)));
     }
 
     public PeerScope Scope => _scope;
@@ -50,7 +50,7 @@ internal sealed class Peer : IAsyncDisposable
             _scope.OnLost();
     }
 
-    public void Send(IOutgoingSnapshot snapshot) => _snapshots.Send(snapshot, _stopped);
+    public void Send(IOutgoingSnapshot snapshot) => _snapshots.Send(snapshot, _cancellationToken);
 
     public StreamSender Sender(StreamKind kind) => kind == StreamKind.Appends ? _appends : _messages;
 

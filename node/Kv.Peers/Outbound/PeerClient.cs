@@ -31,21 +31,21 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     public void IdentifyAs(PeerTransport transport) => _identity = transport.Http;
 
     /// <summary>Tries the URLs in order and returns the first result, or null if there is none.</summary>
-    /// <param name="patience">The timeout for each URL.</param>
+    /// <param name="timeout">The timeout for each URL.</param>
     /// <param name="ask">Sends the request. If it returns null, the next URL is tried.</param>
     public static async Task<T?> TryEachUrlAsync<T>(
         IEnumerable<string> urls,
-        TimeSpan patience,
+        TimeSpan timeout,
         Func<Uri, CancellationToken, Task<T?>> ask,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
         where T : struct
     {
         foreach (string text in urls)
         {
             if (!PeerUrl.TryParse(text, out Uri? url))
                 continue;
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-            limit.CancelAfter(patience);
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            limit.CancelAfter(timeout);
             try
             {
                 if (await ask(url, limit.Token) is { } answer)
@@ -53,7 +53,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             }
             catch (Exception fault)
                 when (fault is HttpRequestException
-                    || (fault is OperationCanceledException && !cancelled.IsCancellationRequested))
+                    || (fault is OperationCanceledException && !cancellationToken.IsCancellationRequested))
             {
                 // This URL is down or unreachable; try the next.
             }
@@ -65,66 +65,69 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     /// <summary>Fetches a member's version, trying each of its URLs. Returns null if none reports it.</summary>
     /// <param name="which">Selects the server version or the cluster version.</param>
     public Task<PeerVersion?> AskVersionAsync(
-        ClusterMember member, TimeSpan patience, Func<NodeVersions, string> which, CancellationToken cancelled) =>
+        ClusterMember member,
+        TimeSpan timeout,
+        Func<NodeVersions, string> which,
+        CancellationToken cancellationToken) =>
         TryEachUrlAsync<PeerVersion>(
             member.PeerUrls,
-            patience,
+            timeout,
             async (url, limit) =>
                 PeerVersion.TryParse(which(await GetVersionsAsync(url, limit)), out PeerVersion version)
                     ? version
                     : null,
-            cancelled);
+            cancellationToken);
 
     /// <summary>Fetches a peer's cluster ID and member list.</summary>
     public async Task<(ulong ClusterId, IReadOnlyList<ClusterMember> Members)> GetMembersAsync(
-        Uri peer, CancellationToken cancelled)
+        Uri peer, CancellationToken cancellationToken)
     {
         using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/members");
-        using HttpResponseMessage response = await SendAsync(request, cancelled);
-        PeerIdentity identity = await ReadIdentityAsync(response, cancelled);
+        using HttpResponseMessage response = await SendAsync(request, cancellationToken);
+        PeerIdentity identity = await ReadIdentityAsync(response, cancellationToken);
         return (identity.ClusterId, identity.Members);
     }
 
     /// <summary>Asks which process answers at a URL now, and closes the connection afterwards.</summary>
     /// <param name="process">This process's ID.</param>
-    internal async Task<PeerIdentity> GetIdentityAsync(Uri peer, string process, CancellationToken cancelled)
+    internal async Task<PeerIdentity> GetIdentityAsync(Uri peer, string process, CancellationToken cancellationToken)
     {
         using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/members");
         request.Headers.Add(PeerHeaders.Process, process);
         request.Headers.ConnectionClose = true;
-        using HttpResponseMessage response = await SendAsync(request, cancelled);
-        return await ReadIdentityAsync(response, cancelled);
+        using HttpResponseMessage response = await SendAsync(request, cancellationToken);
+        return await ReadIdentityAsync(response, cancellationToken);
     }
 
-    public async Task<NodeVersions> GetVersionsAsync(Uri peer, CancellationToken cancelled)
+    public async Task<NodeVersions> GetVersionsAsync(Uri peer, CancellationToken cancellationToken)
     {
         using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/version");
-        using HttpResponseMessage response = await SendAsync(request, cancelled);
-        JsonElement root = ParseObject(await ReadAsync(response, cancelled));
+        using HttpResponseMessage response = await SendAsync(request, cancellationToken);
+        JsonElement root = ParseObject(await ReadAsync(response, cancellationToken));
         return new NodeVersions(Text(root, "etcdserver"), Text(root, "etcdcluster"), Text(root, "storage"));
     }
 
     /// <summary>Whether the peer uses the learner limit stored in an add-learner entry.</summary>
-    public async Task<bool> ReadsLearnerLimitAsync(Uri peer, CancellationToken cancelled)
+    public async Task<bool> ReadsLearnerLimitAsync(Uri peer, CancellationToken cancellationToken)
     {
         using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/version");
         request.Headers.Add(PeerHeaders.LearnerLimit, "entry");
-        using HttpResponseMessage response = await SendAsync(request, cancelled);
+        using HttpResponseMessage response = await SendAsync(request, cancellationToken);
         return response.Headers.Contains(PeerHeaders.LearnerLimit);
     }
 
     /// <summary>Whether the peer's cluster is being downgraded.</summary>
-    public async Task<bool> IsDowngradeEnabledAsync(Uri peer, CancellationToken cancelled)
+    public async Task<bool> IsDowngradeEnabledAsync(Uri peer, CancellationToken cancellationToken)
     {
         using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, peer, "/downgrade/enabled");
-        using HttpResponseMessage response = await SendAsync(request, cancelled);
-        return (await ReadAsync(response, cancelled)).AsSpan().Trim((byte)'\n').SequenceEqual("true"u8);
+        using HttpResponseMessage response = await SendAsync(request, cancellationToken);
+        return (await ReadAsync(response, cancellationToken)).AsSpan().Trim((byte)'\n').SequenceEqual("true"u8);
     }
 
     /// <summary>Fetches the peer's key hash at a revision. Returns an error if the peer does not have that revision.
     /// </summary>
     public async Task<PeerResult<PeerHash>> GetHashAsync(
-        Uri peer, ulong clusterId, long revision, CancellationToken cancelled)
+        Uri peer, ulong clusterId, long revision, CancellationToken cancellationToken)
     {
         using HttpRequestMessage request = Create(HttpMethod.Get, peer, "/members/hashkv");
         request.Headers.Remove(PeerHeaders.ClusterId);
@@ -132,28 +135,28 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         request.Content = new ByteArrayContent(
             Encoding.UTF8.GetBytes(new JsonObject { ["revision"] = revision }.ToJsonString()));
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-        using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
+        using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
         if (response.StatusCode != HttpStatusCode.OK)
-            return await RefusalAsync<PeerHash>(response, cancelled);
-        JsonElement root = ParseObject(await ReadAsync(response, cancelled));
+            return await RefusalAsync<PeerHash>(response, cancellationToken);
+        JsonElement root = ParseObject(await ReadAsync(response, cancellationToken));
         long current = root.TryGetProperty("header", out JsonElement header) ? Number(header, "revision") : 0;
         return PeerResult.Of(new PeerHash(
             current, (uint)Number(root, "hash"), Number(root, "compact_revision"), Number(root, "hash_revision")));
     }
 
     /// <summary>Renews a lease on the leader and returns its TTL in seconds.</summary>
-    public async Task<PeerResult<long>> KeepAliveAsync(Uri leader, long lease, CancellationToken cancelled)
+    public async Task<PeerResult<long>> KeepAliveAsync(Uri leader, long lease, CancellationToken cancellationToken)
     {
         (byte[]? body, PeerResult<long> refusal) = await PostAsync<long>(
-            leader, "/leases", new LeaseKeepAliveRequest { ID = lease }, cancelled);
+            leader, "/leases", new LeaseKeepAliveRequest { ID = lease }, cancellationToken);
         return body is null ? refusal : PeerResult.Of(Parse(body, LeaseKeepAliveResponse.Parser).TTL);
     }
 
     public async Task<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
-        Uri leader, LeaseTimeToLiveRequest asked, CancellationToken cancelled)
+        Uri leader, LeaseTimeToLiveRequest asked, CancellationToken cancellationToken)
     {
         (byte[]? body, PeerResult<LeaseTimeToLiveResponse> refusal) = await PostAsync<LeaseTimeToLiveResponse>(
-            leader, "/leases/internal", new LeaseInternalRequest { LeaseTimeToLiveRequest = asked }, cancelled);
+            leader, "/leases/internal", new LeaseInternalRequest { LeaseTimeToLiveRequest = asked }, cancellationToken);
         if (body is null)
             return refusal;
         return Parse(body, LeaseInternalResponse.Parser).LeaseTimeToLiveResponse is { } life
@@ -163,16 +166,16 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
 
     /// <summary>Asks the leader to promote a learner.</summary>
     public async Task<PeerResult<IReadOnlyList<ClusterMember>>> PromoteAsync(
-        Uri leader, ulong id, string token, CancellationToken cancelled)
+        Uri leader, ulong id, string token, CancellationToken cancellationToken)
     {
         string path = "/members/promote/" + id.ToString(CultureInfo.InvariantCulture);
         using HttpRequestMessage request = Create(HttpMethod.Post, leader, path);
         if (token.Length > 0)
             request.Headers.TryAddWithoutValidation("Authorization", token);
-        using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
+        using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
         return response.StatusCode == HttpStatusCode.OK
-            ? PeerResult.Of(ParseMembers(await ReadAsync(response, cancelled)))
-            : await RefusalAsync<IReadOnlyList<ClusterMember>>(response, cancelled);
+            ? PeerResult.Of(ParseMembers(await ReadAsync(response, cancellationToken)))
+            : await RefusalAsync<IReadOnlyList<ClusterMember>>(response, cancellationToken);
     }
 
     public void Dispose() => _http.Dispose();
@@ -180,9 +183,10 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     private HttpRequestMessage Create(HttpMethod method, Uri peer, string path) =>
         _identity?.Create(method, peer, path) ?? PeerHttp.CreateAnonymous(method, peer, path);
 
-    private static async Task<PeerIdentity> ReadIdentityAsync(HttpResponseMessage response, CancellationToken cancelled)
+    private static async Task<PeerIdentity> ReadIdentityAsync(
+        HttpResponseMessage response, CancellationToken cancellationToken)
     {
-        byte[] body = await ReadAsync(response, cancelled);
+        byte[] body = await ReadAsync(response, cancellationToken);
         if (!PeerHeaders.TryParseId(PeerHeaders.Read(response, PeerHeaders.ClusterId), out NodeId cluster))
             throw new HttpRequestException("the peer's response has no valid cluster ID");
         return new PeerIdentity(
@@ -195,20 +199,20 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     }
 
     private async Task<(byte[]? Body, PeerResult<T> Refusal)> PostAsync<T>(
-        Uri peer, string path, IMessage message, CancellationToken cancelled)
+        Uri peer, string path, IMessage message, CancellationToken cancellationToken)
     {
         using HttpRequestMessage request = Create(HttpMethod.Post, peer, path);
         request.Content = new ByteArrayContent(message.ToByteArray());
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/protobuf");
-        using HttpResponseMessage response = await _http.SendAsync(request, cancelled);
+        using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
         return response.StatusCode == HttpStatusCode.OK
-            ? (await ReadAsync(response, cancelled), default)
-            : (null, await RefusalAsync<T>(response, cancelled));
+            ? (await ReadAsync(response, cancellationToken), default)
+            : (null, await RefusalAsync<T>(response, cancellationToken));
     }
 
-    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancelled)
+    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        HttpResponseMessage response = await _http.SendAsync(request, cancelled);
+        HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
         if (response.StatusCode == HttpStatusCode.OK)
             return response;
         using (response)
@@ -216,9 +220,9 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     }
 
     private static async Task<PeerResult<T>> RefusalAsync<T>(
-        HttpResponseMessage response, CancellationToken cancelled)
+        HttpResponseMessage response, CancellationToken cancellationToken)
     {
-        string error = await MapTruncationAsync(PeerResponseReader.ReadErrorAsync(response, cancelled));
+        string error = await MapTruncationAsync(PeerResponseReader.ReadErrorAsync(response, cancellationToken));
 
         // The peer has not confirmed this process. That is no answer to the request, so the caller may try again.
         if (response.StatusCode == HttpStatusCode.Conflict)
@@ -227,8 +231,8 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             (int)response.StatusCode, error.Length > 0 ? error : response.StatusCode.ToString());
     }
 
-    private static Task<byte[]> ReadAsync(HttpResponseMessage response, CancellationToken cancelled) =>
-        MapTruncationAsync(ReadBodyAsync(response, cancelled));
+    private static Task<byte[]> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken) =>
+        MapTruncationAsync(ReadBodyAsync(response, cancellationToken));
 
     // HttpClient throws IOException for a truncated body, but HttpRequestException for truncated headers. Callers get
     // the latter for both.
@@ -244,13 +248,14 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         }
     }
 
-    private static async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancelled)
+    private static async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         byte[] buffer = ArrayPool<byte>.Shared.Rent(AnswerBytesMax);
         try
         {
-            await using Stream body = await response.Content.ReadAsStreamAsync(cancelled);
-            int length = await body.ReadAtLeastAsync(buffer, AnswerBytesMax, throwOnEndOfStream: false, cancelled);
+            await using Stream body = await response.Content.ReadAsStreamAsync(cancellationToken);
+            int length =
+                await body.ReadAtLeastAsync(buffer, AnswerBytesMax, throwOnEndOfStream: false, cancellationToken);
             return length < AnswerBytesMax
                 ? buffer[..length]
                 : throw new HttpRequestException("the peer's response is too large");

@@ -12,21 +12,22 @@ internal static class PeerConnector
     // With many addresses the head start shrinks, so that all are tried within the shortest dial timeout.
     private static readonly TimeSpan HeadStartsMax = TimeSpan.FromMilliseconds(750);
 
-    public static async Task<Socket> ConnectAsync(EndPoint peer, CancellationToken cancelled)
+    public static async Task<Socket> ConnectAsync(EndPoint peer, CancellationToken cancellationToken)
     {
         if (peer is not DnsEndPoint named)
-            return await ConnectOneAsync(peer, cancelled);
+            return await ConnectOneAsync(peer, cancellationToken);
         if (IPAddress.TryParse(named.Host, out IPAddress? literal))
-            return await ConnectOneAsync(new IPEndPoint(literal, named.Port), cancelled);
-        IPAddress[] addresses = await AddressCache.Shared.ResolveAsync(named.Host, cancelled);
-        return await RaceAsync([.. addresses.Distinct().Select(each => new IPEndPoint(each, named.Port))], cancelled);
+            return await ConnectOneAsync(new IPEndPoint(literal, named.Port), cancellationToken);
+        IPAddress[] addresses = await AddressCache.Shared.ResolveAsync(named.Host, cancellationToken);
+        return await RaceAsync(
+            [.. addresses.Distinct().Select(each => new IPEndPoint(each, named.Port))], cancellationToken);
     }
 
     /// <exception cref="SocketException">All addresses failed. A refusal is preferred, because it shows that the peer
     /// is down.</exception>
-    public static async Task<Socket> RaceAsync(IReadOnlyList<IPEndPoint> addresses, CancellationToken cancelled)
+    public static async Task<Socket> RaceAsync(IReadOnlyList<IPEndPoint> addresses, CancellationToken cancellationToken)
     {
-        using var race = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        using var race = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         TimeSpan headStart = HeadStart * addresses.Count > HeadStartsMax ? HeadStartsMax / addresses.Count : HeadStart;
         var waiting = new Queue<IPEndPoint>(addresses);
         List<Task<Socket>> running = [];
@@ -38,9 +39,10 @@ internal static class PeerConnector
                 if (waiting.TryDequeue(out IPEndPoint? next))
                     running.Add(ConnectOneAsync(next, race.Token));
                 Task<Task<Socket>> first = Task.WhenAny(running);
-                await ((Task)first.WaitAsync(waiting.Count > 0 ? headStart : Timeout.InfiniteTimeSpan, cancelled))
+                await ((Task)first.WaitAsync(
+                    waiting.Count > 0 ? headStart : Timeout.InfiniteTimeSpan, cancellationToken))
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                cancelled.ThrowIfCancellationRequested();
+                cancellationToken.ThrowIfCancellationRequested();
                 if (!first.IsCompleted)
                     continue;
                 Task<Socket> ended = await first;
@@ -71,7 +73,7 @@ internal static class PeerConnector
     }
 
     // Adds TCP keep-alive to the default connect, so that an idle connection detects a peer that lost power.
-    private static async Task<Socket> ConnectOneAsync(EndPoint address, CancellationToken cancelled)
+    private static async Task<Socket> ConnectOneAsync(EndPoint address, CancellationToken cancellationToken)
     {
         Socket socket = address is UnixDomainSocketEndPoint
             ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
@@ -80,7 +82,7 @@ internal static class PeerConnector
         {
             if (socket.ProtocolType == ProtocolType.Tcp)
                 PeerHttp.ConfigureTcp(socket);
-            await socket.ConnectAsync(address, cancelled);
+            await socket.ConnectAsync(address, cancellationToken);
             return socket;
         }
         catch

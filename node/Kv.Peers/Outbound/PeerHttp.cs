@@ -53,8 +53,8 @@ public sealed class PeerHttp : IDisposable
     /// <summary>Sends a request and returns once the response headers have arrived.</summary>
     /// <exception cref="HttpRequestException">The peer is unreachable or its response is not valid HTTP.</exception>
     /// <exception cref="OperationCanceledException">The call was cancelled or the connect timed out.</exception>
-    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancelled) =>
-        _http.SendAsync(request, cancelled);
+    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        _http.SendAsync(request, cancellationToken);
 
     public void Dispose() => _http.Dispose();
 
@@ -63,7 +63,7 @@ public sealed class PeerHttp : IDisposable
         TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls) => new()
         {
             ConnectTimeout = dialTimeout,
-            ConnectCallback = (context, cancelled) => ConnectAsync(context, tls, cancelled),
+            ConnectCallback = (context, cancellationToken) => ConnectAsync(context, tls, cancellationToken),
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,
@@ -87,16 +87,16 @@ public sealed class PeerHttp : IDisposable
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context,
         Func<string, SslClientAuthenticationOptions>? tls,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
     {
         (EndPoint address, string host) = PeerUrl.Locate(context.DnsEndPoint);
-        var plain = new NetworkStream(await PeerConnector.ConnectAsync(address, cancelled), ownsSocket: true);
+        var plain = new NetworkStream(await PeerConnector.ConnectAsync(address, cancellationToken), ownsSocket: true);
         if (tls is null || context.InitialRequestMessage.RequestUri!.Scheme != Uri.UriSchemeHttps)
             return plain;
         var secured = new SslStream(plain);
         try
         {
-            await secured.AuthenticateAsClientAsync(tls(host), cancelled);
+            await secured.AuthenticateAsClientAsync(tls(host), cancellationToken);
             return secured;
         }
         catch

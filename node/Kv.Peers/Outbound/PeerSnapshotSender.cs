@@ -14,11 +14,11 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
 
     /// <summary>Starts sending in the background. At the end, disposes the snapshot and reports the result to Raft.
     /// </summary>
-    public void Send(IOutgoingSnapshot snapshot, CancellationToken stop)
+    public void Send(IOutgoingSnapshot snapshot, CancellationToken cancellationToken)
     {
         if (slots.TryTake())
         {
-            _sending.Add(Task.Run(() => SendAsync(snapshot, stop), CancellationToken.None));
+            _sending.Add(Task.Run(() => SendAsync(snapshot, cancellationToken), CancellationToken.None));
             return;
         }
 
@@ -30,14 +30,14 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a task: whatever happens to a snapshot, Raft must hear of its end.")]
-    private async Task SendAsync(IOutgoingSnapshot snapshot, CancellationToken stop)
+    private async Task SendAsync(IOutgoingSnapshot snapshot, CancellationToken cancellationToken)
     {
         long begin = _time.GetTimestamp();
         bool isSent = false;
         peer.Options.Observer.OnSnapshotSendBegan(peer.Id);
         try
         {
-            await PostAsync(snapshot, stop);
+            await PostAsync(snapshot, cancellationToken);
             isSent = true;
             peer.Transport.Member.ReportSnapshot(peer.Id, isSuccess: true);
             PeerLog.SentSnapshot(
@@ -55,12 +55,12 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
         }
     }
 
-    private async Task PostAsync(IOutgoingSnapshot snapshot, CancellationToken stop)
+    private async Task PostAsync(IOutgoingSnapshot snapshot, CancellationToken cancellationToken)
     {
         if (peer.Urls.Pick() is not { } url)
             throw new HttpRequestException("the peer has no URL");
         PeerLog.SendingSnapshot(peer.Log, IndexOf(snapshot.Message), peer.Id, snapshot.Bytes);
-        using var stalled = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var stalled = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
             OnProgress(isAllSent: false);

@@ -18,7 +18,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     private readonly TransportScope _scope;
     private readonly ConcurrencyLimit _snapshotSlots;
     private readonly TaskSet _closing = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     // Senders that are not in the member list, for their process guards.
     private readonly Dictionary<NodeId, PeerScope> _unlisted = [];
@@ -77,7 +77,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     /// <param name="urls">The peer URLs. Schemes other than http and https are ignored.</param>
     public void AddPeer(NodeId id, IReadOnlyList<string> urls)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isDisposed || id == _scope.Member.Id || _peers.ContainsKey(id))
                 return;
@@ -103,7 +103,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     /// <summary>Removes a peer and closes its connections.</summary>
     public void RemovePeer(NodeId id)
     {
-        lock (_gate)
+        lock (_lock)
         {
             var left = new Dictionary<NodeId, Peer>(_peers);
             if (!left.Remove(id, out Peer? peer))
@@ -127,7 +127,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     {
         Dictionary<NodeId, Peer> peers;
         Dictionary<NodeId, Remote> remotes;
-        lock (_gate)
+        lock (_lock)
         {
             if (_isDisposed)
                 return;
@@ -151,7 +151,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     {
         if (_peers.ContainsKey(id) || _remotes.ContainsKey(id) || id == _scope.Member.Id)
             return;
-        lock (_gate)
+        lock (_lock)
         {
             if (_isDisposed || _peers.ContainsKey(id) || _remotes.ContainsKey(id)
                 || _remotes.Count >= _scope.Options.RemotesMax || _scope.Member.IsRemoved(id))
@@ -169,7 +169,7 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     /// <summary>Returns the state of the member that a request names as its sender.</summary>
     internal PeerScope FindClaimed(NodeId id, out bool isListed)
     {
-        lock (_gate)
+        lock (_lock)
         {
             isListed = _peers.TryGetValue(id, out Peer? peer);
             if (peer is not null)

@@ -23,21 +23,21 @@ internal sealed class PipelineSender(PeerScope peer)
     public bool TrySend(Message message) => _queue.Writer.TryWrite(message);
 
     /// <summary>Runs until stopped.</summary>
-    public Task RunAsync(CancellationToken stop) =>
-        Task.WhenAll(Enumerable.Range(0, peer.Options.PostsMax).Select(_ => PostAllAsync(stop)));
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(Enumerable.Range(0, peer.Options.PostsMax).Select(_ => PostAllAsync(cancellationToken)));
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a task: whatever one message leads to ends that one only.")]
-    private async Task PostAllAsync(CancellationToken stop)
+    private async Task PostAllAsync(CancellationToken cancellationToken)
     {
-        while (!stop.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
             try
             {
-                Message message = await _queue.Reader.ReadAsync(stop);
-                await PostAsync(message, stop);
+                Message message = await _queue.Reader.ReadAsync(cancellationToken);
+                await PostAsync(message, cancellationToken);
             }
-            catch (Exception) when (stop.IsCancellationRequested)
+            catch (Exception) when (cancellationToken.IsCancellationRequested)
             {
                 return;
             }
@@ -49,7 +49,7 @@ internal sealed class PipelineSender(PeerScope peer)
         }
     }
 
-    private async Task PostAsync(Message message, CancellationToken stop)
+    private async Task PostAsync(Message message, CancellationToken cancellationToken)
     {
         if (peer.Urls.Pick() is not { } url)
             throw new HttpRequestException("the peer has no URL");
@@ -59,10 +59,10 @@ internal sealed class PipelineSender(PeerScope peer)
             using HttpRequestMessage request = peer.Transport.Http.Create(HttpMethod.Post, url, Path);
             request.Content = new ByteArrayContent(body);
             request.Content.Headers.ContentType = ContentType;
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            patience.CancelAfter(peer.Options.PostTimeout * (1 + (body.Length / BytesPerTimeout)));
-            using HttpResponseMessage response = await peer.Transport.Http.SendAsync(request, patience.Token);
-            if (await PeerResponseReader.FindFaultAsync(response, peer, patience.Token) is { } fault)
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            timeout.CancelAfter(peer.Options.PostTimeout * (1 + (body.Length / BytesPerTimeout)));
+            using HttpResponseMessage response = await peer.Transport.Http.SendAsync(request, timeout.Token);
+            if (await PeerResponseReader.FindFaultAsync(response, peer, timeout.Token) is { } fault)
                 throw new HttpRequestException(fault);
             peer.Status.SetUp(PeerLinks.Posts);
             peer.Options.Observer.OnSent(peer.Id, body.Length);

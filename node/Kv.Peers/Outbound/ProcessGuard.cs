@@ -13,7 +13,7 @@ internal sealed class ProcessGuard(TimeProvider time)
     // A refused process keeps dialling. For this long, it gets the same answer without a new lookup.
     private static readonly TimeSpan RefusalLifetime = TimeSpan.FromMilliseconds(250);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly ProcessClaims _claims = new();
     private readonly HashSet<Action> _aborts = [];
     private readonly Dictionary<string, (long At, string Cause)> _refusals = [];
@@ -24,7 +24,7 @@ internal sealed class ProcessGuard(TimeProvider time)
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _claims.Confirmed;
         }
     }
@@ -35,13 +35,13 @@ internal sealed class ProcessGuard(TimeProvider time)
     /// <param name="lookUp">Finds out which process is the member, and records it here. Returns why that is not the
     /// given process, or null.</param>
     public async ValueTask<string?> EnterAsync(
-        string process, Action abort, Func<Task<string?>> lookUp, CancellationToken cancelled)
+        string process, Action abort, Func<Task<string?>> lookUp, CancellationToken cancellationToken)
     {
         while (true)
         {
             Task<string?> lookup;
             bool isOwn;
-            lock (_gate)
+            lock (_lock)
             {
                 if (process == _claims.Current)
                 {
@@ -59,14 +59,14 @@ internal sealed class ProcessGuard(TimeProvider time)
                 lookup = _lookup;
             }
 
-            if (await lookup.WaitAsync(cancelled) is { } cause && isOwn)
+            if (await lookup.WaitAsync(cancellationToken) is { } cause && isOwn)
                 return cause;
         }
     }
 
     public void Leave(Action abort)
     {
-        lock (_gate)
+        lock (_lock)
             _aborts.Remove(abort);
     }
 
@@ -82,7 +82,7 @@ internal sealed class ProcessGuard(TimeProvider time)
 
     public void CloseStream()
     {
-        lock (_gate)
+        lock (_lock)
             _claims.CloseStream();
     }
 
@@ -99,7 +99,7 @@ internal sealed class ProcessGuard(TimeProvider time)
     {
         if (await lookUp() is not { } cause)
             return null;
-        lock (_gate)
+        lock (_lock)
         {
             if (process == _claims.Current)
                 return null; // a stream confirmed it in the meantime
@@ -113,7 +113,7 @@ internal sealed class ProcessGuard(TimeProvider time)
     private bool TryChange(Func<ProcessClaims, bool> change)
     {
         Action[] replaced;
-        lock (_gate)
+        lock (_lock)
         {
             string? before = _claims.Current;
             if (!change(_claims))

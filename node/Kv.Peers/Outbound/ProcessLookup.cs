@@ -54,11 +54,11 @@ internal sealed class ProcessLookup(PeerScope claimed, string process, bool isLi
             : $"no member can confirm this process at the member's peer URL: {_failure}";
     }
 
-    private string? Confirm(PeerIdentity found)
+    private string? Confirm(PeerIdentity identity)
     {
-        if (!claimed.Guard.TryConfirm(found.Process))
+        if (!claimed.Guard.TryConfirm(identity.Process))
             return ProcessGuard.OtherIsLive;
-        return found.Process == process ? null : "another process answers at the member's peer URL";
+        return identity.Process == process ? null : "another process answers at the member's peer URL";
     }
 
     private async Task<PeerIdentity?> AskClaimedAsync(Uri[] urls)
@@ -86,13 +86,14 @@ internal sealed class ProcessLookup(PeerScope claimed, string process, bool isLi
     private async Task<Answer> AskAsync(NodeId member, Uri url)
     {
         TransportScope transport = claimed.Transport;
-        using var patience = new CancellationTokenSource(transport.Options.DialTimeout * 1.5);
+        using var timeout = new CancellationTokenSource(transport.Options.DialTimeout * 1.5);
         try
         {
-            PeerIdentity found = await transport.Lookups.GetIdentityAsync(url, transport.Http.Process, patience.Token);
-            return found.ClusterId == transport.Member.ClusterId && (found.Member ?? member) == member
-                && !PodName.Contradicts(found.Pod, url)
-                ? new Answer(found, "")
+            PeerIdentity identity =
+                await transport.Lookups.GetIdentityAsync(url, transport.Http.Process, timeout.Token);
+            return identity.ClusterId == transport.Member.ClusterId && (identity.Member ?? member) == member
+                && !PodName.Contradicts(identity.Pod, url)
+                ? new Answer(identity, "")
                 : new Answer(null, $"{PeerUrl.ToText(url)} belongs to another member");
         }
         catch (OperationCanceledException)

@@ -47,11 +47,11 @@ internal sealed class ReadAheadStream(Stream inner) : ForwardStream
         base.Dispose(disposing);
     }
 
-    private async ValueTask<int> FillAsync(Memory<byte> buffer, CancellationToken cancelled)
+    private async ValueTask<int> FillAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
         _buffer ??= GC.AllocateUninitializedArray<byte>(BufferBytes);
         _start = 0;
-        _end = await inner.ReadAsync(_buffer, cancelled);
+        _end = await inner.ReadAsync(_buffer, cancellationToken);
         return Take(buffer.Span);
     }
 

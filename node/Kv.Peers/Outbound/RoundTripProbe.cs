@@ -22,15 +22,15 @@ internal sealed class RoundTripProbe(PeerScope peer)
     /// <summary>Runs until stopped.</summary>
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a task: a probe that fails, for whatever reason, measures nothing.")]
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(peer.Options.ProbeInterval, _time);
-        while (!stop.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
             try
             {
-                await timer.WaitForNextTickAsync(stop);
-                await ProbeAsync(stop);
+                await timer.WaitForNextTickAsync(cancellationToken);
+                await ProbeAsync(cancellationToken);
             }
             catch (Exception)
             {
@@ -39,18 +39,18 @@ internal sealed class RoundTripProbe(PeerScope peer)
         }
     }
 
-    private async Task ProbeAsync(CancellationToken stop)
+    private async Task ProbeAsync(CancellationToken cancellationToken)
     {
         if (peer.Urls.Pick() is not { } url)
             return;
         using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, url, Path);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(peer.Options.ProbeInterval);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(peer.Options.ProbeInterval);
         long begin = _time.GetTimestamp();
-        using HttpResponseMessage response = await peer.Transport.Http.SendAsync(request, patience.Token);
+        using HttpResponseMessage response = await peer.Transport.Http.SendAsync(request, timeout.Token);
         byte[] answer = new byte[AnswerBytesMax];
-        await using Stream body = await response.Content.ReadAsStreamAsync(patience.Token);
-        int length = await body.ReadAtLeastAsync(answer, answer.Length, throwOnEndOfStream: false, patience.Token);
+        await using Stream body = await response.Content.ReadAsStreamAsync(timeout.Token);
+        int length = await body.ReadAtLeastAsync(answer, answer.Length, throwOnEndOfStream: false, timeout.Token);
         TimeSpan took = _time.GetElapsedTime(begin);
 
         _smoothed = _smoothed is { } before ? before + ((took - before) * NewShare) : took;

@@ -28,22 +28,23 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
     /// <summary>Runs until stopped.</summary>
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a task: whatever one connection leads to, the next may do better.")]
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await peer.Options.Listening.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await peer.Options.Listening.WaitAsync(cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         peer.Transport.Watch.Add(this);
-        while (!stop.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
             Uri? url = peer.Urls.Pick();
             try
             {
                 if (url is not null)
-                    await DialAndReceiveAsync(url, stop);
+                    await DialAndReceiveAsync(url, cancellationToken);
             }
             catch (Exception fault) when (IsNetworkError(fault))
             {
                 PeerLog.FailedToDial(peer.Log, kind.Name, peer.Id, fault.Message);
-                if (!stop.IsCancellationRequested)
+                if (!cancellationToken.IsCancellationRequested)
                     WarnIfLasting(url!, fault);
                 if (fault.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
                     peer.Transport.Member.ReportRefused(peer.Id);
@@ -53,7 +54,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
                 PeerLog.Faulted(peer.Log, kind.Name, fault);
             }
 
-            await Task.Delay(peer.Options.RedialInterval, _time, stop)
+            await Task.Delay(peer.Options.RedialInterval, _time, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -80,9 +81,9 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
             PeerLog.CannotConnect(peer.Log, peer.Id, PeerUrl.ToText(url), cause);
     }
 
-    private async Task DialAndReceiveAsync(Uri url, CancellationToken stop)
+    private async Task DialAndReceiveAsync(Uri url, CancellationToken cancellationToken)
     {
-        using HttpResponseMessage response = await DialAsync(url, stop);
+        using HttpResponseMessage response = await DialAsync(url, cancellationToken);
         string pod = PeerHeaders.Read(response, PeerHeaders.Pod);
         if (peer.Options.VerifiesProcesses && PodName.Contradicts(pod, url))
             throw new HttpRequestException($"the address now belongs to the pod {pod}");
@@ -98,7 +99,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         PeerLog.EstablishedStream(peer.Log, kind.Name, peer.Id);
         try
         {
-            end = await ReceiveAsync(await response.Content.ReadAsStreamAsync(stop), stop);
+            end = await ReceiveAsync(await response.Content.ReadAsStreamAsync(cancellationToken), cancellationToken);
         }
         catch (Exception fault) when (IsNetworkError(fault))
         {
@@ -108,7 +109,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         {
             peer.Guard.CloseStream();
             peer.Status.SetDown(kind.Incoming, end);
-            if (!stop.IsCancellationRequested)
+            if (!cancellationToken.IsCancellationRequested)
                 PeerLog.LostStream(peer.Log, kind.Name, peer.Id, end);
         }
     }
@@ -116,17 +117,17 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
     private static bool IsNetworkError(Exception fault) =>
         fault is IOException or HttpRequestException or OperationCanceledException;
 
-    private async Task<HttpResponseMessage> DialAsync(Uri url, CancellationToken stop)
+    private async Task<HttpResponseMessage> DialAsync(Uri url, CancellationToken cancellationToken)
     {
         using HttpRequestMessage request = peer.Transport.Http.Create(HttpMethod.Get, url, _path);
         request.Headers.TryAddWithoutValidation(PeerHeaders.To, peer.Id.ToString());
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(peer.Options.DialTimeout + peer.Options.ReadTimeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(peer.Options.DialTimeout + peer.Options.ReadTimeout);
         HttpResponseMessage? response = null;
         try
         {
-            response = await peer.Transport.Http.SendAsync(request, patience.Token);
-            if (await FindFaultAsync(response, patience.Token) is not { } fault)
+            response = await peer.Transport.Http.SendAsync(request, timeout.Token);
+            if (await FindFaultAsync(response, timeout.Token) is not { } fault)
                 return response;
             throw new HttpRequestException(fault);
         }
@@ -139,7 +140,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
     }
 
     /// <summary>Returns the error in the response, or null if the stream was accepted.</summary>
-    private async Task<string?> FindFaultAsync(HttpResponseMessage response, CancellationToken cancelled)
+    private async Task<string?> FindFaultAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         if (!HasStream(response))
             return "unsupported stream type";
@@ -153,7 +154,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
             case HttpStatusCode.NotFound:
                 return $"peer {peer.Id} failed to find local node {peer.Transport.Member.Id}";
             default:
-                string body = await PeerResponseReader.ReadErrorAsync(response, cancelled);
+                string body = await PeerResponseReader.ReadErrorAsync(response, cancellationToken);
                 return $"unhandled http status {(int)response.StatusCode}: {body}";
         }
     }
@@ -168,7 +169,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
     }
 
     /// <summary>Reads until the stream ends and returns the reason.</summary>
-    private async Task<string> ReceiveAsync(Stream stream, CancellationToken stop)
+    private async Task<string> ReceiveAsync(Stream stream, CancellationToken cancellationToken)
     {
         IStreamDecoder decoder = kind.CreateDecoder(peer.Transport.Member.Id, peer.Id);
         var reader = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes));
@@ -176,12 +177,12 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         Volatile.Write(ref _reading, reader);
         try
         {
-            await using CancellationTokenRegistration stopping = stop.Register(reader.CancelPendingRead);
+            await using CancellationTokenRegistration stopping = cancellationToken.Register(reader.CancelPendingRead);
             while (true)
             {
                 ReadResult read = await reader.ReadAsync(CancellationToken.None);
                 if (read.IsCanceled)
-                    return stop.IsCancellationRequested ? "stopped" : "timed out reading from the peer";
+                    return cancellationToken.IsCancellationRequested ? "stopped" : "timed out reading from the peer";
                 Volatile.Write(ref _silentSince, _time.GetTimestamp());
                 ReadOnlySequence<byte> rest = read.Buffer;
                 if (!TryTake(decoder, ref rest))

@@ -8,7 +8,7 @@ namespace Kv.Peers.Outbound;
 /// only while the peer is connected.</summary>
 internal sealed class StreamSender(PeerScope peer, StreamKind kind)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private volatile StreamSession? _session;
     private bool _isClosed;
 
@@ -20,7 +20,7 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
     /// <summary>Serves a peer's connection until it ends. Any previous connection is closed, because the peer only
     /// reconnects if that one has failed.</summary>
     /// <param name="abort">Aborts the connection.</param>
-    public async Task ServeAsync(PipeWriter output, Action abort, Socket? socket, CancellationToken disconnected)
+    public async Task ServeAsync(PipeWriter output, Action abort, Socket? socket, CancellationToken cancellationToken)
     {
         var session = new StreamSession(peer, kind, abort, socket);
 
@@ -28,7 +28,7 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
         peer.Transport.Watch.Add(session);
         try
         {
-            await ServeAsync(session, output, abort, disconnected);
+            await ServeAsync(session, output, abort, cancellationToken);
         }
         finally
         {
@@ -40,7 +40,7 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
     public void Close(string reason)
     {
         StreamSession? session;
-        lock (_gate)
+        lock (_lock)
         {
             _isClosed = true;
             session = _session;
@@ -50,7 +50,7 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
     }
 
     private async Task ServeAsync(
-        StreamSession session, PipeWriter output, Action abort, CancellationToken disconnected)
+        StreamSession session, PipeWriter output, Action abort, CancellationToken cancellationToken)
     {
         if (!TryAttach(session))
         {
@@ -61,7 +61,7 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
         PeerLog.AcceptedStream(peer.Log, kind.Name, peer.Id);
         try
         {
-            await session.RunAsync(output, disconnected);
+            await session.RunAsync(output, cancellationToken);
         }
         finally
         {
@@ -72,7 +72,7 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
     private bool TryAttach(StreamSession session)
     {
         StreamSession? before;
-        lock (_gate)
+        lock (_lock)
         {
             if (_isClosed)
                 return false;
@@ -87,7 +87,7 @@ internal sealed class StreamSender(PeerScope peer, StreamKind kind)
 
     private void Detach(StreamSession session)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_session == session)
             {

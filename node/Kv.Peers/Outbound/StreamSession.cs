@@ -30,13 +30,13 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
 
     /// <summary>Writes until the connection ends or <see cref="Close"/> is called. Unsent messages are dropped.
     /// </summary>
-    public async Task RunAsync(PipeWriter output, CancellationToken disconnected)
+    public async Task RunAsync(PipeWriter output, CancellationToken cancellationToken)
     {
         Message[] batch = [];
         int count = 0;
         try
         {
-            await using CancellationTokenRegistration closing = disconnected.Register(_queue.Close);
+            await using CancellationTokenRegistration closing = cancellationToken.Register(_queue.Close);
             while (true)
             {
                 await _queue.WaitAsync();

@@ -3,7 +3,7 @@ namespace Kv.Peers.Outbound;
 /// <summary>Picks one of a peer's URLs and keeps using it until it fails.</summary>
 internal sealed class UrlPicker
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private Uri[] _urls;
     private int _picked;
 
@@ -13,7 +13,7 @@ internal sealed class UrlPicker
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _urls;
         }
     }
@@ -21,14 +21,14 @@ internal sealed class UrlPicker
     /// <summary>Returns null if the peer has no usable URL.</summary>
     public Uri? Pick()
     {
-        lock (_gate)
+        lock (_lock)
             return _urls.Length == 0 ? null : _urls[_picked];
     }
 
     /// <summary>Moves on from a failed URL, unless another caller has already done so.</summary>
     public void Avoid(Uri failed)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_urls.Length > 0 && ReferenceEquals(_urls[_picked], failed))
                 _picked = (_picked + 1) % _urls.Length;
@@ -38,7 +38,7 @@ internal sealed class UrlPicker
     public void Update(IEnumerable<string> urls)
     {
         Uri[] parsed = Parse(urls);
-        lock (_gate)
+        lock (_lock)
         {
             _urls = parsed;
             _picked = 0;

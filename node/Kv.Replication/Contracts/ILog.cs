@@ -6,7 +6,7 @@ namespace Kv.Replication;
 /// <see cref="ReplicaEvent.Persisted"/>. Batches that are queued together share one fsync.</summary>
 public interface ILog
 {
-    void Persist(RaftBatch turn);
+    void Persist(RaftBatch batch);
 
     /// <summary>Runs a task on the WAL between two writes, such as recording a snapshot or purging segments.</summary>
     void Post(Action<LogWriter> task);

@@ -8,7 +8,7 @@ namespace Kv.Replication;
 /// guarantee durability.</summary>
 public sealed class LogLane : ILog, IDisposable
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly AutoResetEvent _wake = new(false);
     private readonly RaftBatchWriter _writer;
     private readonly Inbox _inbox;
@@ -31,18 +31,18 @@ public sealed class LogLane : ILog, IDisposable
         _thread.Start();
     }
 
-    public void Persist(RaftBatch turn)
+    public void Persist(RaftBatch batch)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            _waiting.Add(turn);
+            _waiting.Add(batch);
             Wake();
         }
     }
 
     public void Post(Action<LogWriter> task)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _tasks.Add(task);
             Wake();
@@ -52,7 +52,7 @@ public sealed class LogLane : ILog, IDisposable
     /// <summary>Writes all queued batches, then closes the WAL cleanly.</summary>
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isStopping = true;
             Wake();
@@ -100,7 +100,7 @@ public sealed class LogLane : ILog, IDisposable
     {
         while (true)
         {
-            lock (_gate)
+            lock (_lock)
             {
                 if (_waiting.Count > 0 || _tasks.Count > 0)
                 {
@@ -125,17 +125,17 @@ public sealed class LogLane : ILog, IDisposable
 
         _observer?.OnWriting(batch);
         bool mustSync = false;
-        foreach (RaftBatch turn in batch)
+        foreach (RaftBatch raftBatch in batch)
         {
-            _writer.Append(turn);
-            mustSync |= turn.Output.MustSync;
+            _writer.Append(raftBatch);
+            mustSync |= raftBatch.Output.MustSync;
         }
 
         // Writes that need no fsync are synced with the next write that does.
         if (mustSync)
             _writer.Log.Sync();
         _observer?.OnWritten(batch);
-        foreach (RaftBatch turn in batch)
-            _inbox.Post(ReplicaEvent.Persisted(turn));
+        foreach (RaftBatch raftBatch in batch)
+            _inbox.Post(ReplicaEvent.Persisted(raftBatch));
     }
 }

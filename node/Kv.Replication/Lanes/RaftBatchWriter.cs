@@ -9,14 +9,14 @@ public sealed class RaftBatchWriter(LogWriter log, SnapshotFiles snapshots)
 {
     public LogWriter Log => log;
 
-    public void Append(RaftBatch turn)
+    public void Append(RaftBatch batch)
     {
-        Output output = turn.Output;
+        Output output = batch.Output;
         if (output.Snapshot is { } snapshot)
             snapshots.RecordReceived(log, snapshot);
         foreach (Entry entry in output.Entries)
             log.AppendEntry((int)entry.Type, entry.Term, entry.Index, entry.Data.Span);
-        if (turn.HardState is { } state)
+        if (batch.HardState is { } state)
             log.AppendState(new LogState(state.Term, state.Vote.Value, state.Commit));
     }
 }

@@ -9,7 +9,7 @@ namespace Kv.Replication;
 /// which ends the process.</summary>
 public sealed class ThreadLane : ILane, IDisposable
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly AutoResetEvent _wake = new(false);
     private readonly Queue<Action> _waiting = new();
     private readonly Action<string, Exception> _onFault;
@@ -26,7 +26,7 @@ public sealed class ThreadLane : ILane, IDisposable
 
     public void Post(Action work)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isStopping)
                 return;
@@ -39,7 +39,7 @@ public sealed class ThreadLane : ILane, IDisposable
     /// the next start.</summary>
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isStopping)
                 return;
@@ -80,7 +80,7 @@ public sealed class ThreadLane : ILane, IDisposable
     {
         while (true)
         {
-            lock (_gate)
+            lock (_lock)
             {
                 if (_waiting.TryDequeue(out work))
                     return true;

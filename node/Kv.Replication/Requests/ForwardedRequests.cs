@@ -7,7 +7,7 @@ namespace Kv.Replication;
 /// and the apply thread removes it. On a leader the table is empty and costs only a counter check.</summary>
 public sealed class ForwardedRequests
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<ulong, Waiter> _waiting = [];
     private int _count;
 
@@ -51,7 +51,7 @@ public sealed class ForwardedRequests
 
     private void Add(ulong id, Waiter waiter)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _waiting[id] = waiter;
             Volatile.Write(ref _count, _waiting.Count);
@@ -60,7 +60,7 @@ public sealed class ForwardedRequests
 
     private bool TryTake(ulong id, out Waiter waiter)
     {
-        lock (_gate)
+        lock (_lock)
         {
             bool isThere = _waiting.Remove(id, out waiter);
             Volatile.Write(ref _count, _waiting.Count);

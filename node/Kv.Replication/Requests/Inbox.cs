@@ -10,7 +10,7 @@ public sealed class Inbox(int requestsMax) : IDisposable
 {
     private const int Initial = 256;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly AutoResetEvent _wake = new(false); // a semaphore would spin first
     private ReplicaEvent[] _filling = new ReplicaEvent[Initial];
     private int _count;
@@ -18,14 +18,14 @@ public sealed class Inbox(int requestsMax) : IDisposable
     private bool _isSleeping;
 
     /// <summary>Posts a client request. Returns false if the queue is full.</summary>
-    public bool TryPost(in ReplicaEvent happened)
+    public bool TryPost(in ReplicaEvent replicaEvent)
     {
         bool wake;
-        lock (_gate)
+        lock (_lock)
         {
             if (_count - _messages >= requestsMax)
                 return false;
-            wake = Add(happened);
+            wake = Add(replicaEvent);
         }
 
         if (wake)
@@ -34,15 +34,15 @@ public sealed class Inbox(int requestsMax) : IDisposable
     }
 
     /// <summary>Posts a peer message. Returns false if too many peer messages are queued.</summary>
-    public bool TryPostMessage(in ReplicaEvent happened)
+    public bool TryPostMessage(in ReplicaEvent replicaEvent)
     {
         bool wake;
-        lock (_gate)
+        lock (_lock)
         {
             if (_messages >= requestsMax)
                 return false;
             _messages++;
-            wake = Add(happened);
+            wake = Add(replicaEvent);
         }
 
         if (wake)
@@ -51,26 +51,26 @@ public sealed class Inbox(int requestsMax) : IDisposable
     }
 
     /// <summary>Posts an event that must not be dropped, ignoring the limits.</summary>
-    public void Post(in ReplicaEvent happened)
+    public void Post(in ReplicaEvent replicaEvent)
     {
         bool wake;
-        lock (_gate)
-            wake = Add(happened);
+        lock (_lock)
+            wake = Add(replicaEvent);
         if (wake)
             _wake.Set();
     }
 
     /// <summary>Takes all queued events, waiting up to the timeout if there are none. The result may be empty, and is
     /// valid until the next call.</summary>
-    public ReadOnlySpan<ReplicaEvent> Take(ref ReplicaEvent[] buffer, TimeSpan patience)
+    public ReadOnlySpan<ReplicaEvent> Take(ref ReplicaEvent[] buffer, TimeSpan timeout)
     {
         bool sleeps;
-        lock (_gate)
+        lock (_lock)
             sleeps = _isSleeping = _count == 0;
         if (sleeps)
-            _ = _wake.WaitOne((int)Math.Ceiling(patience.TotalMilliseconds));
+            _ = _wake.WaitOne((int)Math.Ceiling(timeout.TotalMilliseconds));
 
-        lock (_gate)
+        lock (_lock)
         {
             _isSleeping = false;
             int taken = _count;
@@ -87,11 +87,11 @@ public sealed class Inbox(int requestsMax) : IDisposable
     public void Dispose() => _wake.Dispose();
 
     // Only the first producer that finds the consumer asleep needs to wake it.
-    private bool Add(in ReplicaEvent happened)
+    private bool Add(in ReplicaEvent replicaEvent)
     {
         if (_count == _filling.Length)
             Array.Resize(ref _filling, _filling.Length * 2);
-        _filling[_count++] = happened;
+        _filling[_count++] = replicaEvent;
         bool wake = _isSleeping;
         _isSleeping = false;
         return wake;

@@ -15,7 +15,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
 
     // The longest acceptable queueing time. The request timeout is two election timeouts longer, so a request that
     // queues this long still completes.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentQueue<Proposal> _pool = new();
 
@@ -23,7 +23,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     private long _unappliedRefusals;
 
     /// <summary>Counts and limits the pending writes.</summary>
-    public WriteBacklog Backlog { get; init; } = new(Patience, TimeProvider.System);
+    public WriteBacklog Backlog { get; init; } = new(WaitTimeout, TimeProvider.System);
 
     /// <summary>Limits the memory of responses until their proposals are returned. Null means no limit.</summary>
     public IResponseBudget? Responses { get; init; }

@@ -60,10 +60,10 @@ public readonly record struct ReplicaEvent
     public static ReplicaEvent Transfer(NodeId to) => new(EventKind.Transfer, null, to.Value);
 
     /// <summary>The WAL thread has persisted a batch.</summary>
-    public static ReplicaEvent Persisted(RaftBatch turn) => new(EventKind.Persisted, turn, 0);
+    public static ReplicaEvent Persisted(RaftBatch batch) => new(EventKind.Persisted, batch, 0);
 
     /// <summary>The apply thread has applied a batch.</summary>
-    public static ReplicaEvent Applied(RaftBatch turn) => new(EventKind.Applied, turn, 0);
+    public static ReplicaEvent Applied(RaftBatch batch) => new(EventKind.Applied, batch, 0);
 
     /// <summary>The apply thread has applied a membership change. Posted before the change's batch is reported as
     /// applied.</summary>

@@ -9,8 +9,8 @@ namespace Kv.Replication;
 ///   backlog limit = max(AlwaysMax, writes per second * patience)
 /// </code>
 /// Thread-safe. A request costs two interlocked additions.</summary>
-/// <param name="patience">How long a request may wait for its result.</param>
-public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
+/// <param name="timeout">How long a request may wait for its result.</param>
+public sealed class WriteBacklog(TimeSpan timeout, TimeProvider time)
 {
     /// <summary>This many requests may be pending regardless of throughput.</summary>
     public const long AlwaysMax = 20_000;
@@ -29,7 +29,7 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
     // sharply.
     private const double Remembered = 0.8;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private Cells _cells;
     private long _lastEnded;
     private long _lastLook = time.GetTimestamp();
@@ -43,7 +43,7 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
     public long Refused => Interlocked.Read(ref _refused);
 
     /// <summary>The current backlog limit.</summary>
-    public long WaitingMax => Math.Max(AlwaysMax, (long)(Volatile.Read(ref _perSecond) * patience.TotalSeconds));
+    public long WaitingMax => Math.Max(AlwaysMax, (long)(Volatile.Read(ref _perSecond) * timeout.TotalSeconds));
 
     /// <summary>Whether the backlog is large and is making progress. A stalled backlog does not count, because
     /// backpressure would then block other requests indefinitely.</summary>
@@ -76,7 +76,7 @@ public sealed class WriteBacklog(TimeSpan patience, TimeProvider time)
 
     private void SampleThroughput(long ended)
     {
-        lock (_gate)
+        lock (_lock)
         {
             long now = time.GetTimestamp();
             TimeSpan span = time.GetElapsedTime(_lastLook, now);

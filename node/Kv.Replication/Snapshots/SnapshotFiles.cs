@@ -84,11 +84,12 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         Message message, [NotNullWhen(true)] out Message? admitted, [NotNullWhen(false)] out string? finding)
     {
         admitted = null;
-        ulong told = message.Snapshot!.Id.Index;
+        ulong reported = message.Snapshot!.Id.Index;
         Snapshot found;
         try
         {
-            (found, finding) = StoreSnapshot.Read(disk, files.ReceivedPageFile(told), store => Judge(message, store));
+            (found, finding) =
+                StoreSnapshot.Read(disk, files.ReceivedPageFile(reported), store => Judge(message, store));
         }
         catch (CorruptDataException damage)
         {
@@ -98,9 +99,9 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
 
         if (finding is not null)
             return false;
-        if (found.Id.Index != told)
+        if (found.Id.Index != reported)
         {
-            disk.Rename(files.ReceivedPageFile(told), files.ReceivedPageFile(found.Id.Index));
+            disk.Rename(files.ReceivedPageFile(reported), files.ReceivedPageFile(found.Id.Index));
             disk.SyncDirectory(files.Snapshots);
         }
 
@@ -110,31 +111,31 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
 
     private static (Snapshot Found, string? Finding) Judge(Message message, StoreSnapshot store)
     {
-        Snapshot told = message.Snapshot!;
-        if (store.Index < told.Id.Index)
-            return (told, Mismatch(store.Index, told.Id.Index));
-        bool isFurther = store.Index > told.Id.Index && store.Term > 0 && store.Term <= message.Term;
+        Snapshot snapshot = message.Snapshot!;
+        if (store.Index < snapshot.Id.Index)
+            return (snapshot, Mismatch(store.Index, snapshot.Id.Index));
+        bool isFurther = store.Index > snapshot.Id.Index && store.Term > 0 && store.Term <= message.Term;
         if (!isFurther)
-            return (told, null);
-        if (LaterConf(told.Conf, store) is not { } conf)
+            return (snapshot, null);
+        if (LaterConf(snapshot.Conf, store) is not { } conf)
         {
-            return (told, "the membership changed while the snapshot was taken, and the records of it in the "
+            return (snapshot, "the membership changed while the snapshot was taken, and the records of it in the "
                 + "database file disagree; the leader will send another snapshot");
         }
 
-        MemberList members = MembershipRecovery.After(told, conf, store.Members);
+        MemberList members = MembershipRecovery.After(snapshot, conf, store.Members);
         return (new Snapshot(new EntryId(store.Term, store.Index), conf, members.ToV2StoreJson()), null);
     }
 
     // Returns the membership at the database file's index, if the message describes an earlier one. The file has two
     // membership records, and older etcd versions may have left either one wrong; see MembershipRecovery.
-    private static ConfState? LaterConf(ConfState told, StoreSnapshot store)
+    private static ConfState? LaterConf(ConfState reported, StoreSnapshot store)
     {
-        ConfState stored = ConfStates.Stored(store) ?? told;
+        ConfState stored = ConfStates.Stored(store) ?? reported;
         ConfState listed = ConfStates.Listed(store);
-        if (stored.Equals(told) || stored.IsJoint || ConfStates.HaveSameMembers(stored, listed))
+        if (stored.Equals(reported) || stored.IsJoint || ConfStates.HaveSameMembers(stored, listed))
             return stored;
-        return ConfStates.HaveSameMembers(told, listed) ? told : null;
+        return ConfStates.HaveSameMembers(reported, listed) ? reported : null;
     }
 
     /// <summary>Durably renames the received database file over the current one. Open handles to the old file stay

@@ -18,34 +18,35 @@ internal static class ClusterJoin
     private static readonly TimeSpan NewClusterTimeout = TimeSpan.FromSeconds(1);
 
     // How long a join is retried. The others may be restarting, or may not accept this member's new address yet.
-    private static readonly TimeSpan JoinPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(30);
 
     // How long a member may take to apply this member's addition. A wrong --initial-cluster is reported after this.
-    private static readonly TimeSpan AdditionPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AdditionTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Runs the bootstrap checks. Returns the cluster to join, or null if the cluster is new.</summary>
     /// <exception cref="BootstrapException">The member cannot start with the given flags.</exception>
     public static async Task<JoinedCluster?> DiscoverAsync(
-        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancellationToken)
     {
         if (!configuration.Bootstrap.IsNewCluster)
-            return await FetchAsync(configuration, peers, cancelled);
+            return await FetchAsync(configuration, peers, cancellationToken);
         IReadOnlyList<NodeUrl> advertised = configuration.Member.AdvertisePeerUrls;
-        if (await InitialCluster.CompareAsync(Own(configuration), advertised, cancelled) is { } mismatch)
+        if (await InitialCluster.CompareAsync(Own(configuration), advertised, cancellationToken) is { } mismatch)
             throw new BootstrapException(mismatch);
-        await RequireNewAsync(configuration, peers, cancelled);
+        await RequireNewAsync(configuration, peers, cancellationToken);
         return null;
     }
 
     /// <summary>Fetches the member list of the existing cluster and finds this member in it by its peer URLs.
     /// </summary>
     private static async Task<JoinedCluster> FetchAsync(
-        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancellationToken)
     {
         BootstrapSettings bootstrap = configuration.Bootstrap;
-        (ulong clusterId, IReadOnlyList<ClusterMember> members) = await AwaitListAsync(configuration, peers, cancelled);
+        (ulong clusterId, IReadOnlyList<ClusterMember> members) =
+            await AwaitListAsync(configuration, peers, cancellationToken);
         if (members.Count != bootstrap.Members.Count)
         {
             throw new BootstrapException(
@@ -53,12 +54,13 @@ internal static class ClusterJoin
                 + $"{bootstrap.Members.Count} members, the cluster has {members.Count}");
         }
 
-        ClusterMember self = (await MatchAsync(bootstrap.Members, members, cancelled))[configuration.Member.Name];
+        ClusterMember self =
+            (await MatchAsync(bootstrap.Members, members, cancellationToken))[configuration.Member.Name];
         ClusterMember[] others = [.. members.Where(member => member.Id != self.Id)];
         long start = Stopwatch.GetTimestamp();
-        while (!await TryCheckVersionsAsync(configuration.Member.AnnouncedVersion, others, peers, cancelled))
+        while (!await TryCheckVersionsAsync(configuration.Member.AnnouncedVersion, others, peers, cancellationToken))
         {
-            if (!await PauseAsync(start, JoinPatience, cancelled))
+            if (!await PauseAsync(start, JoinTimeout, cancellationToken))
                 throw new BootstrapException("incompatible with current running cluster: no member reports a version");
         }
 
@@ -68,7 +70,7 @@ internal static class ClusterJoin
     /// <summary>Asks until a member returns a list as long as --initial-cluster, or returns another list in the end.
     /// </summary>
     private static async Task<(ulong ClusterId, IReadOnlyList<ClusterMember> Members)> AwaitListAsync(
-        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancellationToken)
     {
         string[] urls = [.. OtherUrls(configuration)];
         (ulong, IReadOnlyList<ClusterMember> Members)? last = null;
@@ -77,12 +79,13 @@ internal static class ClusterJoin
         do
         {
             bool hadList = last is not null;
-            if (await PeerClient.TryEachUrlAsync(urls, RequestTimeout, AskAsync, cancelled) is { } found)
+            if (await PeerClient.TryEachUrlAsync(urls, RequestTimeout, AskAsync, cancellationToken) is { } found)
                 return found;
             if (!hadList && last is not null)
                 start = Stopwatch.GetTimestamp();
         }
-        while (urls.Length > 0 && await PauseAsync(start, last is null ? JoinPatience : AdditionPatience, cancelled));
+        while (urls.Length > 0
+            && await PauseAsync(start, last is null ? JoinTimeout : AdditionTimeout, cancellationToken));
         return last ?? throw new BootstrapException(
             "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs: "
             + cause);
@@ -104,31 +107,32 @@ internal static class ClusterJoin
     }
 
     // Waits before the next attempt. Returns false if the time is up.
-    private static async Task<bool> PauseAsync(long start, TimeSpan patience, CancellationToken cancelled)
+    private static async Task<bool> PauseAsync(long start, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (Stopwatch.GetElapsedTime(start) >= patience)
+        if (Stopwatch.GetElapsedTime(start) >= timeout)
             return false;
-        await Task.Delay(RetryInterval, TimeProvider.System, cancelled);
+        await Task.Delay(RetryInterval, TimeProvider.System, cancellationToken);
         return true;
     }
 
     /// <summary>Requires that no reported cluster version is too old or too new for this member. Returns false if no
     /// member reports one.</summary>
     private static async Task<bool> TryCheckVersionsAsync(
-        string announced, IEnumerable<ClusterMember> others, PeerClient peers, CancellationToken cancelled)
+        string announced, IEnumerable<ClusterMember> others, PeerClient peers, CancellationToken cancellationToken)
     {
         if (!PeerVersion.TryParse(announced, out PeerVersion own))
             return true;
         bool isSaid = false;
         foreach (ClusterMember member in others)
         {
-            PeerVersion? said = await peers.AskVersionAsync(
-                member, RequestTimeout, static versions => versions.Cluster, cancelled);
-            if (said is not { } cluster)
+            PeerVersion? reported = await peers.AskVersionAsync(
+                member, RequestTimeout, static versions => versions.Cluster, cancellationToken);
+            if (reported is not { } cluster)
                 continue;
             isSaid = true;
             bool isTooLate = cluster > own &&
-                !(cluster == own with { Minor = own.Minor + 1 } && await IsDowngradingAsync(member, peers, cancelled));
+                !(cluster == own with { Minor = own.Minor + 1 }
+                    && await IsDowngradingAsync(member, peers, cancellationToken));
             if (cluster < PeerVersion.Oldest || isTooLate)
                 throw new BootstrapException("incompatible with current running cluster");
         }
@@ -138,21 +142,21 @@ internal static class ClusterJoin
 
     // Whether a downgrade to the previous minor version is enabled.
     private static async Task<bool> IsDowngradingAsync(
-        ClusterMember member, PeerClient peers, CancellationToken cancelled) =>
+        ClusterMember member, PeerClient peers, CancellationToken cancellationToken) =>
         await PeerClient.TryEachUrlAsync<bool>(
             member.PeerUrls,
             RequestTimeout,
             async (url, limit) => await peers.IsDowngradeEnabledAsync(url, limit),
-            cancelled) ?? false;
+            cancellationToken) ?? false;
 
     /// <summary>Checks that this member has not already run in the cluster and lost its data. It would have forgotten
     /// its votes and the entries it acknowledged.</summary>
     private static async Task RequireNewAsync(
-        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled)
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancellationToken)
     {
         if (configuration.Bootstrap.Members.Count < 2)
             return;
-        if (await AskOthersAsync(configuration, peers, cancelled) is not { } found)
+        if (await AskOthersAsync(configuration, peers, cancellationToken) is not { } found)
             return;
 
         // The ID depends on the token. With another token this is another cluster, even if the URLs are the same.
@@ -163,12 +167,12 @@ internal static class ClusterJoin
     }
 
     private static Task<(ulong ClusterId, IReadOnlyList<ClusterMember> Members)?> AskOthersAsync(
-        NodeConfiguration configuration, PeerClient peers, CancellationToken cancelled) =>
+        NodeConfiguration configuration, PeerClient peers, CancellationToken cancellationToken) =>
         PeerClient.TryEachUrlAsync<(ulong, IReadOnlyList<ClusterMember>)>(
             OtherUrls(configuration),
             NewClusterTimeout,
             async (url, limit) => await peers.GetMembersAsync(url, limit),
-            cancelled);
+            cancellationToken);
 
     private static IEnumerable<string> OtherUrls(NodeConfiguration configuration) => configuration.Bootstrap.Members
         .Where(member => member != Own(configuration))
@@ -178,7 +182,7 @@ internal static class ClusterJoin
     /// <summary>Pairs each name in --initial-cluster with one member of the cluster, by peer URLs: a member that has
     /// not started yet has no name in the cluster.</summary>
     private static async Task<Dictionary<string, ClusterMember>> MatchAsync(
-        IReadOnlyList<InitialMember> listed, IReadOnlyList<ClusterMember> members, CancellationToken cancelled)
+        IReadOnlyList<InitialMember> listed, IReadOnlyList<ClusterMember> members, CancellationToken cancellationToken)
     {
         var matched = new Dictionary<string, ClusterMember>(StringComparer.Ordinal);
         List<InitialMember> entries = [.. listed];
@@ -187,7 +191,7 @@ internal static class ClusterJoin
         // Equal text comes first, so that a member that is down needs no DNS record.
         Match(new PeerAddresses());
         Match(await PeerAddresses.ResolveAsync(
-            [.. entries.SelectMany(entry => entry.PeerUrls), .. unmatched.SelectMany(UrlsOf)], cancelled));
+            [.. entries.SelectMany(entry => entry.PeerUrls), .. unmatched.SelectMany(UrlsOf)], cancellationToken));
         return unmatched is not [ClusterMember other, ..]
             ? matched
             : throw new BootstrapException(

@@ -37,7 +37,7 @@ internal sealed class OpenedMember : IDisposable
     public ulong ClusterId => Log.Contents.Metadata.ClusterId;
 
     /// <summary>Opens the member in the data directory, or creates a new one there.</summary>
-    /// <param name="found">The existing WAL, if the member has run before.</param>
+    /// <param name="logSummary">The existing WAL, if the member has run before.</param>
     /// <param name="joined">The existing cluster that a new member joins; null for a new cluster.</param>
     /// <exception cref="CorruptDataException">The files are damaged or inconsistent with each other.</exception>
     /// <exception cref="BootstrapException">The files contain API v2 keys.</exception>
@@ -45,35 +45,35 @@ internal sealed class OpenedMember : IDisposable
     public static OpenedMember Open(
         IDisk disk,
         NodeConfiguration configuration,
-        LogSummary? found,
+        LogSummary? logSummary,
         JoinedCluster? joined,
         ITokens tokens,
         MemberLanes lanes,
-        NodeDiagnostics observation)
+        NodeDiagnostics diagnostics)
     {
-        var logOptions = new LogOptions(Observer: new LogObserver(observation.Metrics.Disk, observation.Log));
+        var logOptions = new LogOptions(Observer: new LogObserver(diagnostics.Metrics.Disk, diagnostics.Log));
         StorageSettings storage = configuration.Storage;
         MemberFiles files = storage.Files;
-        LogSummary summary = found ?? CreateLog(disk, files, configuration, joined, logOptions);
+        LogSummary summary = logSummary ?? CreateLog(disk, files, configuration, joined, logOptions);
         long start = TimeProvider.System.GetTimestamp();
         var options = new BackendOptions
         {
             CommitLane = lanes.Commit,
-            Pages = new PageFileOptions { Observer = new CommitObserver(observation.Metrics.Disk) },
+            Pages = new PageFileOptions { Observer = new CommitObserver(diagnostics.Metrics.Disk) },
             BatchInterval = storage.BatchInterval,
             BatchOperationsMax = storage.BatchOperationsMax,
         };
         var backend = Backend.Open(disk, files.PageFile, MemoryLimits.Fit(options, MemoryLimits.MemoryBytes));
-        Logging.Log.OpenedBackend(observation.Log, files.PageFile, TimeProvider.System.GetElapsedTime(start));
+        Logging.Log.OpenedBackend(diagnostics.Log, files.PageFile, TimeProvider.System.GetElapsedTime(start));
         OpenedLog opened = MemberLog.Open(disk, files, summary, backend, logOptions);
         new V2KeysGuard(configuration.Bootstrap.DropsV2Keys).RequireNone(opened.V2Keys, files.Root);
         if (opened.Repairs.Count > 0)
-            Logging.Log.RepairedMembers(observation.Log, files.PageFile, opened.Repairs);
+            Logging.Log.RepairedMembers(diagnostics.Log, files.PageFile, opened.Repairs);
         if (opened.Contents.TornTail is { } torn)
-            Logging.Log.RepairedLog(observation.Log, torn.Place.ToString(), torn.Place.Offset);
-        if (found is not null && configuration.Bootstrap.ForcesNewCluster)
-            opened = ForceAlone(opened, backend, configuration, observation);
-        StoreParts store = OpenStore(configuration, backend, tokens, lanes, observation);
+            Logging.Log.RepairedLog(diagnostics.Log, torn.Place.ToString(), torn.Place.Offset);
+        if (logSummary is not null && configuration.Bootstrap.ForcesNewCluster)
+            opened = ForceAlone(opened, backend, configuration, diagnostics);
+        StoreParts store = OpenStore(configuration, backend, tokens, lanes, diagnostics);
         return new OpenedMember(files, lanes, opened, store) { Disk = disk.Activity };
     }
 
@@ -95,14 +95,14 @@ internal sealed class OpenedMember : IDisposable
     }
 
     private static OpenedLog ForceAlone(
-        OpenedLog opened, Backend backend, NodeConfiguration configuration, NodeDiagnostics observation)
+        OpenedLog opened, Backend backend, NodeConfiguration configuration, NodeDiagnostics diagnostics)
     {
         var members = new MembershipStore(backend);
         string[] peerUrls = [.. configuration.Member.AdvertisePeerUrls.Select(url => url.ToString())];
         OpenedLog forced = ForcedCluster.Make(opened, members, peerUrls);
         LogMetadata metadata = opened.Contents.Metadata;
         Logging.Log.ForcedAlone(
-            observation.Log,
+            diagnostics.Log,
             MemberIds.ToText(metadata.NodeId),
             MemberIds.ToText(metadata.ClusterId),
             forced.State.HardState.Commit);
@@ -114,7 +114,7 @@ internal sealed class OpenedMember : IDisposable
         Backend backend,
         ITokens tokens,
         MemberLanes lanes,
-        NodeDiagnostics observation)
+        NodeDiagnostics diagnostics)
     {
         long start = TimeProvider.System.GetTimestamp();
         var leases = new LeaseStore(backend, MinimalLease(configuration.Timing));
@@ -122,13 +122,13 @@ internal sealed class OpenedMember : IDisposable
         {
             StepRows = configuration.Compaction.BatchRevisions,
             Observer = new CompactionObserver(
-                observation.Metrics.Mvcc.Compaction, backend, TimeProvider.System, observation.Log),
+                diagnostics.Metrics.Mvcc.Compaction, backend, TimeProvider.System, diagnostics.Log),
         };
         var paced = new PacedLane(lanes.Compaction, TimeProvider.System, pause => Thread.Sleep(pause));
         var kv = MvccStore.Open(backend, leases, paced, compactions);
         kv.AnswerBytesMax = MemoryLimits.AnswerBytesMax;
-        Logging.Log.RestoredStore(observation.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));
-        Logging.Log.RestoredIndex(observation.Log, backend.ConsistentIndex);
+        Logging.Log.RestoredStore(diagnostics.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));
+        Logging.Log.RestoredIndex(diagnostics.Log, backend.ConsistentIndex);
         return new StoreParts(
             backend,
             kv,

@@ -15,7 +15,7 @@ internal sealed class AuthGrpcService(
     RequestProposer log,
     LinearizableReads reads,
     AuthStore auth,
-    Authorizer gate,
+    Authorizer authorizer,
     ResponseHeaders headers,
     UserLogins logins) : Auth.AuthBase
 {
@@ -33,7 +33,7 @@ internal sealed class AuthGrpcService(
 
     public override Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
     {
-        gate.Identify(context); // no token is required, but an invalid one is rejected
+        authorizer.Identify(context); // no token is required, but an invalid one is rejected
         return Task.FromResult(new AuthStatusResponse
         {
             Header = headers.Now(),
@@ -80,9 +80,9 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthUserGetResponse> UserGet(AuthUserGetRequest request, ServerCallContext context)
     {
         await reads.ConfirmAsync();
-        Caller caller = gate.Identify(context);
+        Caller caller = authorizer.Identify(context);
         if (caller.UserName != request.Name || caller.UserName.Length == 0)
-            gate.RequireRoot(context);
+            authorizer.RequireRoot(context);
         if (!auth.TryGetUser(request.Name, out User? user))
             throw GrpcErrors.ToException(KvError.UserNotFound);
         return new AuthUserGetResponse { Header = headers.Now(), Roles = { user.Roles } };
@@ -91,7 +91,7 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthUserListResponse> UserList(AuthUserListRequest request, ServerCallContext context)
     {
         await reads.ConfirmAsync();
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         return new AuthUserListResponse { Header = headers.Now(), Users = { auth.UserNames } };
     }
 
@@ -140,10 +140,10 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthRoleGetResponse> RoleGet(AuthRoleGetRequest request, ServerCallContext context)
     {
         await reads.ConfirmAsync();
-        Caller caller = gate.Identify(context);
+        Caller caller = authorizer.Identify(context);
         bool isOwn = auth.TryGetUser(caller.UserName, out User? user) && user.Roles.Contains(request.Role);
         if (!isOwn)
-            gate.RequireRoot(context);
+            authorizer.RequireRoot(context);
         if (!auth.TryGetRole(request.Role, out Role? role))
             throw GrpcErrors.ToException(KvError.RoleNotFound);
 
@@ -158,7 +158,7 @@ internal sealed class AuthGrpcService(
     public override async Task<AuthRoleListResponse> RoleList(AuthRoleListRequest request, ServerCallContext context)
     {
         await reads.ConfirmAsync();
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         return new AuthRoleListResponse { Header = headers.Now(), Roles = { auth.RoleNames } };
     }
 
@@ -190,13 +190,13 @@ internal sealed class AuthGrpcService(
         RangeEnd = ByteString.CopyFrom(0),
     };
 
-    private async Task CheckPasswordAsync(string name, string password, CancellationToken cancelled)
+    private async Task CheckPasswordAsync(string name, string password, CancellationToken cancellationToken)
     {
         bool isUser = auth.TryGetUser(name, out User? user);
         if (isUser && user!.Options is { NoPassword: true })
             throw GrpcErrors.ToException(KvError.PasswordGivenForNoPasswordUser);
         string? hash = isUser && !user!.Password.IsEmpty ? user.Password.ToStringUtf8() : null;
-        if (!await logins.Passwords.VerifyPasswordAsync(password, hash, cancelled))
+        if (!await logins.Passwords.VerifyPasswordAsync(password, hash, cancellationToken))
             throw GrpcErrors.ToException(KvError.AuthFailed);
     }
 
@@ -222,6 +222,6 @@ internal sealed class AuthGrpcService(
     private async Task<Caller> RequireRootAsync(ServerCallContext context)
     {
         await reads.ConfirmAsync();
-        return gate.RequireRoot(context);
+        return authorizer.RequireRoot(context);
     }
 }

@@ -13,7 +13,7 @@ internal sealed class ClusterGrpcService(
     MembershipStore members,
     Reconfiguration reconfiguration,
     LinearizableReads reads,
-    Authorizer gate,
+    Authorizer authorizer,
     ResponseHeaders headers,
     TimeProvider time) : Cluster.ClusterBase
 {
@@ -21,13 +21,13 @@ internal sealed class ClusterGrpcService(
     {
         if (request.Linearizable)
             await reads.ConfirmAsync();
-        gate.RequireUser(context);
+        authorizer.RequireUser(context);
         return new MemberListResponse { Header = headers.WithoutRevision(), Members = { All() } };
     }
 
     public override async Task<MemberAddResponse> MemberAdd(MemberAddRequest request, ServerCallContext context)
     {
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         string[] urls = [.. request.PeerURLs.Order(StringComparer.Ordinal)];
         if (urls.Length == 0 || !Array.TrueForAll(urls, IsPeerUrl))
             throw GrpcErrors.ToException(KvError.MemberBadUrls);
@@ -46,7 +46,7 @@ internal sealed class ClusterGrpcService(
     public override async Task<MemberRemoveResponse> MemberRemove(
         MemberRemoveRequest request, ServerCallContext context)
     {
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         await reconfiguration.RemoveAsync(request.ID);
         return new MemberRemoveResponse { Header = headers.WithoutRevision(), Members = { All() } };
     }
@@ -54,7 +54,7 @@ internal sealed class ClusterGrpcService(
     public override async Task<MemberUpdateResponse> MemberUpdate(
         MemberUpdateRequest request, ServerCallContext context)
     {
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         await reconfiguration.UpdateAsync(request.ID, [.. request.PeerURLs]);
         return new MemberUpdateResponse { Header = headers.WithoutRevision(), Members = { All() } };
     }
@@ -62,7 +62,7 @@ internal sealed class ClusterGrpcService(
     public override async Task<MemberPromoteResponse> MemberPromote(
         MemberPromoteRequest request, ServerCallContext context)
     {
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         await reconfiguration.PromoteAsync(
             request.ID, Authorizer.TokenOf(context) ?? "", context.CancellationToken);
         return new MemberPromoteResponse { Header = headers.WithoutRevision(), Members = { All() } };

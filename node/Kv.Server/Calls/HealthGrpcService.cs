@@ -32,10 +32,10 @@ internal sealed class HealthGrpcService : Health.HealthBase
     private static HealthCheckResponse Serving() =>
         new() { Status = HealthCheckResponse.Types.ServingStatus.Serving };
 
-    private static async Task UntilCancelledAsync(CancellationToken cancelled)
+    private static async Task UntilCancelledAsync(CancellationToken cancellationToken)
     {
         var ended = new TaskCompletionSource();
-        using (cancelled.Register(ended.SetResult))
+        using (cancellationToken.Register(ended.SetResult))
             await ended.Task;
     }
 }

@@ -11,7 +11,7 @@ namespace Kv.Server.Calls;
 /// <summary>Handles KV.Compact. The request goes through the Raft log, and each member then compacts in the background.
 /// </summary>
 internal sealed class KvCompactHandler(
-    RequestProposer log, StoreMaintenance upkeep, Authorizer gate, ResponseHeaders headers)
+    RequestProposer log, StoreMaintenance maintenance, Authorizer authorizer, ResponseHeaders headers)
 {
     private static readonly Method<CompactionRequest, CompactionResponse> Compact = new(
         MethodType.Unary,
@@ -27,7 +27,7 @@ internal sealed class KvCompactHandler(
 
     private async Task<CompactionResponse> AnswerAsync(CompactionRequest request, ServerCallContext context)
     {
-        Caller caller = gate.RequireRoot(context);
+        Caller caller = authorizer.RequireRoot(context);
         long revision;
         try
         {
@@ -37,12 +37,12 @@ internal sealed class KvCompactHandler(
         {
             // As in etcd, a repeated physical compaction returns its error only after the earlier compaction has
             // finished.
-            await upkeep.UntilCompactedAsync(request.Revision, context.CancellationToken);
+            await maintenance.UntilCompactedAsync(request.Revision, context.CancellationToken);
             throw;
         }
 
         if (request.Physical)
-            await upkeep.UntilCompactedAsync(request.Revision, context.CancellationToken);
+            await maintenance.UntilCompactedAsync(request.Revision, context.CancellationToken);
         return new CompactionResponse { Header = headers.At(revision) };
     }
 }

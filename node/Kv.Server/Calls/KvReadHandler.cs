@@ -20,7 +20,7 @@ namespace Kv.Server.Calls;
 internal sealed class KvReadHandler(
     MvccStore store,
     LinearizableReads reads,
-    Authorizer gate,
+    Authorizer authorizer,
     AuthStore auth,
     ResponseHeaders headers,
     LearnerRule learner,
@@ -57,7 +57,7 @@ internal sealed class KvReadHandler(
         if (ReadCost.IsLong(store, range.Range))
             return WaitAndAnswerAsync(round: null, request.ToArray(), call, reply);
 
-        using Activity? span = ReadSpan.Begin(ReadSpan.Range, range.IsSerializable);
+        using Activity? span = ReadTracing.Begin(ReadTracing.Range, range.IsSerializable);
         return Answer(body, call, reply, span);
     }
 
@@ -65,7 +65,7 @@ internal sealed class KvReadHandler(
     public async ValueTask<Status> TxnAsync(ReadOnlyMemory<byte> request, GrpcCall call, MessageWriter reply)
     {
         bool isSerializable = RequestChecks.IsSerializable(request.Span);
-        using Activity? span = ReadSpan.Begin(ReadSpan.Txn, isSerializable);
+        using Activity? span = ReadTracing.Begin(ReadTracing.Txn, isSerializable);
         if (!isSerializable)
             await reads.ConfirmAsync();
         if (!ReadCost.IsLongTxn(store, request.Span))
@@ -90,18 +90,18 @@ internal sealed class KvReadHandler(
         var built = new ResponseBuffer(Responses);
         try
         {
-            KvError error = gate.Identify(call, out Caller caller);
+            KvError error = authorizer.Identify(call, out Caller caller);
             if (error == KvError.None)
-                error = gate.CheckTxn(caller, request);
+                error = authorizer.CheckTxn(caller, request);
             int ranges = 0;
             if (error == KvError.None)
                 error = store.ReadTxn(request, headers.ForReply(), built, out ranges);
 
             // An empty transaction succeeds even for an anonymous caller.
             error = error == KvError.None && caller.IsAnonymous
-                ? gate.CheckTxn(caller, request)
+                ? authorizer.CheckTxn(caller, request)
                 : Recheck(caller, error);
-            ReadSpan.End(span, error);
+            ReadTracing.End(span, error);
             observer.OnTxn(call, error, ranges);
             return error == KvError.None
                 ? BuiltResponse.SendAsync(built, call, reply)
@@ -142,7 +142,7 @@ internal sealed class KvReadHandler(
     private async ValueTask<Status> WaitAndAnswerAsync(
         ReadRound? round, byte[] request, GrpcCall call, MessageWriter reply)
     {
-        using Activity? span = ReadSpan.Begin(ReadSpan.Range, IsSerializable(request));
+        using Activity? span = ReadTracing.Begin(ReadTracing.Range, IsSerializable(request));
         if (round is not null)
             await LinearizableReads.WaitAsync(round);
         if (!IsLong(request))
@@ -159,7 +159,7 @@ internal sealed class KvReadHandler(
         KvError error = CheckRange(call, request, out Caller caller);
         if (error != KvError.None)
         {
-            ReadSpan.End(span, error);
+            ReadTracing.End(span, error);
             return new ValueTask<Status>(GrpcErrors.ToStatus(error));
         }
 
@@ -170,7 +170,7 @@ internal sealed class KvReadHandler(
             error = KvError.Overloaded;
         if (error == KvError.None && isWhole)
             answer.WriteTo(reply);
-        ReadSpan.End(span, error, answer.EncodedBytes);
+        ReadTracing.End(span, error, answer.EncodedBytes);
         observer.OnRange(call, error, answer.EncodedBytes);
         if (error == KvError.None && !isWhole)
             return StreamWholeAsync(answer, reply);
@@ -208,7 +208,7 @@ internal sealed class KvReadHandler(
     {
         GrpcErrors.ThrowIfRefused(RequestChecks.RangeStream(request));
         bool isSerializable = IsSerializable(request);
-        using Activity? span = ReadSpan.Begin(ReadSpan.RangeStream, isSerializable);
+        using Activity? span = ReadTracing.Begin(ReadTracing.RangeStream, isSerializable);
         if (!isSerializable)
             await reads.ConfirmAsync();
         GrpcErrors.ThrowIfRefused(CheckRange(context, request, out Caller caller));
@@ -246,18 +246,18 @@ internal sealed class KvReadHandler(
 
     private KvError CheckRange(ServerCallContext call, ReadOnlySpan<byte> request, out Caller caller)
     {
-        KvError error = gate.Identify(call, out caller);
-        if (error != KvError.None || gate.IsAuthDisabled)
+        KvError error = authorizer.Identify(call, out caller);
+        if (error != KvError.None || authorizer.IsAuthDisabled)
             return error;
         RangeRequestView.TryRead(request, out RangeRequestView range);
-        return gate.CheckRead(caller, range.Key, range.RangeEnd);
+        return authorizer.CheckRead(caller, range.Key, range.RangeEnd);
     }
 
     // Permissions may have changed during the read. An anonymous caller gets here only if auth was enabled during the
     // read.
     private KvError Recheck(Caller caller, KvError error)
     {
-        if (error != KvError.None || gate.IsAuthDisabled)
+        if (error != KvError.None || authorizer.IsAuthDisabled)
             return error;
         if (caller.IsAnonymous)
             return KvError.UserEmpty;

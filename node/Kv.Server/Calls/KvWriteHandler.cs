@@ -19,7 +19,7 @@ namespace Kv.Server.Calls;
 /// allocation. As in etcd, validation errors are reported before authentication errors.</summary>
 internal sealed class KvWriteHandler(
     Proposer proposer,
-    Authorizer gate,
+    Authorizer authorizer,
     Quota quota,
     StoreParts store,
     DeletionGuard deletions,
@@ -35,7 +35,7 @@ internal sealed class KvWriteHandler(
     {
         if (call.WaitedFor is Proposal done)
             return AnswerAsync(done, done.Error, _puts, call, reply);
-        KvError unknown = gate.Identify(call, out Caller caller);
+        KvError unknown = authorizer.Identify(call, out Caller caller);
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(LoggedRequest.PutField, request, id, caller.UserName, caller.AuthRevision);
         ReadOnlySpan<byte> body = entry.AsSpan(LoggedRequest.BodyRangeOf(entry));
@@ -51,7 +51,7 @@ internal sealed class KvWriteHandler(
     {
         if (call.WaitedFor is Proposal done)
             return AnswerAsync(done, done.Error, _deletes, call, reply);
-        KvError unknown = gate.Identify(call, out Caller caller);
+        KvError unknown = authorizer.Identify(call, out Caller caller);
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(
             LoggedRequest.DeleteRangeField, request, id, caller.UserName, caller.AuthRevision);
@@ -68,7 +68,7 @@ internal sealed class KvWriteHandler(
     {
         if (call.WaitedFor is Proposal done)
             return AnswerAsync(done, done.Error, _txns, call, reply);
-        KvError unknown = gate.Identify(call, out Caller caller);
+        KvError unknown = authorizer.Identify(call, out Caller caller);
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(LoggedRequest.TxnField, request, id, caller.UserName, caller.AuthRevision);
         ReadOnlyMemory<byte> body = entry.AsMemory(LoggedRequest.BodyRangeOf(entry));

@@ -13,18 +13,18 @@ namespace Kv.Server.Calls;
 /// <summary>The Lease service. Grants and revocations go through the Raft log. Only the leader knows a lease's
 /// remaining TTL.</summary>
 internal sealed class LeaseGrpcService(
-    LeaseStore book,
-    LeaseExpiryTracker clock,
-    LeaseTtlHandler desk,
+    LeaseStore leases,
+    LeaseExpiryTracker expiryTracker,
+    LeaseTtlHandler ttlHandler,
     RequestProposer log,
     Quota quota,
     LinearizableReads reads,
-    Authorizer gate,
+    Authorizer authorizer,
     ResponseHeaders headers) : Lease.LeaseBase
 {
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
-        Caller caller = gate.RequireUser(context);
+        Caller caller = authorizer.RequireUser(context);
         GrpcErrors.ThrowIfRefused(LeaseStore.CheckTtl(request.TTL));
         KvError room = quota.CheckGrant();
         if (room != KvError.None)
@@ -36,7 +36,7 @@ internal sealed class LeaseGrpcService(
 
         if (request.ID == 0)
             request.ID = NewId();
-        request.TTL = book.GrantedTtl(request.TTL);
+        request.TTL = leases.GrantedTtl(request.TTL);
         (LeaseGrantResponse response, long revision) =
             await log.ProposeAsync<LeaseGrantResponse>(new InternalRaftRequest { LeaseGrant = request }, caller);
         response.Header = headers.At(revision);
@@ -45,7 +45,7 @@ internal sealed class LeaseGrpcService(
 
     public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
     {
-        Caller caller = gate.RequireUser(context);
+        Caller caller = authorizer.RequireUser(context);
         (_, long revision) = await log.ProposeAsync(new InternalRaftRequest { LeaseRevoke = request }, caller);
         return new LeaseRevokeResponse { Header = headers.At(revision) };
     }
@@ -57,11 +57,11 @@ internal sealed class LeaseGrpcService(
     {
         while (await requestStream.MoveNext(context.CancellationToken))
         {
-            Caller caller = gate.RequireUser(context);
+            Caller caller = authorizer.RequireUser(context);
             long id = requestStream.Current.ID;
-            GrpcErrors.ThrowIfRefused(gate.CheckLease(caller, id)); // renewing a lease also keeps its keys alive
+            GrpcErrors.ThrowIfRefused(authorizer.CheckLease(caller, id)); // renewing a lease also keeps its keys alive
             var response = new LeaseKeepAliveResponse { Header = headers.Now(), ID = id };
-            response.TTL = await desk.RenewAsync(id, context.CancellationToken);
+            response.TTL = await ttlHandler.RenewAsync(id, context.CancellationToken);
             await responseStream.WriteAsync(response, context.CancellationToken);
         }
     }
@@ -69,15 +69,15 @@ internal sealed class LeaseGrpcService(
     public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(
         LeaseTimeToLiveRequest request, ServerCallContext context)
     {
-        Caller caller = gate.RequireUser(context);
+        Caller caller = authorizer.RequireUser(context);
         await reads.ConfirmAsync();
         context.CancellationToken.ThrowIfCancellationRequested(); // listing the keys is costly
-        LeaseTimeToLiveResponse response = await desk.TimeToLiveAsync(request, context.CancellationToken);
+        LeaseTimeToLiveResponse response = await ttlHandler.TimeToLiveAsync(request, context.CancellationToken);
         response.Header = headers.Now();
-        if (!gate.IsRoot(caller))
+        if (!authorizer.IsRoot(caller))
         {
             foreach (ByteString key in response.Keys)
-                GrpcErrors.ThrowIfRefused(gate.CheckRead(caller, key.Span, default));
+                GrpcErrors.ThrowIfRefused(authorizer.CheckRead(caller, key.Span, default));
         }
 
         return response;
@@ -85,9 +85,9 @@ internal sealed class LeaseGrpcService(
 
     public override Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
-        Caller caller = gate.RequireUser(context);
-        long[] ids = clock.IdsByRemainingTime();
-        if (!gate.IsRoot(caller))
+        Caller caller = authorizer.RequireUser(context);
+        long[] ids = expiryTracker.IdsByRemainingTime();
+        if (!authorizer.IsRoot(caller))
             RequireReadOfAll(ids, caller);
         var response = new LeaseLeasesResponse { Header = headers.Now() };
         response.Leases.AddRange(ids.Select(id => new LeaseStatus { ID = id }));
@@ -103,8 +103,8 @@ internal sealed class LeaseGrpcService(
 
     private void RequireReadOfAll(long[] ids, Caller caller)
     {
-        KeyCheck check = (key, rangeEnd) => gate.CheckRead(caller, key, rangeEnd);
+        KeyCheck check = (key, rangeEnd) => authorizer.CheckRead(caller, key, rangeEnd);
         foreach (long id in ids)
-            GrpcErrors.ThrowIfRefused(book.CheckKeys(id, check));
+            GrpcErrors.ThrowIfRefused(leases.CheckKeys(id, check));
     }
 }

@@ -18,8 +18,9 @@ internal sealed class LongReadLane : TaskScheduler
     public static LongReadLane Shared { get; } = new();
 
     /// <summary>Skips the read if it is cancelled while it waits. Continuations run on the thread pool.</summary>
-    public Task<T> RunAsync<T>(Func<T> read, CancellationToken cancelled) => Task.Factory.StartNew(
-        read, cancelled, TaskCreationOptions.HideScheduler | TaskCreationOptions.RunContinuationsAsynchronously, this);
+    public Task<T> RunAsync<T>(Func<T> read, CancellationToken cancellationToken) => Task.Factory.StartNew(
+        read, cancellationToken, TaskCreationOptions.HideScheduler | TaskCreationOptions.RunContinuationsAsynchronously,
+        this);
 
     protected override void QueueTask(Task task)
     {

@@ -18,12 +18,12 @@ namespace Kv.Server.Calls;
 /// <summary>The Maintenance service.</summary>
 internal sealed class MaintenanceGrpcService(
     StoreParts store,
-    StoreMaintenance upkeep,
+    StoreMaintenance maintenance,
     RequestProposer log,
     DowngradeHandler downgrades,
     Leadership leadership,
     Quota quota,
-    Authorizer gate,
+    Authorizer authorizer,
     ResponseHeaders headers,
     string version) : Maintenance.MaintenanceBase
 {
@@ -39,7 +39,7 @@ internal sealed class MaintenanceGrpcService(
         if (!Enum.IsDefined(request.Action))
             throw GrpcErrors.ToException(KvError.UnknownAlarmAction);
         bool isReading = request.Action == AlarmRequest.Types.AlarmAction.Get;
-        Caller caller = isReading ? gate.RequireUser(context) : gate.RequireRoot(context);
+        Caller caller = isReading ? authorizer.RequireUser(context) : authorizer.RequireRoot(context);
         (AlarmResponse response, long revision) = await log.ProposeAsync<AlarmResponse>(
             new InternalRaftRequest { Alarm = request }, caller);
         response.Header = headers.At(revision);
@@ -48,7 +48,7 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
     {
-        gate.RequireUser(context);
+        authorizer.RequireUser(context);
 
         // Only a caller that asks gets the release, so that all others see etcd's headers.
         if (context is GrpcCall call && call.TryGetHeader(ReleaseHeader, out _))
@@ -67,7 +67,7 @@ internal sealed class MaintenanceGrpcService(
             RaftTerm = now.Term,
             RaftAppliedIndex = view.Applied,
             IsLearner = store.Members.Find(headers.MemberId) is { IsLearner: true },
-            StorageVersion = upkeep.StorageVersion,
+            StorageVersion = maintenance.StorageVersion,
             DowngradeInfo = new DowngradeInfo
             {
                 Enabled = store.Members.Downgrade is not null,
@@ -84,24 +84,24 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context)
     {
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         using OneAtATime.Exit exit = await _defragmentations.EnterAsync(context.CancellationToken);
-        await upkeep.ShrinkAsync(context.CancellationToken);
+        await maintenance.ShrinkAsync(context.CancellationToken);
         return new DefragmentResponse();
     }
 
     public override async Task<HashResponse> Hash(HashRequest request, ServerCallContext context)
     {
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         using OneAtATime.Exit exit = await _hashes.EnterAsync(context.CancellationToken);
-        return new HashResponse { Hash = await upkeep.HashAsync(), Header = headers.Now() };
+        return new HashResponse { Hash = await maintenance.HashAsync(), Header = headers.Now() };
     }
 
     public override async Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context)
     {
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         using OneAtATime.Exit exit = await _hashes.EnterAsync(context.CancellationToken);
-        KeyValueHash hash = await upkeep.HashKvAsync(request.Revision);
+        KeyValueHash hash = await maintenance.HashKvAsync(request.Revision);
         return new HashKVResponse
         {
             Header = headers.Now(),
@@ -116,9 +116,9 @@ internal sealed class MaintenanceGrpcService(
     public override async Task Snapshot(
         SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         ((GrpcCall)context).Charge(SnapshotPieceBytes);
-        using SnapshotReader read = await upkeep.BeginSnapshotAsync();
+        using SnapshotReader read = await maintenance.BeginSnapshotAsync();
         using var sum = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         context.CancellationToken.ThrowIfCancellationRequested();
         byte[] piece = new byte[SnapshotPieceBytes];
@@ -136,7 +136,7 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<MoveLeaderResponse> MoveLeader(MoveLeaderRequest request, ServerCallContext context)
     {
-        gate.RequireRoot(context);
+        authorizer.RequireRoot(context);
         if (!leadership.View.IsLeader)
             throw GrpcErrors.ToException(KvError.NotLeader);
         if (store.Members.Find(request.TargetID) is not { IsLearner: false })
@@ -147,7 +147,7 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<DowngradeResponse> Downgrade(DowngradeRequest request, ServerCallContext context)
     {
-        Caller caller = gate.RequireRoot(context);
+        Caller caller = authorizer.RequireRoot(context);
         string cluster = request.Action switch
         {
             DowngradeRequest.Types.DowngradeAction.Validate => await downgrades.ValidateAsync(request.Version),
@@ -166,7 +166,7 @@ internal sealed class MaintenanceGrpcService(
         {
             Blob = UnsafeByteOperations.UnsafeWrap(piece),
             RemainingBytes = (ulong)remaining,
-            Version = upkeep.StorageVersion,
+            Version = maintenance.StorageVersion,
         };
         await stream.WriteAsync(response, context.CancellationToken);
     }

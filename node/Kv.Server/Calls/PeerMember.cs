@@ -85,7 +85,7 @@ internal sealed class PeerMember(
     public void OnRemoved() => onRemoved();
 
     public async ValueTask<PeerResult<IReadOnlyList<ClusterMember>>> PromoteAsync(
-        NodeId member, string token, CancellationToken cancelled)
+        NodeId member, string token, CancellationToken cancellationToken)
     {
         try
         {
@@ -99,11 +99,11 @@ internal sealed class PeerMember(
         return await Services.Reconfiguration.PromoteHereAsync(member.Value);
     }
 
-    public async ValueTask<PeerResult<PeerHash>> HashAsync(long revision, CancellationToken cancelled)
+    public async ValueTask<PeerResult<PeerHash>> HashAsync(long revision, CancellationToken cancellationToken)
     {
         try
         {
-            KeyValueHash hash = await Services.Upkeep.HashKvAsync(revision);
+            KeyValueHash hash = await Services.StoreMaintenance.HashKvAsync(revision);
             return PeerResult.Of(
                 new PeerHash(store.Kv.CurrentRevision, hash.Hash, hash.CompactRevision, hash.Revision));
         }
@@ -116,14 +116,14 @@ internal sealed class PeerMember(
         }
     }
 
-    public ValueTask<PeerResult<long>> KeepAliveAsync(long lease, CancellationToken cancelled) =>
+    public ValueTask<PeerResult<long>> KeepAliveAsync(long lease, CancellationToken cancellationToken) =>
         Services.Leases.RenewForPeerAsync(lease);
 
     public ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
-        LeaseTimeToLiveRequest request, CancellationToken cancelled) =>
+        LeaseTimeToLiveRequest request, CancellationToken cancellationToken) =>
         Services.Leases.TimeToLiveForPeerAsync(request);
 
-    public async ValueTask<PeerResult<bool>> IsDowngradeEnabledAsync(CancellationToken cancelled)
+    public async ValueTask<PeerResult<bool>> IsDowngradeEnabledAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -162,5 +162,5 @@ internal sealed record PeerServices(
     Authorizer Authorizer,
     Reconfiguration Reconfiguration,
     LeaseTtlHandler Leases,
-    StoreMaintenance Upkeep,
+    StoreMaintenance StoreMaintenance,
     LinearizableReads Reads);

@@ -9,7 +9,7 @@ namespace Kv.Server.Calls;
 
 /// <summary>The Watch service. Grpc.AspNetCore reads the requests. The hub's responses are already encoded, and the
 /// <see cref="WatchSession"/> writes them directly to the call, which saves a tenth of the CPU of a fan-out.</summary>
-internal sealed class WatchGrpcService(WatchHub hub, Authorizer gate, WatchObserver observer) : Watch.WatchBase
+internal sealed class WatchGrpcService(WatchHub hub, Authorizer authorizer, WatchObserver observer) : Watch.WatchBase
 {
     public ServerServiceDefinition Bind() => Etcdserverpb.Watch.BindService(this);
 
@@ -17,5 +17,5 @@ internal sealed class WatchGrpcService(WatchHub hub, Authorizer gate, WatchObser
         IAsyncStreamReader<WatchRequest> requestStream,
         IServerStreamWriter<WatchResponse> responseStream,
         ServerCallContext context) =>
-        new WatchSession(hub, gate, observer, (GrpcCall)context).RunAsync(requestStream);
+        new WatchSession(hub, authorizer, observer, (GrpcCall)context).RunAsync(requestStream);
 }

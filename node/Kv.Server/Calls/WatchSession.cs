@@ -14,7 +14,7 @@ namespace Kv.Server.Calls;
 /// requests until it catches up (<see cref="WatchStream.IsSaturated"/>).</summary>
 internal sealed class WatchSession
 {
-    private readonly Authorizer _gate;
+    private readonly Authorizer _authorizer;
     private readonly WatchObserver _observer;
     private readonly GrpcCall _context;
     private readonly WatchStream _stream;
@@ -25,9 +25,9 @@ internal sealed class WatchSession
     private readonly Channel<bool> _room = CreateSignal();
     private int _isHeldBack;
 
-    public WatchSession(WatchHub hub, Authorizer gate, WatchObserver observer, GrpcCall context)
+    public WatchSession(WatchHub hub, Authorizer authorizer, WatchObserver observer, GrpcCall context)
     {
-        _gate = gate;
+        _authorizer = authorizer;
         _observer = observer;
         _context = context;
         _stream = hub.OpenStream(() => _ready.Writer.TryWrite(true));
@@ -98,15 +98,15 @@ internal sealed class WatchSession
     private static Channel<bool> CreateSignal() => Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    private async Task ListenAsync(IAsyncStreamReader<WatchRequest> requests, CancellationToken ended)
+    private async Task ListenAsync(IAsyncStreamReader<WatchRequest> requests, CancellationToken cancellationToken)
     {
         try
         {
-            while (await requests.MoveNext(ended))
+            while (await requests.MoveNext(cancellationToken))
             {
                 Pass(requests.Current);
                 while (_stream.IsSaturated)
-                    await UntilRoomAsync(ended);
+                    await UntilRoomAsync(cancellationToken);
             }
         }
         catch (RpcException)
@@ -117,11 +117,11 @@ internal sealed class WatchSession
     }
 
     // Checks the stream again after setting the flag. Otherwise a wake-up just before the flag was set would be lost.
-    private async Task UntilRoomAsync(CancellationToken ended)
+    private async Task UntilRoomAsync(CancellationToken cancellationToken)
     {
         Interlocked.Exchange(ref _isHeldBack, 1);
         if (_stream.IsSaturated || Interlocked.Exchange(ref _isHeldBack, 0) == 0)
-            await _room.Reader.ReadAsync(ended);
+            await _room.Reader.ReadAsync(cancellationToken);
     }
 
     // Resumes reading requests. Anything that frees buffer space wakes the write loop, which calls this.
@@ -141,7 +141,7 @@ internal sealed class WatchSession
         {
             case WatchRequest.RequestUnionOneofCase.CreateRequest:
                 var create = WatchCreate.From(request.CreateRequest);
-                _stream.Create(create, _gate.IsAuthDisabled ? null : ReasonToRefuse);
+                _stream.Create(create, _authorizer.IsAuthDisabled ? null : ReasonToRefuse);
                 break;
             case WatchRequest.RequestUnionOneofCase.CancelRequest:
                 _stream.Cancel(request.CancelRequest.WatchId);
@@ -161,7 +161,7 @@ internal sealed class WatchSession
         Status status;
         try
         {
-            status = GrpcErrors.ToStatus(_gate.CheckRead(_gate.Identify(_context), range));
+            status = GrpcErrors.ToStatus(_authorizer.CheckRead(_authorizer.Identify(_context), range));
         }
         catch (RpcException refused)
         {

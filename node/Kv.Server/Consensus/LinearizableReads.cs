@@ -11,9 +11,9 @@ namespace Kv.Server.Consensus;
 /// trip. Otherwise concurrent readers share one ReadIndex round. The next round starts once the previous round's
 /// readers are being served, so a busier node starts it later and batches more readers.</summary>
 internal sealed class LinearizableReads(
-    Inbox inbox, ReplicaView view, TimeSpan patience, NodeDiagnostics observation)
+    Inbox inbox, ReplicaView view, TimeSpan timeout, NodeDiagnostics diagnostics)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private ReadRound? _gathering;
 
     /// <summary>The round in flight. It stays set until its readers are being served.</summary>
@@ -47,7 +47,7 @@ internal sealed class LinearizableReads(
     /// leader, the reader may also have to wait for the previous round to time out, as in etcd.</summary>
     public ReadRound Join()
     {
-        lock (_gate)
+        lock (_lock)
         {
             // A round closes when the replica starts processing it. Readers that arrive later need a new round.
             if (_gathering is { Batch.IsOpen: true } open)
@@ -68,7 +68,7 @@ internal sealed class LinearizableReads(
 
     private void AskNext()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (ReferenceEquals(_gathering, _asked))
                 _asked = null;
@@ -87,11 +87,11 @@ internal sealed class LinearizableReads(
         switch (outcome)
         {
             case ReadOutcome.LeaderChanged:
-                observation.Metrics.Server.Proposals.FailedReadIndexes.Increment();
+                diagnostics.Metrics.Server.Proposals.FailedReadIndexes.Increment();
                 break;
             case ReadOutcome.TimedOut:
-                observation.Metrics.Server.Proposals.SlowReadIndexes.Increment();
-                Log.TimedOutReadIndex(observation.Log, patience);
+                diagnostics.Metrics.Server.Proposals.SlowReadIndexes.Increment();
+                Log.TimedOutReadIndex(diagnostics.Log, timeout);
                 break;
         }
     }

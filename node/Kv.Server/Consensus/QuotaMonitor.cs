@@ -34,14 +34,14 @@ internal sealed class QuotaMonitor(StoreParts store, long quotaBytes, IApplyObse
     }
 
     /// <summary>Raises the alarm when it is due. Returns when the node stops.</summary>
-    public async Task RunAsync(Quota quota, CancellationToken stop)
+    public async Task RunAsync(Quota quota, CancellationToken cancellationToken)
     {
         try
         {
-            await foreach (bool _ in _passed.Reader.ReadAllAsync(stop))
+            await foreach (bool _ in _passed.Reader.ReadAllAsync(cancellationToken))
                 await RaiseAsync(quota);
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The node is stopping.
         }

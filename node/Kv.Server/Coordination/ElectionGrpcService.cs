@@ -32,16 +32,16 @@ internal sealed class ElectionGrpcService(LocalCallInvoker server) : Election.El
     public override async Task Observe(
         LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
-        CancellationToken cancelled = context.CancellationToken;
+        CancellationToken cancellationToken = context.CancellationToken;
         var store = new LocalStoreClient(server, context);
-        var line = new WaiterQueue(store, request.Name);
+        var queue = new WaiterQueue(store, request.Name);
         try
         {
             while (true)
             {
-                (ByteString key, long revision) = await SendLeaderAsync(line, responseStream, cancelled);
-                using var events = new KeyEventReader(store, key, ByteString.Empty, revision + 1, cancelled);
-                while (await TrySendChangeAsync(events, responseStream, cancelled))
+                (ByteString key, long revision) = await SendLeaderAsync(queue, responseStream, cancellationToken);
+                using var events = new KeyEventReader(store, key, ByteString.Empty, revision + 1, cancellationToken);
+                while (await TrySendChangeAsync(events, responseStream, cancellationToken))
                 {
                 }
             }
@@ -54,28 +54,28 @@ internal sealed class ElectionGrpcService(LocalCallInvoker server) : Election.El
 
     // Sending is in methods of its own, so that an observer holds no value while it waits.
     private static async Task<(ByteString Key, long Revision)> SendLeaderAsync(
-        WaiterQueue line, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancelled)
+        WaiterQueue queue, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancellationToken)
     {
-        RangeResponse first = await line.FirstAsync(cancelled);
+        RangeResponse first = await queue.FirstAsync(cancellationToken);
         WatchedKey leader = first.Kvs.Count > 0
             ? new WatchedKey(first.Header, first.Kvs[0], IsDeleted: false)
-            : await line.NextPutAsync(first.Header.Revision, cancelled);
-        await SendAsync(leader, responses, cancelled);
+            : await queue.NextPutAsync(first.Header.Revision, cancellationToken);
+        await SendAsync(leader, responses, cancellationToken);
         return (leader.Kv.Key, leader.Header.Revision);
     }
 
     private static async Task<bool> TrySendChangeAsync(
-        KeyEventReader events, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancelled)
+        KeyEventReader events, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancellationToken)
     {
         WatchedKey changed = await events.NextAsync();
         if (!changed.IsDeleted)
-            await SendAsync(changed, responses, cancelled);
+            await SendAsync(changed, responses, cancellationToken);
         return !changed.IsDeleted;
     }
 
     private static Task SendAsync(
-        WatchedKey leader, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancelled) =>
-        responses.WriteAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancelled);
+        WatchedKey leader, IServerStreamWriter<LeaderResponse> responses, CancellationToken cancellationToken) =>
+        responses.WriteAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancellationToken);
 
     private static LeaderKey Require(LeaderKey? leader) => leader ?? throw CoordinationErrors.Refuse(LeaderMissing);
 
@@ -83,8 +83,8 @@ internal sealed class ElectionGrpcService(LocalCallInvoker server) : Election.El
     {
         var store = new LocalStoreClient(server, context);
         long lease = await store.LeaseOrNewAsync(request.Lease);
-        var line = new WaiterQueue(store, request.Name);
-        ByteString key = line.KeyOf(lease);
+        var queue = new WaiterQueue(store, request.Name);
+        ByteString key = queue.KeyOf(lease);
         TxnResponse entered = await store.TxnAsync(new TxnRequest
         {
             Compare = { Conditions.WasCreatedAt(key, revision: 0) },
@@ -111,7 +111,7 @@ internal sealed class ElectionGrpcService(LocalCallInvoker server) : Election.El
         // in the queue.
         try
         {
-            await line.UntilFirstAsync(own.Rev, context.CancellationToken);
+            await queue.UntilFirstAsync(own.Rev, context.CancellationToken);
         }
         catch (OperationCanceledException)
         {
@@ -132,8 +132,8 @@ internal sealed class ElectionGrpcService(LocalCallInvoker server) : Election.El
 
     private async Task<LeaderResponse> LeaderAsync(LeaderRequest request, ServerCallContext context)
     {
-        var line = new WaiterQueue(new LocalStoreClient(server, context), request.Name);
-        RangeResponse first = await line.FirstAsync(context.CancellationToken);
+        var queue = new WaiterQueue(new LocalStoreClient(server, context), request.Name);
+        RangeResponse first = await queue.FirstAsync(context.CancellationToken);
         return first.Kvs.Count > 0
             ? new LeaderResponse { Header = first.Header, Kv = first.Kvs[0] }
             : throw CoordinationErrors.Refuse(NoLeader);

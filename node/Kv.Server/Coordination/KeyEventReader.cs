@@ -11,16 +11,16 @@ internal sealed class KeyEventReader : IDisposable
 {
     private readonly AsyncDuplexStreamingCall<WatchRequest, WatchResponse> _call;
     private readonly Queue<WatchedKey> _come = new(); // one response's events; drained before the next read
-    private readonly CancellationToken _cancelled;
-    private readonly WatchRequest _wish;
+    private readonly CancellationToken _cancellationToken;
+    private readonly WatchRequest _request;
     private bool _hasAsked;
 
     public KeyEventReader(
-        LocalStoreClient store, ByteString key, ByteString rangeEnd, long revision, CancellationToken cancelled)
+        LocalStoreClient store, ByteString key, ByteString rangeEnd, long revision, CancellationToken cancellationToken)
     {
-        _cancelled = cancelled;
-        _call = store.Watch(cancelled);
-        _wish = new WatchRequest
+        _cancellationToken = cancellationToken;
+        _call = store.Watch(cancellationToken);
+        _request = new WatchRequest
         {
             CreateRequest = new WatchCreateRequest { Key = key, RangeEnd = rangeEnd, StartRevision = revision },
         };
@@ -31,11 +31,11 @@ internal sealed class KeyEventReader : IDisposable
     public async Task<WatchedKey> NextAsync()
     {
         if (!_hasAsked)
-            await _call.RequestStream.WriteAsync(_wish, _cancelled);
+            await _call.RequestStream.WriteAsync(_request, _cancellationToken);
         _hasAsked = true;
         while (_come.Count == 0)
         {
-            if (!await _call.ResponseStream.MoveNext(_cancelled))
+            if (!await _call.ResponseStream.MoveNext(_cancellationToken))
                 throw GrpcErrors.ToException(KvError.WatchCanceled);
             Take(_call.ResponseStream.Current);
         }

@@ -28,8 +28,8 @@ internal sealed class LocalStoreClient
             _caller.Add(gateway);
     }
 
-    public async Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancelled) =>
-        await _kv.RangeAsync(request, _caller, cancellationToken: cancelled);
+    public async Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
+        await _kv.RangeAsync(request, _caller, cancellationToken: cancellationToken);
 
     /// <summary>Cannot be cancelled: once the transaction may have been proposed, the caller needs to know its result.
     /// </summary>
@@ -50,6 +50,6 @@ internal sealed class LocalStoreClient
         return granted.ID;
     }
 
-    public AsyncDuplexStreamingCall<WatchRequest, WatchResponse> Watch(CancellationToken cancelled) =>
-        _watches.Watch(_caller, cancellationToken: cancelled);
+    public AsyncDuplexStreamingCall<WatchRequest, WatchResponse> Watch(CancellationToken cancellationToken) =>
+        _watches.Watch(_caller, cancellationToken: cancellationToken);
 }

@@ -16,9 +16,9 @@ internal sealed class LockGrpcService(LocalCallInvoker server) : V3lockpb.Lock.L
     public override Task<UnlockResponse> Unlock(UnlockRequest request, ServerCallContext context) =>
         CoordinationErrors.MapErrorsAsync(UnlockAsync(request, context));
 
-    private static TxnRequest Enter(ByteString key, long lease, WaiterQueue line)
+    private static TxnRequest Enter(ByteString key, long lease, WaiterQueue queue)
     {
-        var first = new RequestOp { RequestRange = line.First() };
+        var first = new RequestOp { RequestRange = queue.First() };
         first.RequestRange.KeysOnly = true; // the response is held during the wait
         return new TxnRequest
         {
@@ -32,9 +32,9 @@ internal sealed class LockGrpcService(LocalCallInvoker server) : V3lockpb.Lock.L
     {
         var store = new LocalStoreClient(server, context);
         long lease = await store.LeaseOrNewAsync(request.Lease);
-        var line = new WaiterQueue(store, request.Name);
-        ByteString key = line.KeyOf(lease);
-        TxnResponse entered = await store.TxnAsync(Enter(key, lease, line));
+        var queue = new WaiterQueue(store, request.Name);
+        ByteString key = queue.KeyOf(lease);
+        TxnResponse entered = await store.TxnAsync(Enter(key, lease, queue));
         long revision = entered.Succeeded
             ? entered.Header.Revision
             : entered.Responses[0].ResponseRange.Kvs[0].CreateRevision;
@@ -44,7 +44,7 @@ internal sealed class LockGrpcService(LocalCallInvoker server) : V3lockpb.Lock.L
         bool isHeld = false;
         try
         {
-            await line.UntilFirstAsync(revision, context.CancellationToken);
+            await queue.UntilFirstAsync(revision, context.CancellationToken);
 
             // The lease may have expired during the wait, which deletes the key.
             RangeResponse own = await store.RangeAsync(new RangeRequest { Key = key }, context.CancellationToken);

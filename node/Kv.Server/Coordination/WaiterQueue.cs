@@ -23,29 +23,30 @@ internal sealed class WaiterQueue(LocalStoreClient store, ByteString name)
     public ByteString KeyOf(long lease) => ByteString.CopyFrom([.. _prefix.Span, .. HexOf(lease)]);
 
     /// <summary>Reads the oldest key. The response is empty if the queue is empty.</summary>
-    public Task<RangeResponse> FirstAsync(CancellationToken cancelled) => store.RangeAsync(First(), cancelled);
+    public Task<RangeResponse> FirstAsync(CancellationToken cancellationToken) =>
+        store.RangeAsync(First(), cancellationToken);
 
     /// <summary>Builds the request for the oldest key.</summary>
     public RangeRequest First() => Oldest(RangeRequest.Types.SortOrder.Ascend, createdMax: 0);
 
     /// <summary>Waits until every key created before the given revision has been deleted.</summary>
-    public async Task UntilFirstAsync(long revision, CancellationToken cancelled)
+    public async Task UntilFirstAsync(long revision, CancellationToken cancellationToken)
     {
         while (true)
         {
             RangeRequest before = Oldest(RangeRequest.Types.SortOrder.Descend, createdMax: revision - 1);
             before.KeysOnly = true; // the response is held during the wait
-            RangeResponse found = await store.RangeAsync(before, cancelled);
-            if (found.Kvs.Count == 0)
+            RangeResponse response = await store.RangeAsync(before, cancellationToken);
+            if (response.Kvs.Count == 0)
                 return;
-            await UntilDeletedAsync(found.Kvs[0].Key, found.Header.Revision, cancelled);
+            await UntilDeletedAsync(response.Kvs[0].Key, response.Header.Revision, cancellationToken);
         }
     }
 
     /// <summary>Waits for the first put under the prefix after the given revision.</summary>
-    public async Task<WatchedKey> NextPutAsync(long revision, CancellationToken cancelled)
+    public async Task<WatchedKey> NextPutAsync(long revision, CancellationToken cancellationToken)
     {
-        using var events = new KeyEventReader(store, _prefix, EndOf(_prefix), revision + 1, cancelled);
+        using var events = new KeyEventReader(store, _prefix, EndOf(_prefix), revision + 1, cancellationToken);
         while (true)
         {
             WatchedKey next = await events.NextAsync();
@@ -72,9 +73,9 @@ internal sealed class WaiterQueue(LocalStoreClient store, ByteString name)
         MaxCreateRevision = createdMax,
     };
 
-    private async Task UntilDeletedAsync(ByteString key, long revision, CancellationToken cancelled)
+    private async Task UntilDeletedAsync(ByteString key, long revision, CancellationToken cancellationToken)
     {
-        using var events = new KeyEventReader(store, key, ByteString.Empty, revision + 1, cancelled);
+        using var events = new KeyEventReader(store, key, ByteString.Empty, revision + 1, cancellationToken);
         while (!(await events.NextAsync()).IsDeleted)
         {
         }

@@ -24,12 +24,12 @@ internal sealed class CorruptionMonitor(
     private long _lastChecked;
 
     /// <summary>Returns when the node stops.</summary>
-    public Task RunAsync(CancellationToken stop) => Task.WhenAll(
-        RepeatAsync(settings.CompactionInterval, CheckCompactionsAsync, stop),
-        RepeatAsync(settings.CurrentInterval, CheckCurrentAsync, stop));
+    public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(
+        RepeatAsync(settings.CompactionInterval, CheckCompactionsAsync, cancellationToken),
+        RepeatAsync(settings.CurrentInterval, CheckCurrentAsync, cancellationToken));
 
     /// <summary>Compares at the newest compaction at which all members have a hash.</summary>
-    internal async Task CheckCompactionsAsync(CancellationToken stop)
+    internal async Task CheckCompactionsAsync(CancellationToken cancellationToken)
     {
         KeyValueHash[] hashes =
         [
@@ -43,19 +43,19 @@ internal sealed class CorruptionMonitor(
         int count = 0;
         bool isFinal = false;
         while (!isFinal && count < hashes.Length)
-            isFinal = await CheckCompactionAsync(hashes[count++], stop);
+            isFinal = await CheckCompactionAsync(hashes[count++], cancellationToken);
         CorruptionLog.FinishedCompactionCheck(log, count);
     }
 
     /// <summary>Compares at the current revision.</summary>
-    internal async Task CheckCurrentAsync(CancellationToken stop)
+    internal async Task CheckCurrentAsync(CancellationToken cancellationToken)
     {
         try
         {
-            KeyValueHash before = await parts.Upkeep.HashKvAsync(0);
-            IReadOnlyList<HashReply> replies = await peers.AskAsync(before.Revision, stop);
+            KeyValueHash before = await parts.StoreMaintenance.HashKvAsync(0);
+            IReadOnlyList<HashReply> replies = await peers.AskAsync(before.Revision, cancellationToken);
             await parts.Reads.ConfirmAsync();
-            KeyValueHash after = await parts.Upkeep.HashKvAsync(0);
+            KeyValueHash after = await parts.StoreMaintenance.HashKvAsync(0);
             PeriodicFinding[] findings = [.. CorruptionRules.CompareCurrent(self, before, after, replies)];
             foreach (PeriodicFinding finding in findings)
                 Tell(before, after, finding);
@@ -70,10 +70,10 @@ internal sealed class CorruptionMonitor(
     }
 
     // Returns true if older compactions need not be checked.
-    private async Task<bool> CheckCompactionAsync(KeyValueHash own, CancellationToken stop)
+    private async Task<bool> CheckCompactionAsync(KeyValueHash own, CancellationToken cancellationToken)
     {
         string leader = MemberIds.ToText(self);
-        IReadOnlyList<HashReply> replies = await peers.AskAsync(own.Revision, stop);
+        IReadOnlyList<HashReply> replies = await peers.AskAsync(own.Revision, cancellationToken);
         CompactionVerdict verdict = CorruptionRules.CompareCompaction(self, own, replies);
         foreach (HashReply skipped in replies.Where(reply => reply.Hash?.CompactRevision != own.CompactRevision))
         {
@@ -161,7 +161,8 @@ internal sealed class CorruptionMonitor(
         }
     }
 
-    private async Task RepeatAsync(TimeSpan? interval, Func<CancellationToken, Task> check, CancellationToken stop)
+    private async Task RepeatAsync(
+        TimeSpan? interval, Func<CancellationToken, Task> check, CancellationToken cancellationToken)
     {
         if (interval is not { } rest)
             return;
@@ -169,12 +170,12 @@ internal sealed class CorruptionMonitor(
         {
             while (true)
             {
-                await Task.Delay(rest, time, stop);
+                await Task.Delay(rest, time, cancellationToken);
                 if (parts.View.IsLeader && peers.HasPeers)
-                    await check(stop);
+                    await check(cancellationToken);
             }
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The node is stopping.
         }
@@ -182,5 +183,5 @@ internal sealed class CorruptionMonitor(
 
     /// <summary>The node components that the checks depend on.</summary>
     internal sealed record NodeParts(
-        StoreMaintenance Upkeep, LinearizableReads Reads, RequestProposer Log, ReplicaView View);
+        StoreMaintenance StoreMaintenance, LinearizableReads Reads, RequestProposer Log, ReplicaView View);
 }

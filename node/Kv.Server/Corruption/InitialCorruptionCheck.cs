@@ -11,16 +11,16 @@ internal static class InitialCorruptionCheck
 {
     /// <exception cref="CorruptDataException">Another member has different keys.</exception>
     public static async Task RunAsync(
-        OpenedMember member, PeerHashClient peers, TimeSpan patience, ILogger log, CancellationToken stop)
+        OpenedMember member, PeerHashClient peers, TimeSpan timeout, ILogger log, CancellationToken cancellationToken)
     {
         if (!peers.HasPeers)
             return;
         string self = MemberIds.ToText(member.MemberId);
-        CorruptionLog.StartingInitialCheck(log, self, patience);
+        CorruptionLog.StartingInitialCheck(log, self, timeout);
         KvError error = member.Store.Kv.HashKv(0, out KeyValueHash own);
         Invariant.Require(error == KvError.None);
         int differing = 0;
-        foreach (HashReply reply in await peers.AskAsync(own.Revision, stop))
+        foreach (HashReply reply in await peers.AskAsync(own.Revision, cancellationToken))
             differing += IsWrong(self, own, reply, log) ? 1 : 0;
         if (differing == 0)
         {

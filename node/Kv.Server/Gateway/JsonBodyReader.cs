@@ -10,7 +10,7 @@ namespace Kv.Server.Gateway;
 /// <param name="http">The call that is charged for the memory.</param>
 /// <param name="bytesMax">The maximum length of one value.</param>
 internal sealed class JsonBodyReader(
-    PlainHttpCall http, PipeReader body, MessageDescriptor type, int bytesMax, CancellationToken cancelled)
+    PlainHttpCall http, PipeReader body, MessageDescriptor type, int bytesMax, CancellationToken cancellationToken)
 {
     private long _held;
 
@@ -23,7 +23,7 @@ internal sealed class JsonBodyReader(
         long scanned = 0;
         while (true)
         {
-            ReadResult read = await body.ReadAsync(cancelled);
+            ReadResult read = await body.ReadAsync(cancellationToken);
             scanned = Scan(scanner, read.Buffer, scanned);
             if (read.IsCompleted && !scanner.IsDone)
                 scanner.End();

@@ -17,8 +17,8 @@ namespace Kv.Server.Gateway;
 /// A client streams requests by concatenating them in the body, and receives responses as they are
 /// produced. Over a WebSocket, each is a separate message (<see cref="WebSocketGateway"/>).</summary>
 /// <param name="messageBytesMax">The largest message that a method accepts.</param>
-/// <param name="stop">Ends the streams that are still open, with an error as their last line.</param>
-internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, CancellationToken stop)
+/// <param name="cancellationToken">Ends the streams that are still open, with an error as their last line.</param>
+internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, CancellationToken cancellationToken)
 {
     private const string Json = "application/json";
 
@@ -82,17 +82,17 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         {
             await EndAsync(http, refused.Status, isOfMany);
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             await EndAsync(http, GrpcErrors.ToStatus(KvError.Stopped), isOfMany);
         }
     }
 
     private JsonBodyReader Body(PlainHttpCall http, GatewayRoute route) =>
-        new(http, http.RequestBody, route.Request, BodyBytesMax, http.Cancelled);
+        new(http, http.RequestBody, route.Request, BodyBytesMax, http.CancellationToken);
 
     private static CallOptions Options(PlainHttpCall http) =>
-        new(GatewayMetadata.Of(http.RequestHeaders), cancellationToken: http.Cancelled);
+        new(GatewayMetadata.Of(http.RequestHeaders), cancellationToken: http.CancellationToken);
 
     private async Task AnswerOneAsync(PlainHttpCall http, GatewayRoute route)
     {
@@ -122,7 +122,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         try
         {
             while (await json.WriteNextAsync())
-                await http.ResponseBody.FlushAsync(http.Cancelled);
+                await http.ResponseBody.FlushAsync(http.CancellationToken);
         }
         catch (RpcException) when (http.HasStarted)
         {
@@ -132,7 +132,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
 
     private async Task AnswerManyAsync(PlainHttpCall http, GatewayRoute route, byte[] request)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled, stop);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.CancellationToken, cancellationToken);
         CallOptions options = Options(http).WithCancellationToken(ended.Token);
         using AsyncServerStreamingCall<byte[]> call =
             calls.For(http).AsyncServerStreamingCall(route.Method, host: null, options, request);
@@ -142,7 +142,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     // Requests and responses flow independently. A malformed or truncated body ends the call.
     private async Task RunCallAsync(PlainHttpCall http, GatewayRoute route)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled, stop);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.CancellationToken, cancellationToken);
         CallOptions options = Options(http).WithCancellationToken(ended.Token);
         using AsyncDuplexStreamingCall<byte[], byte[]> call =
             calls.For(http).AsyncDuplexStreamingCall(route.Method, host: null, options);
@@ -152,7 +152,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         {
             await PassOnAsync(http, route, call.ResponseStream);
         }
-        catch (OperationCanceledException) when (!http.Cancelled.IsCancellationRequested)
+        catch (OperationCanceledException) when (!http.CancellationToken.IsCancellationRequested)
         {
             if (await sending is { } fault)
                 ExceptionDispatchInfo.Throw(fault);
@@ -190,7 +190,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
     private static async Task PassOnAsync(
         PlainHttpCall http, GatewayRoute route, IAsyncStreamReader<byte[]> answers)
     {
-        while (await answers.MoveNext(http.Cancelled))
+        while (await answers.MoveNext(http.CancellationToken))
         {
             if (!http.HasStarted)
                 http.ResponseHeaders.ContentType = Json;
@@ -199,7 +199,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
             using var line = new PooledBuffer();
             JsonResponse.Write(line, answers.Current, route.Response, "result");
             line.Write(LineEnd);
-            await http.ResponseBody.WriteAsync(line.Written, http.Cancelled);
+            await http.ResponseBody.WriteAsync(line.Written, http.CancellationToken);
         }
     }
 
@@ -211,7 +211,7 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
             error = [.. error, .. LineEnd];
         if (http.HasStarted)
         {
-            await http.ResponseBody.WriteAsync(error, http.Cancelled);
+            await http.ResponseBody.WriteAsync(error, http.CancellationToken);
             return;
         }
 

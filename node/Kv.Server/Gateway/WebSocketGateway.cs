@@ -27,7 +27,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
         if (socket is null)
             return;
 
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.Cancelled);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(http.CancellationToken);
         var incoming = new Pipe();
         Task receiving = ReceiveAsync(socket, incoming.Writer, ended);
         try
@@ -125,30 +125,31 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
     }
 
     private static async Task PassOnAsync(
-        WebSocket socket, GatewayRoute route, IAsyncStreamReader<byte[]> answers, CancellationToken cancelled)
+        WebSocket socket, GatewayRoute route, IAsyncStreamReader<byte[]> answers, CancellationToken cancellationToken)
     {
-        while (await answers.MoveNext(cancelled))
-            await SendAsync(socket, route, answers.Current, cancelled);
+        while (await answers.MoveNext(cancellationToken))
+            await SendAsync(socket, route, answers.Current, cancellationToken);
     }
 
     private static ValueTask SendAsync(
-        WebSocket socket, GatewayRoute route, byte[] answer, CancellationToken cancelled)
+        WebSocket socket, GatewayRoute route, byte[] answer, CancellationToken cancellationToken)
     {
         var json = new ArrayBufferWriter<byte>();
         JsonResponse.Write(json, answer, route.Response, "result");
-        return socket.SendAsync(json.WrittenMemory, WebSocketMessageType.Text, endOfMessage: true, cancelled);
+        return socket.SendAsync(json.WrittenMemory, WebSocketMessageType.Text, endOfMessage: true, cancellationToken);
     }
 
     // Sends the response as one text message, with one frame per chunk.
     private static async Task SendAsync(
-        WebSocket socket, GatewayRoute route, LocalResponseReader answer, CancellationToken cancelled)
+        WebSocket socket, GatewayRoute route, LocalResponseReader answer, CancellationToken cancellationToken)
     {
         var piece = new ArrayBufferWriter<byte>();
         using var json = new JsonChunkWriter(piece, answer, route.Response);
         for (bool isMore = true; isMore;)
         {
             isMore = await json.WriteNextAsync();
-            await socket.SendAsync(piece.WrittenMemory, WebSocketMessageType.Text, endOfMessage: !isMore, cancelled);
+            await socket.SendAsync(
+                piece.WrittenMemory, WebSocketMessageType.Text, endOfMessage: !isMore, cancellationToken);
             piece.ResetWrittenCount();
         }
     }
@@ -182,7 +183,7 @@ internal sealed class WebSocketGateway(LocalCallInvoker calls, int bodyBytesMax)
 
     private static async Task CloseAsync(WebSocket socket)
     {
-        using var patience = new CancellationTokenSource(CloseTimeout);
-        await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, statusDescription: null, patience.Token);
+        using var timeout = new CancellationTokenSource(CloseTimeout);
+        await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, statusDescription: null, timeout.Token);
     }
 }

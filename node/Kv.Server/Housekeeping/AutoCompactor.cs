@@ -20,17 +20,17 @@ internal sealed class AutoCompactor(
     private static readonly TimeSpan RevisionInterval = TimeSpan.FromMinutes(5);
 
     /// <summary>Returns when the node stops.</summary>
-    public Task RunAsync(CancellationToken stop) => rule switch
+    public Task RunAsync(CancellationToken cancellationToken) => rule switch
     {
-        AutoCompaction.ByAge byAge => RunByAgeAsync(new RevisionHistory(byAge.Retention), stop),
-        AutoCompaction.ByRevisions byRevisions => RunByRevisionsAsync(byRevisions.Retention, stop),
+        AutoCompaction.ByAge byAge => RunByAgeAsync(new RevisionHistory(byAge.Retention), cancellationToken),
+        AutoCompaction.ByRevisions byRevisions => RunByRevisionsAsync(byRevisions.Retention, cancellationToken),
         _ => Task.CompletedTask,
     };
 
-    private async Task RunByAgeAsync(RevisionHistory history, CancellationToken stop)
+    private async Task RunByAgeAsync(RevisionHistory history, CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(history.Interval, time);
-        while (await WaitAsync(timer, stop))
+        while (await WaitAsync(timer, cancellationToken))
         {
             long revision = history.Sample(store.CurrentRevision);
             if (!IsDue(revision))
@@ -45,10 +45,10 @@ internal sealed class AutoCompactor(
         }
     }
 
-    private async Task RunByRevisionsAsync(long retention, CancellationToken stop)
+    private async Task RunByRevisionsAsync(long retention, CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(RevisionInterval, time);
-        while (await WaitAsync(timer, stop))
+        while (await WaitAsync(timer, cancellationToken))
         {
             long revision = store.CurrentRevision - retention;
             if (!IsDue(revision))
@@ -80,11 +80,11 @@ internal sealed class AutoCompactor(
         }
     }
 
-    private static async Task<bool> WaitAsync(PeriodicTimer timer, CancellationToken stop)
+    private static async Task<bool> WaitAsync(PeriodicTimer timer, CancellationToken cancellationToken)
     {
         try
         {
-            return await timer.WaitForNextTickAsync(stop);
+            return await timer.WaitForNextTickAsync(cancellationToken);
         }
         catch (OperationCanceledException)
         {

@@ -17,7 +17,7 @@ internal sealed class DeletionGuard(IHeap heap, CallBudget budget, TimeProvider 
     // Each period has at most one collection and one log line.
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(2);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private long _periodStart = time.GetTimestamp();
     private long _reserved;
     private bool _hasCollected;
@@ -33,7 +33,7 @@ internal sealed class DeletionGuard(IHeap heap, CallBudget budget, TimeProvider 
     {
         if (IsSmall(cost))
             return KvError.None;
-        lock (_gate)
+        lock (_lock)
         {
             if (time.GetElapsedTime(_periodStart) >= Period)
                 (_periodStart, _reserved, _hasCollected, _hasLogged) = (time.GetTimestamp(), 0, false, false);

@@ -53,12 +53,12 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private TimeSpan Now => time.GetElapsedTime(_start);
 
     /// <summary>Returns when the node stops.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(Interval, time);
         try
         {
-            while (await timer.WaitForNextTickAsync(stop))
+            while (await timer.WaitForNextTickAsync(cancellationToken))
                 Check();
         }
         catch (OperationCanceledException)

@@ -14,7 +14,7 @@ namespace Kv.Server.Housekeeping;
 /// <summary>Collects the node state that the HTTP endpoints report.</summary>
 internal sealed class NodeHealth(
     ulong memberId, string version, StoreParts store, ReplicaView view, LinearizableReads reads,
-    StoreMaintenance upkeep)
+    StoreMaintenance maintenance)
     : INodeHealth
 {
     /// <summary>Reported until the cluster has agreed on a version.</summary>
@@ -42,7 +42,7 @@ internal sealed class NodeHealth(
     public NodeVersions Versions => new(
         version,
         store.Members.Version.Length > 0 ? store.Members.Version : Undecided,
-        upkeep.StorageVersion.Length > 0 ? upkeep.StorageVersion : ProductVersion.UnmarkedStorage);
+        maintenance.StorageVersion.Length > 0 ? maintenance.StorageVersion : ProductVersion.UnmarkedStorage);
 
     public RaftSummary Raft
     {
@@ -55,7 +55,7 @@ internal sealed class NodeHealth(
         }
     }
 
-    public async ValueTask<string?> TryReadAsync(bool isLinearizable, CancellationToken cancelled)
+    public async ValueTask<string?> TryReadAsync(bool isLinearizable, CancellationToken cancellationToken)
     {
         try
         {

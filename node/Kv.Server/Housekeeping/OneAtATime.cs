@@ -11,9 +11,9 @@ internal sealed class OneAtATime
     private readonly SemaphoreSlim _free = new(1);
 
     /// <summary>Waits until no other caller is inside. Dispose the result to leave.</summary>
-    public async Task<Exit> EnterAsync(CancellationToken cancelled)
+    public async Task<Exit> EnterAsync(CancellationToken cancellationToken)
     {
-        await _free.WaitAsync(cancelled);
+        await _free.WaitAsync(cancellationToken);
         return new Exit(_free);
     }
 

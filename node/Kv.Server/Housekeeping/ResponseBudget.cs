@@ -16,7 +16,7 @@ internal sealed class ResponseBudget(IHeap heap, CallBudget calls, long bytesMax
     private const int GarbagePart = 8;
     private const int CollectionSpacing = 10;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private long _reserved;
     private long _nextCollectionAt;
     private long _allocatedAtCollection;
@@ -37,7 +37,7 @@ internal sealed class ResponseBudget(IHeap heap, CallBudget calls, long bytesMax
 
     private bool FitsAfterCollection(long bytes)
     {
-        lock (_gate)
+        lock (_lock)
         {
             long start = time.GetTimestamp();
             if (start >= _nextCollectionAt

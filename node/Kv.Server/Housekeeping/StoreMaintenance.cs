@@ -12,7 +12,7 @@ namespace Kv.Server.Housekeeping;
 /// <summary>Whole-store operations for request handlers, such as snapshots, hashes and defragmentation. Each runs on
 /// the lane that owns the affected state.</summary>
 internal sealed class StoreMaintenance(
-    StoreParts store, ILane applyLane, TimeProvider time, NodeDiagnostics observation)
+    StoreParts store, ILane applyLane, TimeProvider time, NodeDiagnostics diagnostics)
 {
     // Small enough that one defragmentation step delays a batch no longer than a normal commit does.
     private const int PagesPerStep = 256;
@@ -48,19 +48,19 @@ internal sealed class StoreMaintenance(
 
     /// <summary>Opens a snapshot that includes everything applied before this call.</summary>
     public async Task<SnapshotReader> BeginSnapshotAsync() =>
-        new(await BeginReadAsync(), observation.Metrics.Disk.Snapshot, observation.Log);
+        new(await BeginReadAsync(), diagnostics.Metrics.Disk.Snapshot, diagnostics.Log);
 
     /// <summary>Returns free pages to the file system. It works in small steps, so other work continues.</summary>
-    public async Task ShrinkAsync(CancellationToken cancelled)
+    public async Task ShrinkAsync(CancellationToken cancellationToken)
     {
-        DiskMetrics metrics = observation.Metrics.Disk;
+        DiskMetrics metrics = diagnostics.Metrics.Disk;
         long start = Stopwatch.GetTimestamp();
         long before = store.Backend.FileBytes;
-        Log.StartingDefragment(observation.Log);
+        Log.StartingDefragment(diagnostics.Log);
         metrics.DefragmentInFlight.Increment();
         try
         {
-            await ShrinkStepsAsync(cancelled);
+            await ShrinkStepsAsync(cancellationToken);
         }
         finally
         {
@@ -70,7 +70,7 @@ internal sealed class StoreMaintenance(
 
         long after = store.Backend.FileBytes;
         Log.FinishedDefragment(
-            observation.Log, after, after - before, store.Backend.InUseBytes, Stopwatch.GetElapsedTime(start));
+            diagnostics.Log, after, after - before, store.Backend.InUseBytes, Stopwatch.GetElapsedTime(start));
     }
 
     /// <summary>Hashes the whole page file, excluding the keys that differ between members.</summary>
@@ -79,7 +79,7 @@ internal sealed class StoreMaintenance(
         long start = Stopwatch.GetTimestamp();
         using ReadTransaction read = await BeginReadAsync();
         uint hash = await Task.Run(() => BackendHash.Compute(read));
-        observation.Metrics.Mvcc.Hash.ObserveSince(start);
+        diagnostics.Metrics.Mvcc.Hash.ObserveSince(start);
         return hash;
     }
 
@@ -92,20 +92,20 @@ internal sealed class StoreMaintenance(
 
         long start = Stopwatch.GetTimestamp();
         (KvError error, KeyValueHash hash) = await Task.Run(
-            () => (store.Kv.HashKv(revision, out KeyValueHash found), found));
-        observation.Metrics.Mvcc.HashOfRevision.ObserveSince(start);
+            () => (store.Kv.HashKv(revision, out KeyValueHash computed), computed));
+        diagnostics.Metrics.Mvcc.HashOfRevision.ObserveSince(start);
         GrpcErrors.ThrowIfRefused(error);
         return hash;
     }
 
     /// <summary>Waits until a committed compaction has removed the old revisions from the page file.</summary>
-    public async Task UntilCompactedAsync(long revision, CancellationToken cancelled)
+    public async Task UntilCompactedAsync(long revision, CancellationToken cancellationToken)
     {
-        using (await _compactionPolls.EnterAsync(cancelled))
+        using (await _compactionPolls.EnterAsync(cancellationToken))
         {
             using var timer = new PeriodicTimer(CompactionPollInterval, time);
             while (store.Kv.CompactRevision < revision || !store.Kv.IsCompactionIdle)
-                await timer.WaitForNextTickAsync(cancelled);
+                await timer.WaitForNextTickAsync(cancellationToken);
         }
 
         await CommitAsync();
@@ -117,13 +117,13 @@ internal sealed class StoreMaintenance(
         return store.Backend.BeginRead();
     }
 
-    private async Task ShrinkStepsAsync(CancellationToken cancelled)
+    private async Task ShrinkStepsAsync(CancellationToken cancellationToken)
     {
         await CommitAsync();
         long waitingSince = time.GetTimestamp();
         while (true)
         {
-            cancelled.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             CompactionStep step = await StepAsync();
             if (step.Progress == CompactionProgress.Done)
                 return;
@@ -135,7 +135,7 @@ internal sealed class StoreMaintenance(
 
             if (time.GetElapsedTime(waitingSince) > ReadersTimeout)
                 return;
-            await Task.Delay(ReadersPause, time, cancelled);
+            await Task.Delay(ReadersPause, time, cancellationToken);
         }
     }
 

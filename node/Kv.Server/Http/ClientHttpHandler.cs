@@ -22,7 +22,7 @@ internal sealed class ClientHttpHandler(
 
     private readonly HttpAccess _access = new(configuration.Http);
     private readonly PlainHttpMethod _pages = PlainHttpBridge.ToMethod(
-        (request, cancelled) => site.AnswerClientAsync(request, configuration.Http, cancelled));
+        (request, cancellationToken) => site.AnswerClientAsync(request, configuration.Http, cancellationToken));
 
     public async ValueTask AnswerAsync(PlainHttpCall call)
     {

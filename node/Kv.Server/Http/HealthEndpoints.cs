@@ -39,20 +39,20 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
     private bool IsLedByAnother => node.HasLeader && node.Raft is var raft && raft.Leader != raft.Id;
 
     /// <summary>Returns null if the path is not a health endpoint.</summary>
-    public async ValueTask<PlainResponse?> TryAnswerAsync(PlainRequest request, CancellationToken cancelled) =>
+    public async ValueTask<PlainResponse?> TryAnswerAsync(PlainRequest request, CancellationToken cancellationToken) =>
         request.Path.Split('/') switch
         {
-            ["", "health"] => await AnswerHealthAsync(request, cancelled),
-            ["", Live] => await AnswerChecksAsync(request, Live, LiveChecks, cancelled),
-            ["", Ready] => await AnswerChecksAsync(request, Ready, ReadyChecks, cancelled),
+            ["", "health"] => await AnswerHealthAsync(request, cancellationToken),
+            ["", Live] => await AnswerChecksAsync(request, Live, LiveChecks, cancellationToken),
+            ["", Ready] => await AnswerChecksAsync(request, Ready, ReadyChecks, cancellationToken),
             ["", Live, var check] when LiveChecks.Contains(check) =>
-                await AnswerChecksAsync(request, Live, [check], cancelled),
+                await AnswerChecksAsync(request, Live, [check], cancellationToken),
             ["", Ready, var check] when check == Writable || ReadyChecks.Contains(check) =>
-                await AnswerChecksAsync(request, Ready, [check], cancelled),
+                await AnswerChecksAsync(request, Ready, [check], cancellationToken),
             _ => null,
         };
 
-    private async ValueTask<PlainResponse> AnswerHealthAsync(PlainRequest request, CancellationToken cancelled)
+    private async ValueTask<PlainResponse> AnswerHealthAsync(PlainRequest request, CancellationToken cancellationToken)
     {
         if (request.Method != "GET")
             return PlainResponse.OnlyGet();
@@ -61,7 +61,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
         bool isSerializable = request.Query("serializable") is ["true", ..];
         string? stall = node.DiskStall;
         bool isDiskFailing = stall is not null && !isSerializable && IsLedByAnother && !excluded.Contains(Disk);
-        string reason = isDiskFailing ? "" : await FindReasonAsync(excluded, isSerializable, cancelled);
+        string reason = isDiskFailing ? "" : await FindReasonAsync(excluded, isSerializable, cancellationToken);
         bool isHealthy = reason.Length == 0 && !isDiskFailing;
         if (stall is not null)
             reason += $"{(reason.Length > 0 ? "; " : "")}DISK STALLED: {stall}";
@@ -78,7 +78,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
 
     /// <summary>Returns the reason why the node is unhealthy, or an empty string.</summary>
     private async ValueTask<string> FindReasonAsync(
-        string[] excluded, bool isSerializable, CancellationToken cancelled)
+        string[] excluded, bool isSerializable, CancellationToken cancellationToken)
     {
         if (node.Alarms.FirstOrDefault(alarm => !excluded.Contains(alarm)) is { } raised)
             return $"ALARM {raised}";
@@ -88,12 +88,12 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
             return "MEMORY FULL";
         if (!isSerializable && !node.HasLeader)
             return "RAFT NO LEADER";
-        string? error = await node.TryReadAsync(!isSerializable, cancelled);
+        string? error = await node.TryReadAsync(!isSerializable, cancellationToken);
         return error is null ? "" : $"RANGE ERROR:{error}";
     }
 
     private async ValueTask<PlainResponse> AnswerChecksAsync(
-        PlainRequest request, string type, string[] checks, CancellationToken cancelled)
+        PlainRequest request, string type, string[] checks, CancellationToken cancellationToken)
     {
         if (request.Method != "GET")
             return PlainResponse.OnlyGet();
@@ -108,7 +108,7 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
         bool areAllGood = true;
         foreach (string check in checks.Except(excluded))
         {
-            string? error = await RunAsync(check, cancelled);
+            string? error = await RunAsync(check, cancellationToken);
             metrics.CountCheck(type, check, isGood: error is null);
             areAllGood &= error is null;
             lines.Append(error is null ? $"[+]{check} ok\n" : $"[-]{check} failed: {error}\n");
@@ -136,11 +136,11 @@ public sealed class HealthEndpoints(INodeHealth node, HealthMetrics metrics, ILo
     }
 
     /// <summary>Runs one check and returns its error, or null if it passes.</summary>
-    private async ValueTask<string?> RunAsync(string check, CancellationToken cancelled) => check switch
+    private async ValueTask<string?> RunAsync(string check, CancellationToken cancellationToken) => check switch
     {
         Writable => node.WriteError,
         NonLearner => node.IsLearner ? "not supported for learner" : null,
         DataCorruption => node.Alarms.Contains("CORRUPT") ? "alarm activated: CORRUPT" : null,
-        _ => await node.TryReadAsync(check == LinearizableRead, cancelled),
+        _ => await node.TryReadAsync(check == LinearizableRead, cancellationToken),
     };
 }

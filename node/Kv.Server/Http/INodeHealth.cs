@@ -23,7 +23,7 @@ public interface INodeHealth
     RaftSummary Raft { get; }
 
     /// <summary>Performs a test read. Returns null on success, otherwise etcd's error text.</summary>
-    ValueTask<string?> TryReadAsync(bool isLinearizable, CancellationToken cancelled);
+    ValueTask<string?> TryReadAsync(bool isLinearizable, CancellationToken cancellationToken);
 }
 
 /// <summary>This member's Raft status.</summary>

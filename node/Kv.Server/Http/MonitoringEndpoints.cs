@@ -19,29 +19,32 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
     private const string Json = "application/json";
 
     public async ValueTask<PlainResponse> AnswerClientAsync(
-        PlainRequest request, HttpSettings settings, CancellationToken cancelled)
+        PlainRequest request, HttpSettings settings, CancellationToken cancellationToken)
     {
         var access = new HttpAccess(settings);
         if (access.Refuse(request) is { } refused)
             return refused;
-        var answer = request.Method == "OPTIONS" ? HttpAccess.Preflight : await AnswerOwnAsync(request, cancelled);
+        var answer = request.Method == "OPTIONS"
+            ? HttpAccess.Preflight
+            : await AnswerOwnAsync(request, cancellationToken);
         return access.OriginHeaders(request)
             .Aggregate(answer, (before, header) => before.With(header.Name, header.Value));
     }
 
     /// <summary>Handles a request on a metrics URL.</summary>
-    public async ValueTask<PlainResponse> AnswerMetricsAsync(PlainRequest request, CancellationToken cancelled) =>
-        await health.TryAnswerAsync(request, cancelled)
+    public async ValueTask<PlainResponse> AnswerMetricsAsync(
+        PlainRequest request, CancellationToken cancellationToken) =>
+        await health.TryAnswerAsync(request, cancellationToken)
             ?? (request.Path == "/metrics" ? Metrics() : PlainResponse.NotFound());
 
-    private async ValueTask<PlainResponse> AnswerOwnAsync(PlainRequest request, CancellationToken cancelled) =>
+    private async ValueTask<PlainResponse> AnswerOwnAsync(PlainRequest request, CancellationToken cancellationToken) =>
         request.Path switch
         {
             "/version" => request.Method == "GET"
                 ? node.Versions.ToResponse().With(NodeVersions.ReleaseHeader, NodeVersions.Release)
                 : PlainResponse.OnlyGet(),
             "/debug/vars" => Variables(),
-            _ => await AnswerMetricsAsync(request, cancelled),
+            _ => await AnswerMetricsAsync(request, cancellationToken),
         };
 
     private PlainResponse Metrics()

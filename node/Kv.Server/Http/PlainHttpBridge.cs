@@ -11,7 +11,7 @@ public static class PlainHttpBridge
         Func<PlainRequest, CancellationToken, ValueTask<PlainResponse>> answer) =>
         async call =>
         {
-            var result = await answer(ToRequest(call), call.Cancelled);
+            var result = await answer(ToRequest(call), call.CancellationToken);
             await GiveAsync(call, result);
         };
 

@@ -21,14 +21,15 @@ internal sealed class PlainHttpServers(ILogger log) : IAsyncDisposable
         PlainHttpMethod answer,
         CallBudget? budget,
         ConnectionQuota quota,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
     {
         if (urls.Count == 0)
             return;
         var server = new GrpcServer(new GrpcServerOptions { PlainHttp = answer, Budget = budget });
         _servers.Add(server);
         await server.StartAsync(
-            ListenEndPoints.Of(urls, tls).Select(port => port with { Ready = ready, Quota = quota }), cancelled);
+            ListenEndPoints.Of(urls, tls).Select(port => port with { Ready = ready, Quota = quota }),
+            cancellationToken);
         foreach (NodeUrl url in urls)
             Log.ServingMetrics(log, url.ToString());
     }

@@ -14,16 +14,16 @@ internal sealed class InitialTickAdvance(TimingSettings timing, PeerTransport tr
     private const int ReachableMin = 2;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns after skipping the ticks, on timeout, or when the node stops. A sole member does not need this,
     /// because it campaigns at once.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         if (!timing.SkipsFirstTicks)
             return;
         using var timer = new PeriodicTimer(Interval, time);
-        for (TimeSpan waited = TimeSpan.Zero; waited < Patience; waited += Interval)
+        for (TimeSpan waited = TimeSpan.Zero; waited < WaitTimeout; waited += Interval)
         {
             if (transport.ActiveCount >= ReachableMin)
             {
@@ -31,9 +31,9 @@ internal sealed class InitialTickAdvance(TimingSettings timing, PeerTransport tr
                 return;
             }
 
-            Task tick = timer.WaitForNextTickAsync(stop).AsTask();
+            Task tick = timer.WaitForNextTickAsync(cancellationToken).AsTask();
             await tick.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (stop.IsCancellationRequested)
+            if (cancellationToken.IsCancellationRequested)
                 return;
         }
     }

@@ -15,14 +15,14 @@ internal sealed class LeaderChangeLogger(ReplicaView view, ulong memberId, TimeP
     private NodeId _leader;
 
     /// <summary>Returns when the node stops.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(Interval, time);
         try
         {
             do
                 Look();
-            while (await timer.WaitForNextTickAsync(stop));
+            while (await timer.WaitForNextTickAsync(cancellationToken));
         }
         catch (OperationCanceledException)
         {

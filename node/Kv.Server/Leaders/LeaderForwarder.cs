@@ -11,7 +11,7 @@ namespace Kv.Server.Leaders;
 /// <summary>Runs leader-only requests on the current leader. Retries until it gets a response or times out, because
 /// there is no leader during an election.</summary>
 internal sealed class LeaderForwarder(
-    ReplicaView view, MembershipStore members, PeerClient peers, TimeProvider time, TimeSpan patience)
+    ReplicaView view, MembershipStore members, PeerClient peers, TimeProvider time, TimeSpan timeout)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -25,11 +25,11 @@ internal sealed class LeaderForwarder(
     /// <summary>Runs <paramref name="here"/> if this member is the leader, otherwise <paramref name="there"/> with a
     /// URL of the leader. Retries until the result is not null. Throws with etcd's status on timeout.</summary>
     public async Task<T> AskAsync<T>(
-        Func<Task<T?>> here, Func<Uri, CancellationToken, Task<T?>> there, CancellationToken cancelled)
+        Func<Task<T?>> here, Func<Uri, CancellationToken, Task<T?>> there, CancellationToken cancellationToken)
         where T : class
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        limit.CancelAfter(patience);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(timeout);
         try
         {
             while (true)
@@ -40,19 +40,20 @@ internal sealed class LeaderForwarder(
                 await Task.Delay(Pause, time, limit.Token);
             }
         }
-        catch (OperationCanceledException) when (!cancelled.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw GrpcErrors.ToException(view.Leader == NodeId.None ? KvError.NoLeader : KvError.Timeout);
         }
     }
 
-    private async Task<T?> TryForwardAsync<T>(Func<Uri, CancellationToken, Task<T?>> there, CancellationToken limit)
+    private async Task<T?> TryForwardAsync<T>(
+        Func<Uri, CancellationToken, Task<T?>> there, CancellationToken cancellationToken)
         where T : class
     {
-        await _forwarding.Writer.WriteAsync(true, limit);
+        await _forwarding.Writer.WriteAsync(true, cancellationToken);
         try
         {
-            return await TryEachUrlAsync(there, limit);
+            return await TryEachUrlAsync(there, cancellationToken);
         }
         finally
         {
@@ -60,7 +61,8 @@ internal sealed class LeaderForwarder(
         }
     }
 
-    private async Task<T?> TryEachUrlAsync<T>(Func<Uri, CancellationToken, Task<T?>> there, CancellationToken limit)
+    private async Task<T?> TryEachUrlAsync<T>(
+        Func<Uri, CancellationToken, Task<T?>> there, CancellationToken cancellationToken)
         where T : class
     {
         NodeId leader = view.Leader;
@@ -70,12 +72,12 @@ internal sealed class LeaderForwarder(
             try
             {
                 if (PeerUrl.TryParse(text, out Uri? url)
-                    && await WhileLeadingAsync(leader, given => there(url, given), limit) is { } answer)
+                    && await WhileLeadingAsync(leader, given => there(url, given), cancellationToken) is { } answer)
                 {
                     return answer;
                 }
             }
-            catch (Exception fault) when (IsUnanswered(fault, limit))
+            catch (Exception fault) when (IsUnanswered(fault, cancellationToken))
             {
                 // The leader may have just stepped down or stopped.
             }
@@ -86,9 +88,9 @@ internal sealed class LeaderForwarder(
 
     // Abandons the request when the leader changes, because a paused or partitioned leader would never respond.
     private async Task<T?> WhileLeadingAsync<T>(
-        NodeId leader, Func<CancellationToken, Task<T?>> ask, CancellationToken limit)
+        NodeId leader, Func<CancellationToken, Task<T?>> ask, CancellationToken cancellationToken)
     {
-        using var given = CancellationTokenSource.CreateLinkedTokenSource(limit);
+        using var given = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task<T?> asked = ask(given.Token);
         while (!asked.IsCompleted && view.Leader == leader)
             await Task.WhenAny(asked, Task.Delay(Pause, time, CancellationToken.None));
@@ -98,6 +100,7 @@ internal sealed class LeaderForwarder(
     }
 
     // HttpClient reports a connect timeout as a cancellation, even though the token was not cancelled.
-    private static bool IsUnanswered(Exception fault, CancellationToken limit) =>
-        fault is HttpRequestException || (fault is OperationCanceledException && !limit.IsCancellationRequested);
+    private static bool IsUnanswered(Exception fault, CancellationToken cancellationToken) =>
+        fault is HttpRequestException
+            || (fault is OperationCanceledException && !cancellationToken.IsCancellationRequested);
 }

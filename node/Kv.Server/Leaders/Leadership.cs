@@ -5,7 +5,7 @@ using Kv.Store;
 namespace Kv.Server.Leaders;
 
 /// <summary>Reports the current leader and transfers leadership.</summary>
-internal sealed class Leadership(Inbox inbox, ReplicaView view, TimeProvider time, TimeSpan patience)
+internal sealed class Leadership(Inbox inbox, ReplicaView view, TimeProvider time, TimeSpan timeout)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
@@ -13,16 +13,16 @@ internal sealed class Leadership(Inbox inbox, ReplicaView view, TimeProvider tim
 
     /// <summary>Transfers leadership and waits until the target is the leader. Throws with etcd's status on timeout.
     /// </summary>
-    public async Task MoveAsync(NodeId to, CancellationToken cancelled)
+    public async Task MoveAsync(NodeId to, CancellationToken cancellationToken)
     {
         inbox.Post(ReplicaEvent.Transfer(to));
         long start = time.GetTimestamp();
         using var timer = new PeriodicTimer(PollInterval, time);
         while (view.Leader != to)
         {
-            if (time.GetElapsedTime(start) > patience)
+            if (time.GetElapsedTime(start) > timeout)
                 throw GrpcErrors.ToException(KvError.TimeoutLeaderTransfer);
-            await timer.WaitForNextTickAsync(cancelled);
+            await timer.WaitForNextTickAsync(cancellationToken);
         }
     }
 }

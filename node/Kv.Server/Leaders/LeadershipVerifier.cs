@@ -7,7 +7,7 @@ namespace Kv.Server.Leaders;
 /// </summary>
 internal sealed class LeadershipVerifier(Inbox inbox, LeadershipProof proof)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private Task _round = Task.CompletedTask;
 
     /// <summary>The term in which this member believes it is the leader. 0 if it is not the leader or has not yet
@@ -24,7 +24,7 @@ internal sealed class LeadershipVerifier(Inbox inbox, LeadershipProof proof)
             return proof.ProvenTerm;
 
         Task round;
-        lock (_gate)
+        lock (_lock)
         {
             if (_round.IsCompleted)
                 _round = AskAsync();

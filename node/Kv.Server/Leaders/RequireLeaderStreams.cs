@@ -12,30 +12,30 @@ internal sealed class RequireLeaderStreams(ReplicaView view, TimeProvider time, 
 {
     private const int ChecksWithoutLeaderMax = 3;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly HashSet<GrpcCall> _streams = [];
 
     public void Add(GrpcCall stream)
     {
         stream.AllowEnding();
-        lock (_gate)
+        lock (_lock)
             _streams.Add(stream);
     }
 
     /// <summary>After this returns, the stream is no longer accessed.</summary>
     public void Remove(GrpcCall stream)
     {
-        lock (_gate)
+        lock (_lock)
             _streams.Remove(stream);
     }
 
     /// <summary>Returns when the node stops.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(electionTimeout, time);
         try
         {
-            for (int without = 0; await timer.WaitForNextTickAsync(stop);)
+            for (int without = 0; await timer.WaitForNextTickAsync(cancellationToken);)
             {
                 without = view.Leader == NodeId.None ? without + 1 : 0;
                 if (without >= ChecksWithoutLeaderMax)
@@ -51,7 +51,7 @@ internal sealed class RequireLeaderStreams(ReplicaView view, TimeProvider time, 
     private void EndAll()
     {
         var noLeader = GrpcErrors.ToStatus(KvError.NoLeader);
-        lock (_gate)
+        lock (_lock)
         {
             foreach (GrpcCall stream in _streams)
                 stream.EndWith(noLeader);

@@ -16,13 +16,13 @@ namespace Kv.Server.Leases;
 /// <para>A deposed leader may not know yet that clients are renewing their leases on a new leader. So it confirms its
 /// leadership first, and its proposals are valid only in that term.</para></summary>
 internal sealed class LeaseExpiry(
-    LeaseExpiryTracker clock,
+    LeaseExpiryTracker expiryTracker,
     AuthStore auth,
     LeadershipVerifier leadership,
     RequestProposer requests,
     TimeProvider time,
     TimeSpan electionTimeout,
-    NodeDiagnostics observation)
+    NodeDiagnostics diagnostics)
 {
     // The limit on concurrent revocations. They share an fsync, and a client's write waits behind at most this many.
     private const int ParallelMax = 256;
@@ -40,22 +40,22 @@ internal sealed class LeaseExpiry(
     public void SyncLeadership()
     {
         ulong term = leadership.Term;
-        if (term == clock.Term)
+        if (term == expiryTracker.Term)
             return;
         if (term != 0)
-            clock.Promote(term, electionTimeout);
+            expiryTracker.Promote(term, electionTimeout);
         else
-            clock.Demote();
+            expiryTracker.Demote();
     }
 
     /// <summary>Returns when the node stops, without waiting for pending revocations.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(Interval, time);
         Task underWay = Task.CompletedTask;
         try
         {
-            Task tick = timer.WaitForNextTickAsync(stop).AsTask();
+            Task tick = timer.WaitForNextTickAsync(cancellationToken).AsTask();
             for (int look = 1; ; look++)
             {
                 // During a mass expiry, the next pass starts as soon as the previous one ends.
@@ -63,7 +63,7 @@ internal sealed class LeaseExpiry(
                 if (!isBehind || await Task.WhenAny(tick, underWay) == tick)
                 {
                     await tick;
-                    tick = timer.WaitForNextTickAsync(stop).AsTask();
+                    tick = timer.WaitForNextTickAsync(cancellationToken).AsTask();
                 }
 
                 SyncLeadership();
@@ -71,10 +71,10 @@ internal sealed class LeaseExpiry(
                     continue;
                 await underWay; // rethrows any exception in this loop
                 if (await TryTakeAsync() is not 0 and var term)
-                    underWay = CarryOutAsync(term, stop);
+                    underWay = CarryOutAsync(term, cancellationToken);
             }
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The node is stopping.
         }
@@ -86,15 +86,15 @@ internal sealed class LeaseExpiry(
     {
         _expired.Clear();
         _checkpoints.Clear();
-        ulong term = clock.Term;
-        if (term == 0 || clock.IsIdle || await leadership.ProveAsync() != term)
+        ulong term = expiryTracker.Term;
+        if (term == 0 || expiryTracker.IsIdle || await leadership.ProveAsync() != term)
             return 0;
-        clock.TakeExpired(_expired);
-        clock.TakeCheckpoints(_checkpoints);
+        expiryTracker.TakeExpired(_expired);
+        expiryTracker.TakeCheckpoints(_checkpoints);
         return term;
     }
 
-    private async Task CarryOutAsync(ulong term, CancellationToken stop)
+    private async Task CarryOutAsync(ulong term, CancellationToken cancellationToken)
     {
         await Parallel.ForEachAsync(
             _expired,
@@ -102,7 +102,7 @@ internal sealed class LeaseExpiry(
             async (id, _) =>
             {
                 // If leadership was lost, leave the remaining leases to the next leader.
-                if (leadership.Term == term && !stop.IsCancellationRequested)
+                if (leadership.Term == term && !cancellationToken.IsCancellationRequested)
                     await RevokeAsync(id, term);
             });
         if (_checkpoints.Count > 0)
@@ -118,13 +118,13 @@ internal sealed class LeaseExpiry(
             Caller root = auth.IsEnabled ? new Caller(AuthStore.Root, auth.Revision) : default;
             await requests.ProposeAsync(
                 new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = id } }, root, term);
-            observation.Metrics.Leases.Expired.Increment();
+            diagnostics.Metrics.Leases.Expired.Increment();
         }
         catch (RpcException refused)
         {
             // The client already revoked the lease, the leader changed, or the auth revision changed.
             Log.FailedToRevokeLease(
-                observation.Log, id.ToString("x16", CultureInfo.InvariantCulture), refused.Status.Detail);
+                diagnostics.Log, id.ToString("x16", CultureInfo.InvariantCulture), refused.Status.Detail);
         }
     }
 

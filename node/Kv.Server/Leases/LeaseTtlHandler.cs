@@ -12,8 +12,8 @@ namespace Kv.Server.Leases;
 /// The leader confirms its leadership before it renews a lease. Otherwise a deposed leader and the new one could each
 /// keep the same lock alive for a different client.</summary>
 internal sealed class LeaseTtlHandler(
-    LeaseStore book,
-    LeaseExpiryTracker clock,
+    LeaseStore leases,
+    LeaseExpiryTracker expiryTracker,
     RequestProposer log,
     LeadershipVerifier leadership,
     LinearizableReads reads,
@@ -29,19 +29,19 @@ internal sealed class LeaseTtlHandler(
     private const string Behind = "waiting for node to catch up its applied index has timed out";
 
     // Compares terms because the lease clock may not have noticed yet that this member lost or regained leadership.
-    private bool IsPrimary => leadership.Term is not 0 and var term && term == clock.Term;
+    private bool IsPrimary => leadership.Term is not 0 and var term && term == expiryTracker.Term;
 
     /// <summary>Renews a lease and returns its TTL in seconds, or 0 if the lease does not exist. Throws with etcd's
     /// status if no leader responds.</summary>
-    public async Task<long> RenewAsync(long id, CancellationToken cancelled)
+    public async Task<long> RenewAsync(long id, CancellationToken cancellationToken)
     {
-        if (clock.Renew(id, leadership.ProvenTerm, out long ttl) == LeaseRenewal.Renewed)
+        if (expiryTracker.Renew(id, leadership.ProvenTerm, out long ttl) == LeaseRenewal.Renewed)
             return ttl;
 
         Renewal renewal = await leader.AskAsync(
             async () => ToRenewal(await RenewHereAsync(id)),
             async (url, limit) => ToRenewal(await leader.Peers.KeepAliveAsync(url, id, limit)),
-            cancelled);
+            cancellationToken);
         return renewal.Ttl;
     }
 
@@ -51,14 +51,14 @@ internal sealed class LeaseTtlHandler(
     /// <summary>Returns a lease's remaining TTL and, if requested, its keys. The TTL is -1 if the lease does not exist.
     /// </summary>
     public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(
-        LeaseTimeToLiveRequest request, CancellationToken cancelled)
+        LeaseTimeToLiveRequest request, CancellationToken cancellationToken)
     {
         if (IsPrimary)
             return TimeToLiveHere(request);
         return await leader.AskAsync(
             () => Task.FromResult<LeaseTimeToLiveResponse?>(IsPrimary ? TimeToLiveHere(request) : null),
             async (url, limit) => ToLife(request, await leader.Peers.TimeToLiveAsync(url, request, limit)),
-            cancelled);
+            cancellationToken);
     }
 
     public async ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveForPeerAsync(
@@ -89,16 +89,16 @@ internal sealed class LeaseTtlHandler(
     private async ValueTask<PeerResult<long>> RenewHereAsync(long id)
     {
         ulong term = await leadership.ProveAsync();
-        LeaseRenewal renewal = clock.Renew(id, term, out long ttl);
+        LeaseRenewal renewal = expiryTracker.Renew(id, term, out long ttl);
         if (renewal == LeaseRenewal.NotFound)
         {
             if (!await IsCaughtUpAsync())
                 return PeerResult.Refuse<long>(Late, Behind);
-            renewal = clock.Renew(id, term, out ttl);
+            renewal = expiryTracker.Renew(id, term, out ttl);
         }
 
         if (renewal == LeaseRenewal.MustClearCheckpoint && await TryClearCheckpointAsync(id, term))
-            renewal = clock.Renew(id, term, out ttl);
+            renewal = expiryTracker.Renew(id, term, out ttl);
         return renewal switch
         {
             LeaseRenewal.Renewed => PeerResult.Of(ttl),
@@ -127,11 +127,11 @@ internal sealed class LeaseTtlHandler(
     private LeaseTimeToLiveResponse TimeToLiveHere(LeaseTimeToLiveRequest request)
     {
         var response = new LeaseTimeToLiveResponse { ID = request.ID, TTL = -1 };
-        if (!clock.TryGetLifetime(request.ID, out LeaseLifetime life))
+        if (!expiryTracker.TryGetLifetime(request.ID, out LeaseLifetime life))
             return response;
         response.TTL = life.RemainingTtl;
         response.GrantedTTL = life.GrantedTtl;
-        if (request.Keys && book.TryGetKeys(request.ID, out byte[][]? keys))
+        if (request.Keys && leases.TryGetKeys(request.ID, out byte[][]? keys))
             response.Keys.AddRange(keys.Select(key => UnsafeByteOperations.UnsafeWrap(key)));
         return response;
     }

@@ -29,17 +29,17 @@ internal static class LineFormat
 {
     private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public static byte[] ToJson(in LogEvent happened)
+    public static byte[] ToJson(in LogEvent logEvent)
     {
         var bytes = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(bytes, Json))
         {
             writer.WriteStartObject();
-            writer.WriteString("level", LevelName(happened.Level));
-            writer.WriteString("ts", Timestamp(happened.Time));
-            writer.WriteString("caller", happened.Caller);
-            writer.WriteString("msg", happened.Message);
-            WriteFields(writer, happened);
+            writer.WriteString("level", LevelName(logEvent.Level));
+            writer.WriteString("ts", Timestamp(logEvent.Time));
+            writer.WriteString("caller", logEvent.Caller);
+            writer.WriteString("msg", logEvent.Message);
+            WriteFields(writer, logEvent);
             writer.WriteEndObject();
         }
 
@@ -47,27 +47,27 @@ internal static class LineFormat
         return bytes.WrittenSpan.ToArray();
     }
 
-    public static byte[] ToConsole(in LogEvent happened)
+    public static byte[] ToConsole(in LogEvent logEvent)
     {
         var fields = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(fields, Json))
         {
             writer.WriteStartObject();
-            WriteFields(writer, happened);
+            WriteFields(writer, logEvent);
             writer.WriteEndObject();
         }
 
         string head = string.Join(
-            '\t', Timestamp(happened.Time), LevelName(happened.Level), happened.Caller, happened.Message);
+            '\t', Timestamp(logEvent.Time), LevelName(logEvent.Level), logEvent.Caller, logEvent.Message);
         const int EmptyObjectLength = 2;
         return fields.WrittenCount == EmptyObjectLength
             ? Encoding.UTF8.GetBytes($"{head}\n")
             : Encoding.UTF8.GetBytes($"{head}\t{Encoding.UTF8.GetString(fields.WrittenSpan)}\n");
     }
 
-    private static void WriteFields(Utf8JsonWriter writer, in LogEvent happened)
+    private static void WriteFields(Utf8JsonWriter writer, in LogEvent logEvent)
     {
-        foreach ((string name, object? value) in happened.Fields)
+        foreach ((string name, object? value) in logEvent.Fields)
         {
             if (name == "{OriginalFormat}")
                 continue;
@@ -75,11 +75,11 @@ internal static class LineFormat
             WriteValue(writer, value);
         }
 
-        if (happened.Exception is null)
+        if (logEvent.Exception is null)
             return;
-        writer.WriteString("error", happened.Exception.Message);
-        if (happened.Level >= LogLevel.Error)
-            writer.WriteString("stacktrace", happened.Exception.ToString());
+        writer.WriteString("error", logEvent.Exception.Message);
+        if (logEvent.Level >= LogLevel.Error)
+            writer.WriteString("stacktrace", logEvent.Exception.ToString());
     }
 
     private static void WriteValue(Utf8JsonWriter writer, object? value)

@@ -11,7 +11,7 @@ internal sealed class LineQueue : IDisposable
     private const int LowPriorityLinesMax = LinesMax * 3 / 4;
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly object _gate = new();
+    private readonly object _lock = new();
     private readonly IReadOnlyList<ILogOutput> _outputs;
     private readonly Func<long, LogLine> _toDropNotice;
     private readonly Thread _thread;
@@ -32,7 +32,7 @@ internal sealed class LineQueue : IDisposable
     public void Add(LogLine line)
     {
         bool isLesser = line.Level < LogLevel.Warning;
-        lock (_gate)
+        lock (_lock)
         {
             if (_isStopping || _waiting.Count >= (isLesser ? LowPriorityLinesMax : LinesMax))
             {
@@ -42,17 +42,17 @@ internal sealed class LineQueue : IDisposable
 
             _waiting.Add(line);
             if (_waiting.Count == 1)
-                Monitor.Pulse(_gate);
+                Monitor.Pulse(_lock);
         }
     }
 
     /// <summary>Flushes the queued lines, with a short timeout.</summary>
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isStopping = true;
-            Monitor.Pulse(_gate);
+            Monitor.Pulse(_lock);
         }
 
         _thread.Join(FlushTimeout);
@@ -76,10 +76,10 @@ internal sealed class LineQueue : IDisposable
     /// </summary>
     private bool TryTake(ref List<LogLine> lines)
     {
-        lock (_gate)
+        lock (_lock)
         {
             while (_waiting.Count == 0 && _dropped == 0 && !_isStopping)
-                Monitor.Wait(_gate);
+                Monitor.Wait(_lock);
             (lines, _waiting) = (_waiting, lines);
             if (_dropped > 0)
                 lines.Add(_toDropNotice(_dropped));

@@ -77,10 +77,10 @@ public sealed class NodeLog : ILoggerFactory
             : LogLevel.Warning;
     }
 
-    private void Write(in LogEvent happened) => _queue.Add(Format(happened));
+    private void Write(in LogEvent logEvent) => _queue.Add(Format(logEvent));
 
-    private LogLine Format(in LogEvent happened) =>
-        new(happened.Level, _settings.IsJson ? LineFormat.ToJson(happened) : LineFormat.ToConsole(happened));
+    private LogLine Format(in LogEvent logEvent) =>
+        new(logEvent.Level, _settings.IsJson ? LineFormat.ToJson(logEvent) : LineFormat.ToConsole(logEvent));
 
     private sealed class Logger(NodeLog log, string category, LogLevel lowest) : ILogger
     {

@@ -37,6 +37,6 @@ internal sealed class LearnerLimit(int max, ulong self, MembershipStore members,
     private async Task<bool> ReadsLimitAsync(ClusterMember member) => await PeerClient.TryEachUrlAsync<bool>(
         member.PeerUrls,
         RequestTimeout,
-        async (url, limit) => await peers.ReadsLearnerLimitAsync(url, limit),
+        async (url, cancellationToken) => await peers.ReadsLearnerLimitAsync(url, cancellationToken),
         CancellationToken.None) ?? false;
 }

@@ -18,9 +18,9 @@ internal sealed class MemberPublisher(
 {
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(2);
 
-    public async Task PublishAsync(CancellationToken stop)
+    public async Task PublishAsync(CancellationToken cancellationToken)
     {
-        await WaitForLeaderAsync(stop);
+        await WaitForLeaderAsync(cancellationToken);
         await UntilLoggedAsync(
             () => new InternalRaftRequest
             {
@@ -34,7 +34,7 @@ internal sealed class MemberPublisher(
                     },
                 },
             },
-            stop);
+            cancellationToken);
         if (members.Version.Length > 0 || members.Members.Count > 1)
             return;
         Version highest = ProductVersion.HighestCluster(settings.AnnouncedVersion, settings.ClusterVersionMax);
@@ -43,22 +43,22 @@ internal sealed class MemberPublisher(
             {
                 ClusterVersionSet = new ClusterVersionSetRequest { Ver = highest.ToString(fieldCount: 3) },
             },
-            stop);
+            cancellationToken);
     }
 
     // Wait for a leader first. Without one, the proposal would be dropped and retried only after its timeout.
-    private async Task WaitForLeaderAsync(CancellationToken stop)
+    private async Task WaitForLeaderAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(LeaderPollInterval);
         while (view.Leader == NodeId.None)
-            await timer.WaitForNextTickAsync(stop);
+            await timer.WaitForNextTickAsync(cancellationToken);
     }
 
-    private async Task UntilLoggedAsync(Func<InternalRaftRequest> make, CancellationToken stop)
+    private async Task UntilLoggedAsync(Func<InternalRaftRequest> make, CancellationToken cancellationToken)
     {
         while (true)
         {
-            stop.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             try
             {
                 await log.ProposeAsync(make());

@@ -5,23 +5,23 @@ using Kv.Store;
 namespace Kv.Server.Membership;
 
 /// <summary>Keeps the transport's peers in sync with the cluster membership.</summary>
-/// <param name="told">The member list received when joining. This member must talk to those peers long before it
+/// <param name="reported">The member list received when joining. This member must talk to those peers long before it
 /// applies the entries that add them.</param>
 internal sealed class PeerList(
-    ulong self, MembershipStore members, IReadOnlyList<ClusterMember> told, PeerTransport transport)
+    ulong self, MembershipStore members, IReadOnlyList<ClusterMember> reported, PeerTransport transport)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<ulong, IReadOnlyList<string>> _known = [];
 
     /// <summary>Call this at startup and after every membership change. Thread-safe.</summary>
     public void Update()
     {
-        lock (_gate)
+        lock (_lock)
         {
             ClusterMember[] others =
             [
                 .. members.Members.Where(member => member.Id != self),
-                .. told.Where(member => member.Id != self && IsNotYetAdded(member.Id)),
+                .. reported.Where(member => member.Id != self && IsNotYetAdded(member.Id)),
             ];
             foreach (ulong gone in _known.Keys.Except(others.Select(member => member.Id)).ToArray())
             {

@@ -64,7 +64,7 @@ public abstract class StoredFamily<T>(string name, MetricKind kind, string help,
     : MetricFamily(name, kind, help)
     where T : class
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private ImmutableSortedDictionary<string, (MetricLabels Labels, T Series)> _series =
         ImmutableSortedDictionary.Create<string, (MetricLabels Labels, T Series)>(StringComparer.Ordinal);
 
@@ -78,7 +78,7 @@ public abstract class StoredFamily<T>(string name, MetricKind kind, string help,
             pairs[index] = (labelNames[index], values[index]);
 
         var labels = MetricLabels.Of(pairs);
-        lock (_gate)
+        lock (_lock)
         {
             if (_series.TryGetValue(labels.Text, out var known))
                 return known.Series;
@@ -92,7 +92,7 @@ public abstract class StoredFamily<T>(string name, MetricKind kind, string help,
     /// one series at a time.</summary>
     public void Clear()
     {
-        lock (_gate)
+        lock (_lock)
             _series = _series.Clear();
     }
 

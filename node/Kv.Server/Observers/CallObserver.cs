@@ -62,7 +62,7 @@ internal sealed class CallObserver(
     }
 
     private static bool WantsLeader(GrpcCall call) =>
-        call.TryGetHeader(LeaderHeader, out StringValues wish) && wish[0] == "true";
+        call.TryGetHeader(LeaderHeader, out StringValues requested) && requested[0] == "true";
 
     // Headers are decoded as Latin-1, one character per byte, so the original bytes can be recovered.
     private static bool TryReadUtf8(string? header, out string? text)

@@ -9,11 +9,11 @@ namespace Kv.Server.Observers;
 
 /// <summary>Times the saving of snapshot markers and logs Raft log compactions.</summary>
 /// <param name="entriesMax">The number of entries applied between two snapshots.</param>
-internal sealed class CheckpointObserver(NodeDiagnostics observation, ulong memberId, long entriesMax)
+internal sealed class CheckpointObserver(NodeDiagnostics diagnostics, ulong memberId, long entriesMax)
     : ICheckpointObserver
 {
-    private readonly DiskMetrics _metrics = observation.Metrics.Disk;
-    private readonly ILogger _log = observation.Log;
+    private readonly DiskMetrics _metrics = diagnostics.Metrics.Disk;
+    private readonly ILogger _log = diagnostics.Log;
     private long _start;
     private long _syncStart;
 

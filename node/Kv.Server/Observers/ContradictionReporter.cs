@@ -6,25 +6,25 @@ namespace Kv.Server.Observers;
 
 /// <summary>Counts and logs peer messages that contradict this member's Raft state. They can repeat with every
 /// heartbeat, so each kind is logged at most once a minute. Not thread-safe.</summary>
-internal sealed class ContradictionReporter(NodeDiagnostics observation, TimeProvider time)
+internal sealed class ContradictionReporter(NodeDiagnostics diagnostics, TimeProvider time)
 {
     private static readonly TimeSpan Silence = TimeSpan.FromMinutes(1);
 
-    private readonly Dictionary<ContradictionKind, long> _told = [];
+    private readonly Dictionary<ContradictionKind, long> _reported = [];
 
-    public void OnFound(Contradiction found)
+    public void OnFound(Contradiction contradiction)
     {
-        observation.Metrics.Server.Role.Contradictions.Increment();
-        if (_told.TryGetValue(found.Kind, out long last) && time.GetElapsedTime(last) < Silence)
+        diagnostics.Metrics.Server.Role.Contradictions.Increment();
+        if (_reported.TryGetValue(contradiction.Kind, out long last) && time.GetElapsedTime(last) < Silence)
             return;
-        _told[found.Kind] = time.GetTimestamp();
+        _reported[contradiction.Kind] = time.GetTimestamp();
 
-        ILogger log = observation.Log;
-        if (found.Kind == ContradictionKind.FollowerIsAhead)
-            Log.FoundFollowerAhead(log, found.Member, found.Index, found.LastIndex);
-        else if (found.Kind == ContradictionKind.EntryIsMissing)
-            Log.FoundEntryMissing(log, found.Member, found.Index, found.LastIndex);
+        ILogger log = diagnostics.Log;
+        if (contradiction.Kind == ContradictionKind.FollowerIsAhead)
+            Log.FoundFollowerAhead(log, contradiction.Member, contradiction.Index, contradiction.LastIndex);
+        else if (contradiction.Kind == ContradictionKind.EntryIsMissing)
+            Log.FoundEntryMissing(log, contradiction.Member, contradiction.Index, contradiction.LastIndex);
         else
-            Log.FoundOtherCommitted(log, found.Member, found.Index, found.LastIndex);
+            Log.FoundOtherCommitted(log, contradiction.Member, contradiction.Index, contradiction.LastIndex);
     }
 }

@@ -88,15 +88,15 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         using var metrics = new NodeMetrics(() => _methods, configuration.HasExtensiveMetrics);
         _quotas.ReportTo(metrics.Connections);
         metrics.Tokens.ReadFrom(() => (tokens as SimpleTokens)?.Count ?? 0);
-        var observation = new NodeDiagnostics(metrics, log);
+        var diagnostics = new NodeDiagnostics(metrics, log);
         using var peers = new PeerClient(PeerNetwork.DialTimeout(configuration.Timing), _tls.CallPeer);
         disk.CreateDirectory(configuration.Storage.Files.Snapshots);
-        LogSummary? found = MemberLog.Find(disk, configuration.Storage.Files);
-        if (found is null)
+        LogSummary? summary = MemberLog.Find(disk, configuration.Storage.Files);
+        if (summary is null)
             DataMarker.RequireNone(configuration.Storage.DataMarker, configuration.Storage.DataDirectory);
         JoinedCluster? joined =
-            found is null ? await ClusterJoin.DiscoverAsync(configuration, peers, _stop.Token) : null;
-        using var member = OpenedMember.Open(disk, configuration, found, joined, tokens, lanes, observation);
+            summary is null ? await ClusterJoin.DiscoverAsync(configuration, peers, _stop.Token) : null;
+        using var member = OpenedMember.Open(disk, configuration, summary, joined, tokens, lanes, diagnostics);
         DataMarker.Leave(configuration.Storage.DataMarker);
         RuntimeHeap.Settle();
         Log.StartingMember(log, MemberIds.ToText(member.MemberId), MemberIds.ToText(member.ClusterId));
@@ -105,34 +105,35 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         if (guard.IsTooOld())
             return ExitFailed;
 
-        PeerHashClient hashes = await CompareAsync(member, peers, isNew: found is null);
+        PeerHashClient hashes = await CompareAsync(member, peers, isNew: summary is null);
         var logins = new UserLogins(tokens, passwords);
-        return await ServeAsync(new OpenedNode(member, disk, peers, joined, guard, hashes, logins, observation));
+        return await ServeAsync(new OpenedNode(member, disk, peers, joined, guard, hashes, logins, diagnostics));
     }
 
     private async Task<int> ServeAsync(OpenedNode opened)
     {
         OpenedMember member = opened.Member;
         StoreParts store = member.Store;
-        NodeDiagnostics observation = opened.NodeDiagnostics;
-        NodeMetrics metrics = observation.Metrics;
+        NodeDiagnostics diagnostics = opened.NodeDiagnostics;
+        NodeMetrics metrics = diagnostics.Metrics;
         using var inbox = new Inbox(WaitingMax);
         await using var peerSide = new PeerNetwork(
-            configuration, member, _tls, inbox, opened.Disk, OnRemoved, OnDamage, OnRefused, observation);
+            configuration, member, _tls, inbox, opened.Disk, OnRemoved, OnDamage, OnRefused, diagnostics);
         using var replicated = new ReplicatedMember(
-            member, inbox, peerSide.Transport, peerSide.Snapshots, configuration, OnRemoved, OnFault, observation);
+            member, inbox, peerSide.Transport, peerSide.Snapshots, configuration, OnRemoved, OnFault, diagnostics);
         // Declared here so that the servers always stop before the components they use.
         await using PlainHttpServers plainServers = _plainServers;
         WatchHub hub = OpenHub(member, replicated);
         NodeGauges.ConnectWatch(metrics.Watch, hub.Counters);
-        var clock = new LeaseExpiryTracker(store.Leases, TimeProvider.System, new LeaseExpiryOptions
+        var expiryTracker = new LeaseExpiryTracker(store.Leases, TimeProvider.System, new LeaseExpiryOptions
         {
             Renewed = metrics.Leases.Renewed.Increment,
         });
-        var services = new NodeServices(configuration, member, replicated, peerSide.Transport, opened.Peers, hub, clock,
-            opened.Logins, observation);
-        var news = new LeaderChangeLogger(replicated.View, member.MemberId, TimeProvider.System, log);
-        LeaseExpiry keeper = CreateKeeper(clock, store, services, observation);
+        var services = new NodeServices(
+            configuration, member, replicated, peerSide.Transport, opened.Peers, hub, expiryTracker,
+            opened.Logins, diagnostics);
+        var leaderLogger = new LeaderChangeLogger(replicated.View, member.MemberId, TimeProvider.System, log);
+        LeaseExpiry leaseExpiry = CreateLeaseExpiry(expiryTracker, store, services, diagnostics);
 
         using var telemetry = NodeTelemetry.Start(configuration.Telemetry, metrics, log);
 
@@ -145,15 +146,15 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             .RunAsync(_stop.Token);
         await using GrpcServer server = CreateServer(replicated, services, metrics);
         _methods = server.Methods;
-        await ListenAsync(server, member, replicated, services, keeper, news, metrics);
+        await ListenAsync(server, member, replicated, services, leaseExpiry, leaderLogger, metrics);
         await BackgroundLoops.RunAsync(
             OnFault,
             firstTicks,
-            keeper.RunAsync(_stop.Token),
+            leaseExpiry.RunAsync(_stop.Token),
             replicated.QuotaMonitor.RunAsync(services.Quota, _stop.Token),
             CreateCompactor(store, replicated, services).RunAsync(_stop.Token),
             WatchMemory(store.Kv, services.Budget),
-            news.RunAsync(_stop.Token),
+            leaderLogger.RunAsync(_stop.Token),
             services.RequireLeaderStreams.RunAsync(_stop.Token),
             WatchVersions(member, replicated, services, opened.Peers),
             WatchForCorruption(store, replicated, services, opened.Hashes).RunAsync(_stop.Token),
@@ -175,15 +176,15 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     private PosixSignalRegistration ExitOn(PosixSignal signal, int exitCode) =>
         PosixSignalRegistration.Create(signal, context => OnSignal(context, exitCode));
 
-    private LeaseExpiry CreateKeeper(
-        LeaseExpiryTracker clock, StoreParts store, NodeServices services, NodeDiagnostics observation) => new(
-            clock,
+    private LeaseExpiry CreateLeaseExpiry(
+        LeaseExpiryTracker expiryTracker, StoreParts store, NodeServices services, NodeDiagnostics diagnostics) => new(
+            expiryTracker,
             store.Auth,
             services.LeadershipVerifier,
             services.Log,
             TimeProvider.System,
             configuration.Timing.Election,
-            observation);
+            diagnostics);
 
     private AutoCompactor CreateCompactor(
         StoreParts store, ReplicatedMember replicated, NodeServices services) => new(
@@ -192,10 +193,10 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     // A new member has nothing to compare.
     private async Task<PeerHashClient> CompareAsync(OpenedMember member, PeerClient peers, bool isNew)
     {
-        TimeSpan patience = configuration.Timing.RequestTimeout;
-        var hashes = new PeerHashClient(member.MemberId, member.ClusterId, member.Store.Members, peers, patience, log);
+        TimeSpan timeout = configuration.Timing.RequestTimeout;
+        var hashes = new PeerHashClient(member.MemberId, member.ClusterId, member.Store.Members, peers, timeout, log);
         if (!isNew && configuration.Corruption.HasInitialCheck)
-            await InitialCorruptionCheck.RunAsync(member, hashes, patience, log, _stop.Token);
+            await InitialCorruptionCheck.RunAsync(member, hashes, timeout, log, _stop.Token);
         return hashes;
     }
 
@@ -228,7 +229,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         StoreParts store, ReplicatedMember replicated, NodeServices services, PeerHashClient hashes) => new(
             hashes.Self,
             store,
-            new CorruptionMonitor.NodeParts(services.Upkeep, services.Reads, services.Log, replicated.View),
+            new CorruptionMonitor.NodeParts(services.StoreMaintenance, services.Reads, services.Log, replicated.View),
             hashes,
             configuration.Corruption,
             TimeProvider.System,
@@ -276,8 +277,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         OpenedMember member,
         ReplicatedMember replicated,
         NodeServices services,
-        LeaseExpiry keeper,
-        LeaderChangeLogger news,
+        LeaseExpiry leaseExpiry,
+        LeaderChangeLogger leaderLogger,
         NodeMetrics metrics)
     {
         var site = new MonitoringEndpoints(
@@ -289,8 +290,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         var publisher = new MemberPublisher(
             services.Log, replicated.View, member.Store.Members, member.MemberId, configuration.Member);
         await publisher.PublishAsync(_stop.Token);
-        keeper.SyncLeadership();
-        news.Look();
+        leaseExpiry.SyncLeadership();
+        leaderLogger.Look();
         Log.PublishedMember(
             log,
             MemberIds.ToText(member.MemberId),

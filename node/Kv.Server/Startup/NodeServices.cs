@@ -26,14 +26,14 @@ internal sealed class NodeServices
     private readonly NodeConfiguration _configuration;
     private readonly OpenedMember _member;
     private readonly WatchHub _hub;
-    private readonly Authorizer _gate;
+    private readonly Authorizer _authorizer;
     private readonly UserLogins _logins;
     private readonly ResponseHeaders _headers;
     private readonly Proposer _proposer;
     private readonly LeaseTtlHandler _leases;
     private readonly Reconfiguration _reconfiguration;
     private readonly ProposalObserver _proposals;
-    private readonly NodeDiagnostics _observation;
+    private readonly NodeDiagnostics _diagnostics;
 
     public NodeServices(
         NodeConfiguration configuration,
@@ -42,36 +42,36 @@ internal sealed class NodeServices
         INetwork network,
         PeerClient peers,
         WatchHub hub,
-        LeaseExpiryTracker clock,
+        LeaseExpiryTracker expiryTracker,
         UserLogins logins,
-        NodeDiagnostics observation)
+        NodeDiagnostics diagnostics)
     {
         _configuration = configuration;
         _member = member;
         _hub = hub;
         _logins = logins;
-        Clock = clock;
+        ExpiryTracker = expiryTracker;
         StoreParts store = member.Store;
         RequestIds = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
         Budget = MemoryLimits.ToBudget(configuration.Limits, MemoryLimits.MemoryBytes);
         _proposer = CreateProposer(replicated);
         Backpressure = new Backpressure(ApiMethods.IsThrottledWrite, () => _proposer.Backlog.IsBusy);
-        observation.Metrics.Load.ReadFrom(Budget, _proposer);
-        _observation = observation;
-        _proposals = new ProposalObserver(observation.Metrics.Server.Proposals, observation.Metrics.Requests);
+        diagnostics.Metrics.Load.ReadFrom(Budget, _proposer);
+        _diagnostics = diagnostics;
+        _proposals = new ProposalObserver(diagnostics.Metrics.Server.Proposals, diagnostics.Metrics.Requests);
         Log = new RequestProposer(_proposer, _proposals);
         Reads = new LinearizableReads(
-            replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, observation);
-        Upkeep = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, observation);
+            replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, diagnostics);
+        StoreMaintenance = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, diagnostics);
         Quota = CreateQuota();
-        _gate = new Authorizer(store.Auth, store, logins.Tokens, configuration.Tls.Client.RequiresCertificates);
+        _authorizer = new Authorizer(store.Auth, store, logins.Tokens, configuration.Tls.Client.RequiresCertificates);
         _headers = new ResponseHeaders(member.ClusterId, member.MemberId, replicated.View, store.Kv);
         var leader = new LeaderForwarder(
             replicated.View, store.Members, peers, TimeProvider.System, configuration.Timing.RequestTimeout);
         // A leadership confirmation is safe for one election timeout. Use half of that to allow for clock drift.
         var proof = new LeadershipProof(replicated.View, TimeProvider.System, configuration.Timing.Election / 2);
         LeadershipVerifier = new LeadershipVerifier(replicated.Inbox, proof);
-        _leases = new LeaseTtlHandler(store.Leases, clock, Log, LeadershipVerifier, Reads, leader);
+        _leases = new LeaseTtlHandler(store.Leases, expiryTracker, Log, LeadershipVerifier, Reads, leader);
         _reconfiguration = new Reconfiguration(
             member.MemberId,
             store.Members,
@@ -81,11 +81,11 @@ internal sealed class NodeServices
             leader,
             configuration.Bootstrap.IsStrictAboutReconfiguration,
             new LearnerLimit(
-                configuration.Bootstrap.LearnersMax, member.MemberId, store.Members, leader.Peers, observation.Log),
-            observation.Metrics.Server.Role);
+                configuration.Bootstrap.LearnersMax, member.MemberId, store.Members, leader.Peers, diagnostics.Log),
+            diagnostics.Metrics.Server.Role);
         Learner = new LearnerRule(member.MemberId, store.Members);
         Health = new NodeHealth(
-            member.MemberId, configuration.Member.AnnouncedVersion, store, replicated.View, Reads, Upkeep)
+            member.MemberId, configuration.Member.AnnouncedVersion, store, replicated.View, Reads, StoreMaintenance)
         {
             Memory = Budget,
         };
@@ -115,16 +115,16 @@ internal sealed class NodeServices
 
     public TokenApplyWaiter Arrival { get; }
 
-    public StoreMaintenance Upkeep { get; }
+    public StoreMaintenance StoreMaintenance { get; }
 
     public Quota Quota { get; }
 
-    public LeaseExpiryTracker Clock { get; }
+    public LeaseExpiryTracker ExpiryTracker { get; }
 
     public CallBudget Budget { get; }
 
     /// <summary>The components that serve peer requests.</summary>
-    public PeerServices ForPeers => new(Health, _gate, _reconfiguration, _leases, Upkeep, Reads);
+    public PeerServices ForPeers => new(Health, _authorizer, _reconfiguration, _leases, StoreMaintenance, Reads);
 
     private RequestIds RequestIds { get; }
 
@@ -133,24 +133,24 @@ internal sealed class NodeServices
     {
         StoreParts store = _member.Store;
         AddKv(server);
-        var watching = new WatchObserver(_observation.Metrics.Watch, _observation.Metrics.Requests);
-        server.Add(new WatchGrpcService(_hub, _gate, watching).Bind());
+        var watching = new WatchObserver(_diagnostics.Metrics.Watch, _diagnostics.Metrics.Requests);
+        server.Add(new WatchGrpcService(_hub, _authorizer, watching).Bind());
         server.Add(Lease.BindService(new LeaseGrpcService(
-            store.Leases, Clock, _leases, Log, Quota, Reads, _gate, _headers)));
+            store.Leases, ExpiryTracker, _leases, Log, Quota, Reads, _authorizer, _headers)));
         server.Add(Cluster.BindService(new ClusterGrpcService(
-            store.Members, _reconfiguration, Reads, _gate, _headers, TimeProvider.System)));
+            store.Members, _reconfiguration, Reads, _authorizer, _headers, TimeProvider.System)));
         server.Add(Maintenance.BindService(new MaintenanceGrpcService(
             store,
-            Upkeep,
+            StoreMaintenance,
             Log,
             new DowngradeHandler(store.Members, Log, Reads),
             Leadership,
             Quota,
-            _gate,
+            _authorizer,
             _headers,
             _configuration.Member.AnnouncedVersion)));
         server.Add(Auth.BindService(new AuthGrpcService(
-            Log, Reads, store.Auth, _gate, _headers, _logins)));
+            Log, Reads, store.Auth, _authorizer, _headers, _logins)));
         server.Add(V3lockpb.Lock.BindService(new LockGrpcService(server.Local)));
         server.Add(V3electionpb.Election.BindService(new ElectionGrpcService(server.Local)));
         server.Add(global::Grpc.Health.V1.Health.BindService(new HealthGrpcService()));
@@ -173,7 +173,7 @@ internal sealed class NodeServices
             Memory = Budget,
             LeasesMax = MemoryLimits.LeasesMax,
         };
-        NodeGauges.ConnectLimits(_observation.Metrics.StoreLimits, _member.Store, quota, _hub);
+        NodeGauges.ConnectLimits(_diagnostics.Metrics.StoreLimits, _member.Store, quota, _hub);
         return quota;
     }
 
@@ -182,23 +182,24 @@ internal sealed class NodeServices
         var reads = new KvReadHandler(
             _member.Store.Kv,
             Reads,
-            _gate,
+            _authorizer,
             _member.Store.Auth,
             _headers,
             Learner,
-            new ReadObserver(_observation.Metrics, _configuration.Timing.SlowApply, _observation.Log),
+            new ReadObserver(_diagnostics.Metrics, _configuration.Timing.SlowApply, _diagnostics.Log),
             _configuration.Limits.RequestBytesMax)
         {
             Responses = CreateResponseBudget(),
         };
-        var guard = new DeletionGuard(new RuntimeHeap(), Budget, TimeProvider.System, _observation.Log);
+        var guard = new DeletionGuard(new RuntimeHeap(), Budget, TimeProvider.System, _diagnostics.Log);
         int txnOpsMax = _configuration.Limits.TxnOperationsMax;
-        var writes = new KvWriteHandler(_proposer, _gate, Quota, _member.Store, guard, reads, txnOpsMax, _proposals);
+        var writes =
+            new KvWriteHandler(_proposer, _authorizer, Quota, _member.Store, guard, reads, txnOpsMax, _proposals);
         server.AddUnary("/etcdserverpb.KV/Range", reads.RangeAsync);
         server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         server.AddUnary("/etcdserverpb.KV/DeleteRange", writes.DeleteRangeAsync);
         server.AddUnary("/etcdserverpb.KV/Txn", writes.TxnAsync);
-        server.Add(new KvCompactHandler(Log, Upkeep, _gate, _headers).Bind());
+        server.Add(new KvCompactHandler(Log, StoreMaintenance, _authorizer, _headers).Bind());
         server.Add(reads.BindRangeStream());
     }
 }

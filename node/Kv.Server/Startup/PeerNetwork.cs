@@ -35,7 +35,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
         Action onRemoved,
         Action<string, Exception> onDamage,
         Action<Exception> onRefused,
-        NodeDiagnostics observation)
+        NodeDiagnostics diagnostics)
     {
         _configuration = configuration;
         _member = member;
@@ -61,15 +61,15 @@ internal sealed class PeerNetwork : IAsyncDisposable
             Tls = tls.CallPeer,
             ReadTimeout = configuration.Timing.PeerRead,
             WriteTimeout = configuration.Timing.PeerWrite,
-            Observer = new PeerObserver(new NodeId(member.MemberId), observation.Metrics.Peers),
+            Observer = new PeerObserver(new NodeId(member.MemberId), diagnostics.Metrics.Peers),
         };
-        Transport = new PeerTransport(_self, options, observation.Log);
+        Transport = new PeerTransport(_self, options, diagnostics.Log);
         var received = new ReceivedPageFiles(
             disk,
             member.Files,
-            observation.Metrics.Disk.SnapshotFileSync.ObserveSince,
-            observation.Metrics.Disk.SnapshotFileSave.ObserveSince);
-        _server = new PeerServer(_self, Transport, received, observation.Log, onDamage);
+            diagnostics.Metrics.Disk.SnapshotFileSync.ObserveSince,
+            diagnostics.Metrics.Disk.SnapshotFileSave.ObserveSince);
+        _server = new PeerServer(_self, Transport, received, diagnostics.Log, onDamage);
     }
 
     public PeerTransport Transport { get; }
@@ -80,19 +80,19 @@ internal sealed class PeerNetwork : IAsyncDisposable
     public static TimeSpan DialTimeout(TimingSettings timing) => TimeSpan.FromSeconds(1) + timing.Election;
 
     /// <summary>Connects to the known peers and starts listening for them.</summary>
-    /// <param name="told">The member list received when this member joined.</param>
+    /// <param name="reported">The member list received when this member joined.</param>
     /// <param name="changed">Called on every membership change.</param>
     /// <exception cref="IOException">An address is already in use.</exception>
     public async Task StartAsync(
         PeerServices services,
         PeerClient client,
-        IReadOnlyList<ClusterMember> told,
+        IReadOnlyList<ClusterMember> reported,
         Action changed,
         ConnectionQuota quota,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
     {
         _self.SetServices(services);
-        var list = new PeerList(_member.MemberId, _member.Store.Members, told, Transport);
+        var list = new PeerList(_member.MemberId, _member.Store.Members, reported, Transport);
         list.Update();
         _member.Store.Members.Changed = () =>
         {
@@ -102,14 +102,14 @@ internal sealed class PeerNetwork : IAsyncDisposable
         await _server.StartAsync(
             _configuration.Member.ListenPeerUrls
                 .Select(url => ListenEndPoints.Of(url, _tls.Peers) with { Quota = quota }),
-            cancelled);
+            cancellationToken);
         client.IdentifyAs(Transport);
         _listening.SetResult();
     }
 
     /// <summary>Transfers leadership to the longest-connected voter before shutdown, so that the cluster need not wait
     /// for an election timeout. If the transfer times out, a normal election follows.</summary>
-    public async Task HandOverAsync(Leadership leadership, CancellationToken cancelled)
+    public async Task HandOverAsync(Leadership leadership, CancellationToken cancellationToken)
     {
         var heir = _member.Store.Members.Members
             .Where(member => !member.IsLearner && member.Id != _member.MemberId)
@@ -121,7 +121,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
             return;
         try
         {
-            await leadership.MoveAsync(new NodeId(heir.Id), cancelled);
+            await leadership.MoveAsync(new NodeId(heir.Id), cancellationToken);
         }
         catch (global::Grpc.Core.RpcException)
         {

@@ -28,7 +28,7 @@ internal sealed class ReplicatedMember : IDisposable
         NodeConfiguration configuration,
         Action onRemoved,
         Action<string, Exception> onFault,
-        NodeDiagnostics observation)
+        NodeDiagnostics diagnostics)
     {
         _lanes = member.Lanes;
         TimingSettings timing = configuration.Timing;
@@ -41,13 +41,13 @@ internal sealed class ReplicatedMember : IDisposable
             _logLane,
             Inbox,
             MemoryLimits.Fit(ToCheckpoints(configuration.Storage), memory),
-            new CheckpointObserver(observation, member.MemberId, configuration.Storage.SnapshotEntries));
+            new CheckpointObserver(diagnostics, member.MemberId, configuration.Storage.SnapshotEntries));
         checkpoints.StartFrom(member.Log.Contents.From.Index);
         QuotaMonitor = new QuotaMonitor(
             member.Store,
             configuration.Storage.QuotaBytes ?? 0,
-            new ApplyObserver(observation.Metrics, member.Store, timing.SlowApply, observation.Log));
-        RaftOptions raftOptions = MemoryLimits.Fit(ToRaft(member.MemberId, timing, observation), memory);
+            new ApplyObserver(diagnostics.Metrics, member.Store, timing.SlowApply, diagnostics.Log));
+        RaftOptions raftOptions = MemoryLimits.Fit(ToRaft(member.MemberId, timing, diagnostics), memory);
         var raft = new RaftNode(raftOptions, member.Log.State);
         var applier = new EntryApplier(
             member.Lanes.Apply,
@@ -60,15 +60,15 @@ internal sealed class ReplicatedMember : IDisposable
             QuotaMonitor);
         var ids = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
         var timed = new HeartbeatMonitor(
-            network, timing.Heartbeat, observation.Metrics.Server.Role, TimeProvider.System, observation.Log);
+            network, timing.Heartbeat, diagnostics.Metrics.Server.Role, TimeProvider.System, diagnostics.Log);
         ReplicaOptions options = MemoryLimits.Fit(ToReplica(configuration), memory) with { Disk = member.Disk };
         var replica = new Replica(raft, timed, _logLane, applier, ids, options)
         {
             Removed = onRemoved,
-            Contradicted = new ContradictionReporter(observation, TimeProvider.System).OnFound,
-            Compacted = index => Log.CompactedRaftLogs(observation.Log, index),
-            DiskStalled = stall => DiskLog.Stalled(observation.Log, stall.Operation, stall.Path, stall.Blocked),
-            DiskRecovered = stall => DiskLog.Recovered(observation.Log, stall.Operation, stall.Path, stall.Blocked),
+            Contradicted = new ContradictionReporter(diagnostics, TimeProvider.System).OnFound,
+            Compacted = index => Log.CompactedRaftLogs(diagnostics.Log, index),
+            DiskStalled = stall => DiskLog.Stalled(diagnostics.Log, stall.Operation, stall.Path, stall.Blocked),
+            DiskRecovered = stall => DiskLog.Recovered(diagnostics.Log, stall.Operation, stall.Path, stall.Blocked),
         };
         View = replica.View;
         _loop = new ReplicaLoop(replica, Inbox, TimeProvider.System, timing.Heartbeat, onFault);
@@ -90,13 +90,13 @@ internal sealed class ReplicatedMember : IDisposable
         _lanes.Dispose();
     }
 
-    private static RaftOptions ToRaft(ulong memberId, TimingSettings timing, NodeDiagnostics observation) => new()
+    private static RaftOptions ToRaft(ulong memberId, TimingSettings timing, NodeDiagnostics diagnostics) => new()
     {
         Id = new NodeId(memberId),
         Random = new Random(),
         ElectionTicks = timing.ElectionTicks,
         PreVote = timing.HasPreVote,
-        Trace = RaftDebugLog.IfEnabled(observation.Log),
+        Trace = RaftDebugLog.IfEnabled(diagnostics.Log),
     };
 
     private static ReplicaOptions ToReplica(NodeConfiguration configuration) => new(

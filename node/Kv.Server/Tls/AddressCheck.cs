@@ -21,7 +21,7 @@ internal sealed class AddressCheck(INameResolver resolver, TimeProvider time)
 
     /// <summary>Returns etcd's error text, or null if the address is accepted.</summary>
     public async Task<string?> FindFaultAsync(
-        X509Certificate2 certificate, EndPoint? remote, CancellationToken cancelled)
+        X509Certificate2 certificate, EndPoint? remote, CancellationToken cancellationToken)
     {
         IReadOnlyList<IPAddress> addresses = CertificateNames.Addresses(certificate);
         IReadOnlyList<string> names = CertificateNames.DnsNames(certificate);
@@ -33,44 +33,46 @@ internal sealed class AddressCheck(INameResolver resolver, TimeProvider time)
             return null;
         if (names.Count == 0)
             return $"x509: certificate is valid for {string.Join(", ", addresses)}, not {from}";
-        if (await IsOneOfAsync(from, names, cancelled))
+        if (await IsOneOfAsync(from, names, cancellationToken))
             return null;
         string quoted = string.Join(' ', names.Select(name => $"\"{name}\""));
         return $"tls: \"{from}\" does not match any of DNSNames [{quoted}]";
     }
 
-    private async Task<bool> IsOneOfAsync(IPAddress address, IReadOnlyList<string> names, CancellationToken cancelled)
+    private async Task<bool> IsOneOfAsync(
+        IPAddress address, IReadOnlyList<string> names, CancellationToken cancellationToken)
     {
         long start = time.GetTimestamp();
 
         // No Service has a loopback address.
         string[] services =
             IPAddress.IsLoopback(address) ? [] : [.. names.Where(IsForPodsOfService).Select(name => name[2..])];
-        if (await HasAddressAsync(services, address, cancelled))
+        if (await HasAddressAsync(services, address, cancellationToken))
             return true;
-        await foreach (string found in resolver.NamesOfAsync(address, cancelled))
+        await foreach (string found in resolver.NamesOfAsync(address, cancellationToken))
         {
             if (names.Any(name => Matches(name, found)))
                 return true;
         }
 
-        if (await HasAddressAsync(names.Where(name => !IsWildcard(name)), address, cancelled))
+        if (await HasAddressAsync(names.Where(name => !IsWildcard(name)), address, cancellationToken))
             return true;
         while (services.Length > 0 && time.GetElapsedTime(start) < PublishingMax)
         {
-            await Task.Delay(RetryInterval, time, cancelled);
-            if (await HasAddressAsync(services, address, cancelled))
+            await Task.Delay(RetryInterval, time, cancellationToken);
+            if (await HasAddressAsync(services, address, cancellationToken))
                 return true;
         }
 
         return false;
     }
 
-    private async Task<bool> HasAddressAsync(IEnumerable<string> names, IPAddress address, CancellationToken cancelled)
+    private async Task<bool> HasAddressAsync(
+        IEnumerable<string> names, IPAddress address, CancellationToken cancellationToken)
     {
         foreach (string name in names)
         {
-            if ((await resolver.AddressesOfAsync(name, cancelled)).Contains(address))
+            if ((await resolver.AddressesOfAsync(name, cancellationToken)).Contains(address))
                 return true;
         }
 

@@ -8,7 +8,7 @@ namespace Kv.Server.Tls;
 /// <summary>TLS for outgoing connections. The node presents its certificate and verifies the server's host name and CA,
 /// using the system's CAs if none are configured. With auto TLS, every server is trusted, because self-signed
 /// certificates have no common CA.</summary>
-internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsPolicy terms)
+internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsPolicy policy)
 {
     private readonly CertificateRules _rules = new(files);
 
@@ -22,8 +22,8 @@ internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsPolicy 
             TargetHost = host,
             ClientCertificateContext = now.Calling?.Context,
             CertificateChainPolicy = now.Authorities?.NewPolicy(),
-            EnabledSslProtocols = terms.Versions,
-            CipherSuitesPolicy = terms.CipherSuites,
+            EnabledSslProtocols = policy.Versions,
+            CipherSuitesPolicy = policy.CipherSuites,
             AllowRenegotiation = false,
             AllowTlsResume = false, // verify each connection against the current files
             RemoteCertificateValidationCallback = (_, shown, chain, errors) =>

@@ -5,9 +5,9 @@ namespace Kv.Server.Tls;
 /// <summary>Forward and reverse lookups. A failed lookup has no results.</summary>
 internal interface INameResolver
 {
-    Task<IPAddress[]> AddressesOfAsync(string name, CancellationToken cancelled);
+    Task<IPAddress[]> AddressesOfAsync(string name, CancellationToken cancellationToken);
 
     /// <summary>All names of an address, without trailing dots. Slow sources are asked last, and only if the caller
     /// keeps reading.</summary>
-    IAsyncEnumerable<string> NamesOfAsync(IPAddress address, CancellationToken cancelled);
+    IAsyncEnumerable<string> NamesOfAsync(IPAddress address, CancellationToken cancellationToken);
 }

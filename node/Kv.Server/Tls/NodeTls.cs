@@ -21,7 +21,7 @@ internal sealed record NodeTls(IServerTls? Clients, IServerTls? Peers, ClientTls
     {
         TlsSettings settings = configuration.Tls;
         MemberSettings member = configuration.Member;
-        var terms = new TlsPolicy(settings);
+        var policy = new TlsPolicy(settings);
         TlsFiles client = Complete(
             settings.Client, "client", member.ListenClientUrls.Concat(member.ListenClientHttpUrls), configuration);
         TlsFiles peer = Complete(settings.Peer, "peer", member.ListenPeerUrls, configuration);
@@ -34,10 +34,10 @@ internal sealed record NodeTls(IServerTls? Clients, IServerTls? Peers, ClientTls
             TlsLog.StartingWithPeerTls(log, Describe(peer), settings.CipherSuites);
         return new NodeTls(
             hasClients
-                ? new ServerTls(client, TlsMaterial.Load(client, time, log), terms, log, TlsLog.RejectedClient)
+                ? new ServerTls(client, TlsMaterial.Load(client, time, log), policy, log, TlsLog.RejectedClient)
                 : null,
-            peer.IsPresent ? new ServerTls(peer, peerMaterial!, terms, log, TlsLog.RejectedPeer) : null,
-            peer.IsUsed ? new ClientTls(peer, peerMaterial!, terms) : null);
+            peer.IsPresent ? new ServerTls(peer, peerMaterial!, policy, log, TlsLog.RejectedPeer) : null,
+            peer.IsUsed ? new ClientTls(peer, peerMaterial!, policy) : null);
 
         TlsFiles Complete(
             TlsFiles files, string folder, IEnumerable<NodeUrl> hosts, NodeConfiguration from)

@@ -10,19 +10,20 @@ namespace Kv.Server.Tls;
 
 /// <summary>TLS for incoming connections, from either clients or peers.</summary>
 internal sealed class ServerTls(
-    TlsFiles files, TlsMaterial material, TlsPolicy terms, ILogger log, Action<ILogger, TlsRejection> reject)
+    TlsFiles files, TlsMaterial material, TlsPolicy policy, ILogger log, Action<ILogger, TlsRejection> reject)
     : IServerTls
 {
     private readonly List<SslApplicationProtocol> _protocols = [.. GrpcServer.TlsProtocols];
     private readonly CertificateRules _rules = new(files);
 
-    public async Task<SslStream> AuthenticateAsync(Stream connection, EndPoint? remote, CancellationToken cancelled)
+    public async Task<SslStream> AuthenticateAsync(
+        Stream connection, EndPoint? remote, CancellationToken cancellationToken)
     {
         var tls = new SslStream(connection, leaveInnerStreamOpen: true);
         try
         {
-            await tls.AuthenticateAsServerAsync(OptionsFor(material.Current()), cancelled);
-            await CheckAddressAsync(tls, remote, cancelled);
+            await tls.AuthenticateAsServerAsync(OptionsFor(material.Current()), cancellationToken);
+            await CheckAddressAsync(tls, remote, cancellationToken);
             return tls;
         }
         catch (Exception fault)
@@ -42,8 +43,8 @@ internal sealed class ServerTls(
         {
             ServerCertificateContext = now.Serving!.Context,
             ApplicationProtocols = _protocols,
-            EnabledSslProtocols = terms.Versions,
-            CipherSuitesPolicy = terms.CipherSuites,
+            EnabledSslProtocols = policy.Versions,
+            CipherSuitesPolicy = policy.CipherSuites,
             AllowRenegotiation = false,
         };
         if (!files.ChecksClients)
@@ -65,11 +66,11 @@ internal sealed class ServerTls(
             ? "tls: client didn't provide a certificate"
             : _rules.FindFault(shown, chain, CertificateUse.Calling, now);
 
-    private async Task CheckAddressAsync(SslStream tls, EndPoint? remote, CancellationToken cancelled)
+    private async Task CheckAddressAsync(SslStream tls, EndPoint? remote, CancellationToken cancellationToken)
     {
         if (!files.ChecksAddresses || tls.RemoteCertificate is not X509Certificate2 certificate)
             return;
-        if (await AddressCheck.Default.FindFaultAsync(certificate, remote, cancelled) is { } fault)
+        if (await AddressCheck.Default.FindFaultAsync(certificate, remote, cancellationToken) is { } fault)
             throw new CertificateRefusedException(fault, certificate);
     }
 }

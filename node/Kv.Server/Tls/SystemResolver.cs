@@ -11,11 +11,11 @@ internal sealed class SystemResolver(string hostsPath) : INameResolver
 {
     private const int PointerType = 12;
 
-    public async Task<IPAddress[]> AddressesOfAsync(string name, CancellationToken cancelled)
+    public async Task<IPAddress[]> AddressesOfAsync(string name, CancellationToken cancellationToken)
     {
         try
         {
-            return await Dns.GetHostAddressesAsync(name, cancelled);
+            return await Dns.GetHostAddressesAsync(name, cancellationToken);
         }
         catch (Exception fault) when (fault is SocketException or ArgumentException)
         {
@@ -24,19 +24,19 @@ internal sealed class SystemResolver(string hostsPath) : INameResolver
     }
 
     public async IAsyncEnumerable<string> NamesOfAsync(
-        IPAddress address, [EnumeratorCancellation] CancellationToken cancelled)
+        IPAddress address, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        string[] listed = await ListedNamesOfAsync(address, cancelled);
+        string[] listed = await ListedNamesOfAsync(address, cancellationToken);
         foreach (string name in listed)
             yield return name;
-        if (await FirstNameOfAsync(address, cancelled) is { } first)
+        if (await FirstNameOfAsync(address, cancellationToken) is { } first)
             yield return first;
         if (listed.Length > 0)
             yield break;
 
         IReadOnlyList<(byte[] Prefix, string Name)> records = await Task
-            .Run(() => DnsQuery.Lookup(ReverseNameOf(address), PointerType, prefixBytes: 0), cancelled)
-            .WaitAsync(cancelled);
+            .Run(() => DnsQuery.Lookup(ReverseNameOf(address), PointerType, prefixBytes: 0), cancellationToken)
+            .WaitAsync(cancellationToken);
         foreach ((_, string name) in records)
             yield return name;
     }
@@ -47,11 +47,11 @@ internal sealed class SystemResolver(string hostsPath) : INameResolver
         : $"{string.Join('.', Convert.ToHexStringLower(address.GetAddressBytes()).Reverse())}.ip6.arpa.";
 
     // This lookup also covers the other sources in nsswitch.conf.
-    private static async Task<string?> FirstNameOfAsync(IPAddress address, CancellationToken cancelled)
+    private static async Task<string?> FirstNameOfAsync(IPAddress address, CancellationToken cancellationToken)
     {
         try
         {
-            return (await Dns.GetHostEntryAsync(address.ToString(), cancelled)).HostName.TrimEnd('.');
+            return (await Dns.GetHostEntryAsync(address.ToString(), cancellationToken)).HostName.TrimEnd('.');
         }
         catch (SocketException)
         {
@@ -59,13 +59,13 @@ internal sealed class SystemResolver(string hostsPath) : INameResolver
         }
     }
 
-    private async Task<string[]> ListedNamesOfAsync(IPAddress address, CancellationToken cancelled)
+    private async Task<string[]> ListedNamesOfAsync(IPAddress address, CancellationToken cancellationToken)
     {
         try
         {
             return
             [
-                .. (await File.ReadAllLinesAsync(hostsPath, cancelled))
+                .. (await File.ReadAllLinesAsync(hostsPath, cancellationToken))
                     .Select(line => line.Split('#')[0].Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
                     .Where(words => words.Length > 1 && IPAddress.TryParse(words[0], out IPAddress? at)
                         && at.Equals(address))

@@ -14,7 +14,7 @@ internal sealed class TlsMaterial
 
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly Lock _looking = new();
+    private readonly Lock _checkLock = new();
     private readonly LoadedFiles<TlsIdentity>? _serving;
     private readonly LoadedFiles<TlsIdentity>? _calling;
     private readonly LoadedFiles<TrustAnchors>? _authorities;
@@ -56,7 +56,7 @@ internal sealed class TlsMaterial
     private void ReloadIfChanged()
     {
         // Only one thread checks the files. Other threads do not wait for it and may use the previous contents.
-        if (_time.GetElapsedTime(Volatile.Read(ref _lookedAt)) < ReloadInterval || !_looking.TryEnter())
+        if (_time.GetElapsedTime(Volatile.Read(ref _lookedAt)) < ReloadInterval || !_checkLock.TryEnter())
             return;
         try
         {
@@ -68,7 +68,7 @@ internal sealed class TlsMaterial
         }
         finally
         {
-            _looking.Exit();
+            _checkLock.Exit();
         }
     }
 }

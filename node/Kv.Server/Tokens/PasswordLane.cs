@@ -24,7 +24,7 @@ internal sealed class PasswordLane : IDisposable
 
     private readonly BlockingCollection<Work> _prompt = new(PromptBurst);
     private readonly BlockingCollection<Work> _waiting;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly TimeProvider _time;
     private readonly int _burst;
     private readonly int _cost;
@@ -52,18 +52,19 @@ internal sealed class PasswordLane : IDisposable
 
     /// <summary>Returns the bcrypt hash in base64, the form used in Raft entries. Throws with etcd's status if the
     /// password is too long or the queue is full.</summary>
-    public Task<string> HashAsync(string password, CancellationToken cancelled)
+    public Task<string> HashAsync(string password, CancellationToken cancellationToken)
     {
         if (Encoding.UTF8.GetByteCount(password) > PasswordBytesMax)
             throw GrpcErrors.ToException(KvError.PasswordTooLong);
         return Enqueue(
-            () => Convert.ToBase64String(Encoding.ASCII.GetBytes(Hashing.HashPassword(password, _cost))), cancelled);
+            () => Convert.ToBase64String(Encoding.ASCII.GetBytes(Hashing.HashPassword(password, _cost))),
+            cancellationToken);
     }
 
     /// <summary>Whether the password matches the hash. Pass a null hash for an unknown user: the check takes just as
     /// long, so timing does not reveal which users exist.</summary>
-    public Task<bool> VerifyPasswordAsync(string password, string? hash, CancellationToken cancelled) =>
-        Enqueue(() => Verify(password, hash ?? _nobodys) && hash is not null, cancelled);
+    public Task<bool> VerifyPasswordAsync(string password, string? hash, CancellationToken cancellationToken) =>
+        Enqueue(() => Verify(password, hash ?? _nobodys) && hash is not null, cancellationToken);
 
     /// <summary>Lets the threads exit after they finish the queued work.</summary>
     public void Dispose()
@@ -89,17 +90,17 @@ internal sealed class PasswordLane : IDisposable
         }
     }
 
-    internal Task<T> Enqueue<T>(Func<T> work, CancellationToken cancelled)
+    internal Task<T> Enqueue<T>(Func<T> work, CancellationToken cancellationToken)
     {
         var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var item = new Work(() => Finish(done, work, cancelled));
+        var item = new Work(() => Finish(done, work, cancellationToken));
         bool hasRoom = !_waiting.IsAddingCompleted && (TryAddPrompt(item) || _waiting.TryAdd(item));
         return hasRoom ? done.Task : throw GrpcErrors.ToException(KvError.TooManyRequests);
     }
 
     private bool TryAddPrompt(Work item)
     {
-        lock (_gate)
+        lock (_lock)
         {
             long now = _time.GetTimestamp();
             double earned = _time.GetElapsedTime(_allowanceAt, now) / PromptInterval;
@@ -112,10 +113,10 @@ internal sealed class PasswordLane : IDisposable
     }
 
     // Skips the work if the caller has cancelled.
-    private static void Finish<T>(TaskCompletionSource<T> done, Func<T> work, CancellationToken cancelled)
+    private static void Finish<T>(TaskCompletionSource<T> done, Func<T> work, CancellationToken cancellationToken)
     {
-        if (cancelled.IsCancellationRequested)
-            done.TrySetCanceled(cancelled);
+        if (cancellationToken.IsCancellationRequested)
+            done.TrySetCanceled(cancellationToken);
         else
             done.TrySetResult(work());
     }

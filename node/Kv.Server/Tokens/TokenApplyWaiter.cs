@@ -8,7 +8,7 @@ namespace Kv.Server.Tokens;
 /// have obtained the token from a member that is further ahead. If the wait times out or the token is forged, the call
 /// fails with the usual invalid-token error.</summary>
 internal sealed class TokenApplyWaiter(
-    AuthStore auth, IUserTokens tokens, ReplicaView view, TimeProvider time, TimeSpan patience)
+    AuthStore auth, IUserTokens tokens, ReplicaView view, TimeProvider time, TimeSpan timeout)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
 
@@ -21,11 +21,11 @@ internal sealed class TokenApplyWaiter(
         return entry > view.Applied ? UntilAppliedAsync(entry, call.CancellationToken) : null;
     }
 
-    private async Task UntilAppliedAsync(ulong entry, CancellationToken cancelled)
+    private async Task UntilAppliedAsync(ulong entry, CancellationToken cancellationToken)
     {
         long start = time.GetTimestamp();
         using var timer = new PeriodicTimer(PollInterval, time);
-        while (view.Applied < entry && time.GetElapsedTime(start) < patience)
-            await timer.WaitForNextTickAsync(cancelled);
+        while (view.Applied < entry && time.GetElapsedTime(start) < timeout)
+            await timer.WaitForNextTickAsync(cancellationToken);
     }
 }

@@ -14,7 +14,7 @@ internal sealed class AppendSpans : IRaftBatchObserver
 
     public void OnWriting(IReadOnlyList<RaftBatch> batch)
     {
-        if (Spans.IsEnabled && batch.Any(turn => turn.Output.Entries.Count > 0))
+        if (Spans.IsEnabled && batch.Any(raftBatch => raftBatch.Output.Entries.Count > 0))
             _span = Spans.Source.StartActivity(Name);
     }
 
@@ -25,7 +25,7 @@ internal sealed class AppendSpans : IRaftBatchObserver
         _span = null;
         if (span.IsAllDataRequested)
         {
-            Entry[] ends = [.. batch.Select(turn => turn.Output.Entries)
+            Entry[] ends = [.. batch.Select(raftBatch => raftBatch.Output.Entries)
                 .Where(entries => entries.Count > 0)
                 .SelectMany(entries => new[] { entries[0], entries[^1] })];
             span.SetTag(RaftTags.Term, (long)ends[^1].Term)

@@ -22,29 +22,29 @@ internal sealed class DowngradeMonitor(
     ILogger log)
 {
     /// <summary>Returns when the node stops.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         if (interval is not { } pause)
             return;
         using var timer = new PeriodicTimer(pause, time);
         try
         {
-            while (await timer.WaitForNextTickAsync(stop))
+            while (await timer.WaitForNextTickAsync(cancellationToken))
             {
-                if (view.IsLeader && members.Downgrade is { } target && await IsReachedAsync(target, stop))
+                if (view.IsLeader && members.Downgrade is { } target && await IsReachedAsync(target, cancellationToken))
                     await EndAsync(target);
             }
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The node is stopping.
         }
     }
 
-    private async Task<bool> IsReachedAsync(string target, CancellationToken stop) =>
+    private async Task<bool> IsReachedAsync(string target, CancellationToken cancellationToken) =>
         members.Version == target
         && PeerVersion.TryParse(target, out PeerVersion wanted)
-        && await versions.AskAsync(stop) is { } found
+        && await versions.AskAsync(cancellationToken) is { } found
         && found.All(version => version == wanted);
 
     private async Task EndAsync(string target)

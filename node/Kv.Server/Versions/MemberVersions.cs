@@ -14,16 +14,17 @@ internal sealed class MemberVersions(ulong self, string announced, MembershipSto
 
     /// <summary>Returns all peers' versions, plus this member's if it is valid. Returns null if any peer does not
     /// report a version.</summary>
-    public async Task<IReadOnlyList<PeerVersion>?> AskAsync(CancellationToken stop)
+    public async Task<IReadOnlyList<PeerVersion>?> AskAsync(CancellationToken cancellationToken)
     {
         var found = new List<PeerVersion>();
         if (PeerVersion.TryParse(announced, out PeerVersion own))
             found.Add(own);
         foreach (ClusterMember member in members.Members.Where(member => member.Id != self))
         {
-            PeerVersion? said =
-                await peers.AskVersionAsync(member, RequestTimeout, static versions => versions.Server, stop);
-            if (said is not { } version)
+            PeerVersion? reported =
+                await peers.AskVersionAsync(
+                    member, RequestTimeout, static versions => versions.Server, cancellationToken);
+            if (reported is not { } version)
                 return null;
             found.Add(version);
         }

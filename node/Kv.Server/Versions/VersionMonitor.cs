@@ -24,24 +24,24 @@ internal sealed class VersionMonitor(
     private static readonly TimeSpan InitialInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Returns when the node stops.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
         {
             while (true)
             {
                 if (view.IsLeader)
-                    await DecideAsync(stop);
-                await Task.Delay(members.Version.Length == 0 ? InitialInterval : Interval, time, stop);
+                    await DecideAsync(cancellationToken);
+                await Task.Delay(members.Version.Length == 0 ? InitialInterval : Interval, time, cancellationToken);
             }
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The node is stopping.
         }
     }
 
-    private async Task DecideAsync(CancellationToken stop)
+    private async Task DecideAsync(CancellationToken cancellationToken)
     {
         bool isSet = Version.TryParse(members.Version, out Version? current);
         if (isSet && members.Downgrade is { } target)
@@ -54,7 +54,7 @@ internal sealed class VersionMonitor(
         Version highest = ProductVersion.HighestCluster(versions.Announced, limit);
         if (isSet && current >= highest)
             return;
-        Version decided = await LowestAsync(highest, stop) ?? Unknown;
+        Version decided = await LowestAsync(highest, cancellationToken) ?? Unknown;
         if (!isSet || decided > current)
             await SetAsync(decided);
     }
@@ -75,8 +75,8 @@ internal sealed class VersionMonitor(
     }
 
     // Returns null if any member does not report its version.
-    private async Task<Version?> LowestAsync(Version highest, CancellationToken stop) =>
-        await versions.AskAsync(stop) is { } found
+    private async Task<Version?> LowestAsync(Version highest, CancellationToken cancellationToken) =>
+        await versions.AskAsync(cancellationToken) is { } found
             ? found.Select(static version => version.ToCluster()).Append(highest).Min()
             : null;
 }

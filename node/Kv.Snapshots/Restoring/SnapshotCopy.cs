@@ -41,7 +41,7 @@ internal static class SnapshotCopy
     /// read are always held back in case they are the checksum.</summary>
     /// <returns>The SHA-256 of the pages, in hexadecimal.</returns>
     public static async Task<string> ExtractAsync(
-        IDisk disk, Stream source, string name, string target, bool skipsHashCheck, CancellationToken cancelled)
+        IDisk disk, Stream source, string name, string target, bool skipsHashCheck, CancellationToken cancellationToken)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         using IFile pages = disk.Open(target, FileAccessMode.Create);
@@ -51,7 +51,7 @@ internal static class SnapshotCopy
         while (true)
         {
             int count = await source.ReadAtLeastAsync(
-                chunk.AsMemory(held), chunk.Length - held, throwOnEndOfStream: false, cancelled);
+                chunk.AsMemory(held), chunk.Length - held, throwOnEndOfStream: false, cancellationToken);
             bool isEnd = held + count < chunk.Length;
             int certain = Math.Max(0, held + count - HashLength);
             Append(chunk.AsSpan(0, certain));

@@ -35,13 +35,13 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
     /// <summary>Restores from a stream.</summary>
     /// <param name="snapshot">The bytes of a snapshot file.</param>
     /// <param name="name">The snapshot's name in error messages.</param>
-    /// <param name="cancelled">Aborts the restore, which leaves the directory unusable.</param>
+    /// <param name="cancellationToken">Aborts the restore, which leaves the directory unusable.</param>
     /// <returns>The SHA-256 of the pages, in hexadecimal.</returns>
-    internal async Task<string> RunAsync(Stream snapshot, string name, CancellationToken cancelled)
+    internal async Task<string> RunAsync(Stream snapshot, string name, CancellationToken cancellationToken)
     {
         Prepare();
         string hash = await SnapshotCopy.ExtractAsync(
-            disk, snapshot, name, _files.PageFile, options.SkipsHashCheck, cancelled);
+            disk, snapshot, name, _files.PageFile, options.SkipsHashCheck, cancellationToken);
         Finish();
         return hash;
     }

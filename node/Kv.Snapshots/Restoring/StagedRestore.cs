@@ -24,12 +24,12 @@ public sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<strin
 
     /// <param name="from">The snapshot's display name.</param>
     /// <param name="open">Opens the snapshot and returns its content and, if known, its length.</param>
-    /// <param name="cancelled">Aborts the restore. The next run starts over.</param>
+    /// <param name="cancellationToken">Aborts the restore. The next run starts over.</param>
     /// <returns>False if the data directory already exists.</returns>
     /// <exception cref="CommandFailedException">The snapshot is invalid, or there is not enough disk space.
     /// </exception>
     public async Task<bool> RunAsync(
-        string from, Func<Task<(Stream Content, long? Bytes)>> open, CancellationToken cancelled)
+        string from, Func<Task<(Stream Content, long? Bytes)>> open, CancellationToken cancellationToken)
     {
         if (options.WalDirectory.Length > 0)
             throw new CommandFailedException("--wal-dir cannot be used with --from");
@@ -48,7 +48,7 @@ public sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<strin
             disk.CreateDirectory(Partial);
             await using var hashed = new HashedStream(content);
             string hash = await new SnapshotRestore(disk, options with { DataDirectory = Partial })
-                .RunAsync(hashed, from, cancelled);
+                .RunAsync(hashed, from, cancellationToken);
             RequireExpectedHash(from, hashed.TakeHash());
             WriteMarker(from, hash);
         }

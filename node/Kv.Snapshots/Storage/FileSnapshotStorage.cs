@@ -24,9 +24,9 @@ internal sealed class FileSnapshotStorage(string path) : ISnapshotStorage
     public static string UrlOf(string path) =>
         "file://" + string.Join('/', path.Split('/').Select(Uri.EscapeDataString));
 
-    public Task<StoredSnapshotInfo?> FindAsync(CancellationToken stop) => Task.FromResult(Find());
+    public Task<StoredSnapshotInfo?> FindAsync(CancellationToken cancellationToken) => Task.FromResult(Find());
 
-    public Task<Stream> ReadAsync(CancellationToken stop) => Guarded<Stream>(() => Task.FromResult<Stream>(
+    public Task<Stream> ReadAsync(CancellationToken cancellationToken) => Guarded<Stream>(() => Task.FromResult<Stream>(
         new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0, useAsync: true)));
 
     /// <summary>Creates the draft in the destination directory, so that it only has to be renamed.</summary>
@@ -36,7 +36,7 @@ internal sealed class FileSnapshotStorage(string path) : ISnapshotStorage
         return SnapshotDraft.Open(_partial);
     }
 
-    public Task PutAsync(SnapshotDraft draft, SnapshotLabel label, CancellationToken stop) => Guarded(() =>
+    public Task PutAsync(SnapshotDraft draft, SnapshotLabel label, CancellationToken cancellationToken) => Guarded(() =>
     {
         if (IsThere(label.OwnerUid))
             return Task.FromResult(false);
@@ -49,7 +49,7 @@ internal sealed class FileSnapshotStorage(string path) : ISnapshotStorage
         return Task.FromResult(true);
     });
 
-    public Task DeleteAsync(string ownerUid, CancellationToken stop) => Guarded(() =>
+    public Task DeleteAsync(string ownerUid, CancellationToken cancellationToken) => Guarded(() =>
     {
         // Delete the label last, because a retry needs it to verify the snapshot's owner.
         if (Find()?.OwnerUid == ownerUid)
@@ -88,9 +88,9 @@ internal sealed class FileSnapshotStorage(string path) : ISnapshotStorage
 
     private bool IsThere(string ownerUid)
     {
-        StoredSnapshotInfo? found = Find();
-        ForeignSnapshotException.ThrowIfForeign(Location, found, ownerUid);
-        return found is not null;
+        StoredSnapshotInfo? info = Find();
+        ForeignSnapshotException.ThrowIfForeign(Location, info, ownerUid);
+        return info is not null;
     }
 
     private void WriteLabel(SnapshotLabel label)

@@ -8,9 +8,9 @@ internal sealed class ForeignSnapshotException(string location, string? ownerUid
     ", so it was not overwritten or deleted. Choose another location.")
 {
     /// <summary>Throws unless the location is empty or holds this owner's snapshot.</summary>
-    public static void ThrowIfForeign(string location, StoredSnapshotInfo? found, string ownerUid)
+    public static void ThrowIfForeign(string location, StoredSnapshotInfo? info, string ownerUid)
     {
-        if (found is not null && found.OwnerUid != ownerUid)
-            throw new ForeignSnapshotException(location, found.OwnerUid);
+        if (info is not null && info.OwnerUid != ownerUid)
+            throw new ForeignSnapshotException(location, info.OwnerUid);
     }
 }

@@ -9,11 +9,11 @@ public interface ISnapshotStorage : IDisposable
     string Location { get; }
 
     /// <summary>Returns the stored snapshot's metadata, or null if there is no snapshot.</summary>
-    Task<StoredSnapshotInfo?> FindAsync(CancellationToken stop);
+    Task<StoredSnapshotInfo?> FindAsync(CancellationToken cancellationToken);
 
     /// <summary>Opens the snapshot for reading. Throws <see cref="FileNotFoundException"/> if it does not exist.
     /// </summary>
-    Task<Stream> ReadAsync(CancellationToken stop);
+    Task<Stream> ReadAsync(CancellationToken cancellationToken);
 
     /// <summary>Opens the temporary file for a new snapshot: a file that can be renamed into place if possible,
     /// otherwise <paramref name="scratchFile"/>. Check for an existing snapshot afterwards, because the file's previous
@@ -23,9 +23,9 @@ public interface ISnapshotStorage : IDisposable
     /// <summary>Stores a draft durably. If this owner's snapshot already exists, it is kept and nothing is written.
     /// </summary>
     /// <exception cref="ForeignSnapshotException">The location holds another owner's snapshot.</exception>
-    Task PutAsync(SnapshotDraft draft, SnapshotLabel label, CancellationToken stop);
+    Task PutAsync(SnapshotDraft draft, SnapshotLabel label, CancellationToken cancellationToken);
 
     /// <summary>Deletes this owner's snapshot and any leftovers of failed attempts. Succeeds if there is nothing to
     /// delete. Never deletes another owner's snapshot.</summary>
-    Task DeleteAsync(string ownerUid, CancellationToken stop);
+    Task DeleteAsync(string ownerUid, CancellationToken cancellationToken);
 }

@@ -67,16 +67,16 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
             new AmazonS3Client(S3Credentials.Find(region, connections), config), settings, bucket, key);
     }
 
-    public Task<StoredSnapshotInfo?> FindAsync(CancellationToken stop) => CallAsync("look up", async () =>
+    public Task<StoredSnapshotInfo?> FindAsync(CancellationToken cancellationToken) => CallAsync("look up", async () =>
     {
         try
         {
-            GetObjectMetadataResponse found = await _client.GetObjectMetadataAsync(_bucket, _key, stop);
+            GetObjectMetadataResponse response = await _client.GetObjectMetadataAsync(_bucket, _key, cancellationToken);
             return new StoredSnapshotInfo(
-                found.ContentLength,
-                found.Metadata[OwnerKey],
-                found.Metadata[Sha256Key],
-                long.TryParse(found.Metadata[RevisionKey], CultureInfo.InvariantCulture, out long revision)
+                response.ContentLength,
+                response.Metadata[OwnerKey],
+                response.Metadata[Sha256Key],
+                long.TryParse(response.Metadata[RevisionKey], CultureInfo.InvariantCulture, out long revision)
                     ? revision
                     : null);
         }
@@ -87,20 +87,20 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
         catch (AmazonS3Exception fault) when (fault.StatusCode == HttpStatusCode.Forbidden)
         {
             // Without s3:ListBucket, S3 answers 403 for a missing object.
-            _wasLookupDenied = await IsAccessDeniedAsync(stop);
+            _wasLookupDenied = await IsAccessDeniedAsync(cancellationToken);
             if (!_wasLookupDenied)
                 throw;
             return null;
         }
     });
 
-    public async Task<Stream> ReadAsync(CancellationToken stop)
+    public async Task<Stream> ReadAsync(CancellationToken cancellationToken)
     {
-        GetObjectMetadataResponse found = await CallAsync("read", async () =>
+        GetObjectMetadataResponse response = await CallAsync("read", async () =>
         {
             try
             {
-                return await _client.GetObjectMetadataAsync(_bucket, _key, stop);
+                return await _client.GetObjectMetadataAsync(_bucket, _key, cancellationToken);
             }
             catch (AmazonS3Exception fault) when (fault.StatusCode == HttpStatusCode.NotFound)
             {
@@ -111,7 +111,7 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
                 throw new IOException($"{Location}: no such object, or the credentials lack s3:GetObject", fault);
             }
         });
-        return new S3ReadStream(ReadFromAsync, found.ContentLength, _settings.RetryMax);
+        return new S3ReadStream(ReadFromAsync, response.ContentLength, _settings.RetryMax);
 
         Task<Stream> ReadFromAsync(long offset, CancellationToken cancelled) => CallAsync("read", async () =>
         {
@@ -119,11 +119,11 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
             {
                 BucketName = _bucket,
                 Key = _key,
-                EtagToMatch = found.ETag,
+                EtagToMatch = response.ETag,
 
                 // Use a range even at offset 0. For a whole object, the SDK verifies the ETag as an MD5, which fails on
                 // services with other ETags. The snapshot has its own checksum.
-                ByteRange = new ByteRange(offset, found.ContentLength - 1),
+                ByteRange = new ByteRange(offset, response.ContentLength - 1),
             };
             return (await _client.GetObjectAsync(request, cancelled)).ResponseStream;
         });
@@ -131,22 +131,22 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
 
     public SnapshotDraft OpenDraft(string scratchFile) => SnapshotDraft.Open(scratchFile);
 
-    public async Task PutAsync(SnapshotDraft draft, SnapshotLabel label, CancellationToken stop)
+    public async Task PutAsync(SnapshotDraft draft, SnapshotLabel label, CancellationToken cancellationToken)
     {
-        StoredSnapshotInfo? found = await FindForChangeAsync(stop);
-        ForeignSnapshotException.ThrowIfForeign(Location, found, label.OwnerUid);
-        if (found is not null)
+        StoredSnapshotInfo? info = await FindForChangeAsync(cancellationToken);
+        ForeignSnapshotException.ThrowIfForeign(Location, info, label.OwnerUid);
+        if (info is not null)
             return;
 
-        await AbortUploadsAsync(stop);
+        await AbortUploadsAsync(cancellationToken);
         await CallAsync("write", async () =>
         {
             draft.File.Position = 0;
-            string upload = await BeginAsync(label, stop);
+            string upload = await BeginAsync(label, cancellationToken);
             try
             {
-                List<PartETag> parts = await UploadAsync(upload, draft.File, label.Size, stop);
-                await CompleteAsync(upload, parts, stop);
+                List<PartETag> parts = await UploadAsync(upload, draft.File, label.Size, cancellationToken);
+                await CompleteAsync(upload, parts, cancellationToken);
             }
             catch (Exception fault) when (IsS3Error(fault) || fault is IOException or OperationCanceledException)
             {
@@ -158,30 +158,31 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
         });
 
         // The response to the completion request may have been lost, so check what is actually stored.
-        found = await FindAsync(stop);
-        ForeignSnapshotException.ThrowIfForeign(Location, found, label.OwnerUid);
-        if (found?.Size != label.Size)
-            throw new IOException($"{Location} has {found?.Size ?? 0} bytes after the upload, expected {label.Size}");
+        info = await FindAsync(cancellationToken);
+        ForeignSnapshotException.ThrowIfForeign(Location, info, label.OwnerUid);
+        if (info?.Size != label.Size)
+            throw new IOException($"{Location} has {info?.Size ?? 0} bytes after the upload, expected {label.Size}");
     }
 
-    public async Task DeleteAsync(string ownerUid, CancellationToken stop)
+    public async Task DeleteAsync(string ownerUid, CancellationToken cancellationToken)
     {
-        StoredSnapshotInfo? found = await FindForChangeAsync(stop);
-        bool isForeign = found is not null && found.OwnerUid != ownerUid;
+        StoredSnapshotInfo? info = await FindForChangeAsync(cancellationToken);
+        bool isForeign = info is not null && info.OwnerUid != ownerUid;
         if (isForeign)
             return; // pending uploads may belong to the other owner too
-        await AbortUploadsAsync(stop);
-        if (found is not null)
-            await CallAsync("delete", async () => await _client.DeleteObjectAsync(_bucket, _key, stop));
+        await AbortUploadsAsync(cancellationToken);
+        if (info is not null)
+            await CallAsync("delete", async () => await _client.DeleteObjectAsync(_bucket, _key, cancellationToken));
     }
 
     /// <summary>Reports the URL and time of every object whose key starts with this storage's key.</summary>
-    public async Task ListAsync(Action<string, DateTime> onFound, CancellationToken stop)
+    public async Task ListAsync(Action<string, DateTime> onFound, CancellationToken cancellationToken)
     {
         var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = _key };
         do
         {
-            ListObjectsV2Response page = await CallAsync("list", () => _client.ListObjectsV2Async(request, stop));
+            ListObjectsV2Response page =
+                await CallAsync("list", () => _client.ListObjectsV2Async(request, cancellationToken));
             foreach (S3Object stored in page.S3Objects ?? [])
                 onFound($"s3://{_bucket}/{stored.Key}", stored.LastModified?.ToUniversalTime() ?? DateTime.UnixEpoch);
             request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
@@ -193,12 +194,12 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
 
     /// <summary>A HEAD response has no body, so a GET is needed to distinguish a missing permission from invalid
     /// credentials.</summary>
-    private async Task<bool> IsAccessDeniedAsync(CancellationToken stop)
+    private async Task<bool> IsAccessDeniedAsync(CancellationToken cancellationToken)
     {
         try
         {
             var request = new GetObjectRequest { BucketName = _bucket, Key = _key, ByteRange = new ByteRange(0, 0) };
-            (await _client.GetObjectAsync(request, stop)).Dispose();
+            (await _client.GetObjectAsync(request, cancellationToken)).Dispose();
             return false;
         }
         catch (AmazonS3Exception fault) when (fault.ErrorCode == "AccessDenied")
@@ -210,33 +211,34 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
     /// <summary>Like <see cref="FindAsync"/>, but never mistakes an unreadable object for a missing one, which could
     /// get a backup overwritten. After a 403, it writes and reads a test object next to the snapshot to confirm that
     /// reading is allowed.</summary>
-    private async Task<StoredSnapshotInfo?> FindForChangeAsync(CancellationToken stop)
+    private async Task<StoredSnapshotInfo?> FindForChangeAsync(CancellationToken cancellationToken)
     {
-        StoredSnapshotInfo? found = await FindAsync(stop);
-        if (found is not null || !_wasLookupDenied)
-            return found;
+        StoredSnapshotInfo? info = await FindAsync(cancellationToken);
+        if (info is not null || !_wasLookupDenied)
+            return info;
         string key = $"{_key}.access-check";
         await CallAsync("write next to", () => _client.PutObjectAsync(
             new PutObjectRequest { BucketName = _bucket, Key = key, ContentBody = "kv", UseChunkEncoding = false },
-            stop));
+            cancellationToken));
         try
         {
             await CallAsync(
-                "confirm the permission s3:GetObject for", () => _client.GetObjectMetadataAsync(_bucket, key, stop));
+                "confirm the permission s3:GetObject for",
+                () => _client.GetObjectMetadataAsync(_bucket, key, cancellationToken));
         }
         finally
         {
-            await TryDeleteAsync(key, stop);
+            await TryDeleteAsync(key, cancellationToken);
         }
 
-        return await FindAsync(stop); // The permission may have been granted only just now.
+        return await FindAsync(cancellationToken); // The permission may have been granted only just now.
     }
 
-    private async Task TryDeleteAsync(string key, CancellationToken stop)
+    private async Task TryDeleteAsync(string key, CancellationToken cancellationToken)
     {
         try
         {
-            await _client.DeleteObjectAsync(_bucket, key, stop);
+            await _client.DeleteObjectAsync(_bucket, key, cancellationToken);
         }
         catch (Exception fault) when (IsS3Error(fault))
         {
@@ -244,23 +246,25 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
         }
     }
 
-    private async Task<string> BeginAsync(SnapshotLabel label, CancellationToken stop)
+    private async Task<string> BeginAsync(SnapshotLabel label, CancellationToken cancellationToken)
     {
         var request = new InitiateMultipartUploadRequest { BucketName = _bucket, Key = _key };
         request.Metadata[OwnerKey] = label.OwnerUid;
         request.Metadata[Sha256Key] = label.Sha256;
         request.Metadata[RevisionKey] = label.Revision.ToString(CultureInfo.InvariantCulture);
-        return (await _client.InitiateMultipartUploadAsync(request, stop)).UploadId;
+        return (await _client.InitiateMultipartUploadAsync(request, cancellationToken)).UploadId;
     }
 
-    private async Task<List<PartETag>> UploadAsync(string upload, Stream content, long size, CancellationToken stop)
+    private async Task<List<PartETag>> UploadAsync(
+        string upload, Stream content, long size, CancellationToken cancellationToken)
     {
         List<PartETag> parts = [];
         byte[] buffer = new byte[Math.Max(_settings.PartBytes, (size / PartsMax) + 1)];
         long sent = 0;
         while (true)
         {
-            int length = await content.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, stop);
+            int length =
+                await content.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellationToken);
             sent += length;
             if (length == 0 || sent > size)
                 break;
@@ -277,7 +281,7 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
                     UseChunkEncoding = false,
                     MD5Digest = ContentMd5(buffer.AsSpan(0, length)),
                 },
-                stop);
+                cancellationToken);
             parts.Add(new PartETag(parts.Count + 1, answer.ETag));
         }
 
@@ -286,7 +290,7 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
             : throw new IOException($"{Location}: the snapshot has {sent} bytes, expected {size}");
     }
 
-    private async Task CompleteAsync(string upload, List<PartETag> parts, CancellationToken stop)
+    private async Task CompleteAsync(string upload, List<PartETag> parts, CancellationToken cancellationToken)
     {
         var request = new CompleteMultipartUploadRequest
         {
@@ -298,15 +302,15 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
         };
         try
         {
-            await _client.CompleteMultipartUploadAsync(request, stop);
+            await _client.CompleteMultipartUploadAsync(request, cancellationToken);
         }
         catch (AmazonS3Exception fault) when (
             fault.StatusCode == HttpStatusCode.NotImplemented || fault.ErrorCode == "NotImplemented")
         {
             // Without conditional writes, the best protection is to look again just before writing.
             request.IfNoneMatch = null;
-            if (await FindForChangeAsync(stop) is null)
-                await _client.CompleteMultipartUploadAsync(request, stop);
+            if (await FindForChangeAsync(cancellationToken) is null)
+                await _client.CompleteMultipartUploadAsync(request, cancellationToken);
             else
                 await AbortAsync(upload);
         }
@@ -327,14 +331,14 @@ internal sealed class S3SnapshotStorage : ISnapshotStorage
 
     /// <summary>Aborts uploads left by killed attempts. Their parts would otherwise be stored and billed indefinitely.
     /// </summary>
-    private async Task AbortUploadsAsync(CancellationToken stop)
+    private async Task AbortUploadsAsync(CancellationToken cancellationToken)
     {
         try
         {
             ListMultipartUploadsResponse uploads = await _client.ListMultipartUploadsAsync(
-                new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = _key }, stop);
+                new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = _key }, cancellationToken);
             foreach (MultipartUpload left in (uploads.MultipartUploads ?? []).Where(each => each.Key == _key))
-                await _client.AbortMultipartUploadAsync(_bucket, _key, left.UploadId, stop);
+                await _client.AbortMultipartUploadAsync(_bucket, _key, left.UploadId, cancellationToken);
         }
         catch (AmazonServiceException)
         {

@@ -28,18 +28,20 @@ internal sealed class SnapshotSourceMember(
     public ulong AppliedIndex => status.RaftAppliedIndex;
 
     /// <summary>Connects to a member and fetches its status. Returns null if it does not respond.</summary>
-    public static async Task<SnapshotSourceMember?> AskAsync(Uri endpoint, TakeOptions options, CancellationToken stop)
+    public static async Task<SnapshotSourceMember?> AskAsync(
+        Uri endpoint, TakeOptions options, CancellationToken cancellationToken)
     {
         var channel = new ClientChannel(endpoint, TlsOf(endpoint, options));
         try
         {
             DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + StatusTimeout;
-            var limit = new CallOptions(await UserLogin.HeadersAsync(options.Login, channel, stop), end, stop);
+            var limit = new CallOptions(
+                await UserLogin.HeadersAsync(options.Login, channel, cancellationToken), end, cancellationToken);
             StatusResponse status =
                 await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), limit);
             return new SnapshotSourceMember(endpoint, channel, status, options.Login);
         }
-        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {
             channel.Dispose();
             return UserLogin.IsDenied(refused) ? throw UserLogin.Denial(endpoint, refused) : null;
@@ -60,8 +62,8 @@ internal sealed class SnapshotSourceMember(
         return AppliedIndex + LagMax < furthest ? $"is {furthest - AppliedIndex} entries behind" : null;
     }
 
-    public Task<global::Grpc.Core.Metadata?> LogInAsync(CancellationToken stop) =>
-        UserLogin.HeadersAsync(login, channel, stop);
+    public Task<global::Grpc.Core.Metadata?> LogInAsync(CancellationToken cancellationToken) =>
+        UserLogin.HeadersAsync(login, channel, cancellationToken);
 
     public void Dispose() => channel.Dispose();
 

@@ -19,12 +19,12 @@ internal sealed class SnapshotSourceSelector : IDisposable
 
     /// <exception cref="CommandFailedException">No member is suitable, or the members belong to different clusters.
     /// </exception>
-    public static async Task<SnapshotSourceSelector> AskAsync(TakeOptions options, CancellationToken stop)
+    public static async Task<SnapshotSourceSelector> AskAsync(TakeOptions options, CancellationToken cancellationToken)
     {
         SnapshotSourceMember[] members =
         [
             .. (await Task.WhenAll(
-                options.Endpoints.Select(each => SnapshotSourceMember.AskAsync(each, options, stop))))
+                options.Endpoints.Select(each => SnapshotSourceMember.AskAsync(each, options, cancellationToken))))
                 .OfType<SnapshotSourceMember>(),
         ];
         try

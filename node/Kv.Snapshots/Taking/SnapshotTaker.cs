@@ -9,7 +9,7 @@ namespace Kv.Snapshots;
 
 /// <summary>Takes a snapshot of a running cluster: downloads it to a temporary file, verifies it, and only then stores
 /// it. A stored snapshot with this owner is therefore always valid, so a retry that finds one is done.</summary>
-public sealed class SnapshotTaker(ISnapshotStorage place, TakeOptions options)
+public sealed class SnapshotTaker(ISnapshotStorage storage, TakeOptions options)
 {
     private const int ReadBackBufferBytes = 1 << 20;
 
@@ -19,28 +19,28 @@ public sealed class SnapshotTaker(ISnapshotStorage place, TakeOptions options)
 
     /// <exception cref="CommandFailedException">No member is a suitable source.</exception>
     /// <exception cref="IOException">The snapshot could not be downloaded, verified or stored.</exception>
-    public async Task<TakenSnapshot> RunAsync(CancellationToken stop)
+    public async Task<TakenSnapshot> RunAsync(CancellationToken cancellationToken)
     {
-        TakenSnapshot taken = await StoreAsync(stop);
-        await using var stored = new BufferedStream(await place.ReadAsync(stop), ReadBackBufferBytes);
-        string sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(stored, stop));
+        TakenSnapshot taken = await StoreAsync(cancellationToken);
+        await using var stored = new BufferedStream(await storage.ReadAsync(cancellationToken), ReadBackBufferBytes);
+        string sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(stored, cancellationToken));
         return sha256 == taken.Sha256
             ? taken
             : throw new IOException(
-                $"{place.Location} reads back with SHA-256 {sha256}, but was written with {taken.Sha256}; "
+                $"{storage.Location} reads back with SHA-256 {sha256}, but was written with {taken.Sha256}; "
                 + "check the storage and take a new snapshot");
     }
 
-    private async Task<TakenSnapshot> StoreAsync(CancellationToken stop)
+    private async Task<TakenSnapshot> StoreAsync(CancellationToken cancellationToken)
     {
-        if (await FindAsync(stop) is { } earlier)
+        if (await FindAsync(cancellationToken) is { } earlier)
             return earlier;
-        await using SnapshotDraft draft = place.OpenDraft(_scratch);
-        if (await FindAsync(stop) is { } meanwhile)
+        await using SnapshotDraft draft = storage.OpenDraft(_scratch);
+        if (await FindAsync(cancellationToken) is { } meanwhile)
             return meanwhile;
         try
         {
-            return await TakeAsync(draft, stop);
+            return await TakeAsync(draft, cancellationToken);
         }
         finally
         {
@@ -49,27 +49,28 @@ public sealed class SnapshotTaker(ISnapshotStorage place, TakeOptions options)
     }
 
     /// <summary>Returns the snapshot stored by an earlier attempt, or null.</summary>
-    private async Task<TakenSnapshot?> FindAsync(CancellationToken stop)
+    private async Task<TakenSnapshot?> FindAsync(CancellationToken cancellationToken)
     {
-        StoredSnapshotInfo? found = await place.FindAsync(stop);
-        ForeignSnapshotException.ThrowIfForeign(place.Location, found, options.OwnerUid);
-        return found is { Sha256: { } sha256, Revision: { } revision }
-            ? new TakenSnapshot { Revision = revision, Size = found.Size, Sha256 = sha256, Location = place.Location }
+        StoredSnapshotInfo? info = await storage.FindAsync(cancellationToken);
+        ForeignSnapshotException.ThrowIfForeign(storage.Location, info, options.OwnerUid);
+        return info is { Sha256: { } sha256, Revision: { } revision }
+            ? new TakenSnapshot { Revision = revision, Size = info.Size, Sha256 = sha256, Location = storage.Location }
             : null;
     }
 
-    private async Task<TakenSnapshot> TakeAsync(SnapshotDraft draft, CancellationToken stop)
+    private async Task<TakenSnapshot> TakeAsync(SnapshotDraft draft, CancellationToken cancellationToken)
     {
         for (int attempt = 1; ; attempt++)
         {
-            using SnapshotSourceSelector choice = await SnapshotSourceSelector.AskAsync(options, stop);
+            using SnapshotSourceSelector choice = await SnapshotSourceSelector.AskAsync(options, cancellationToken);
             SnapshotSourceMember source = choice.Fit[(attempt - 1) % choice.Fit.Count];
             try
             {
-                await DownloadAsync(source, draft.File, stop);
+                await DownloadAsync(source, draft.File, cancellationToken);
                 (string sha256, KeyValueHash history) = SnapshotVerifier.Check(Disk, draft);
-                await SnapshotVerifier.CompareAsync(history, choice.Fit.OrderBy(member => member == source), stop);
-                return await PutAsync(draft, source, sha256, history, stop);
+                await SnapshotVerifier.CompareAsync(
+                    history, choice.Fit.OrderBy(member => member == source), cancellationToken);
+                return await PutAsync(draft, source, sha256, history, cancellationToken);
             }
             catch (Exception fault) when (IsTransient(fault) && attempt < options.AttemptsMax)
             {
@@ -83,20 +84,20 @@ public sealed class SnapshotTaker(ISnapshotStorage place, TakeOptions options)
     /// storage does its own retries.</summary>
     private static bool IsTransient(Exception fault) => fault is HistoryCompactedException or DownloadException;
 
-    private async Task DownloadAsync(SnapshotSourceMember source, FileStream file, CancellationToken stop)
+    private async Task DownloadAsync(SnapshotSourceMember source, FileStream file, CancellationToken cancellationToken)
     {
-        using var silence = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        silence.CancelAfter(options.Patience);
+        using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        silence.CancelAfter(options.WaitTimeout);
         try
         {
             using var call = source.Maintenance.Snapshot(
-                new SnapshotRequest(), await source.LogInAsync(stop), cancellationToken: silence.Token);
+                new SnapshotRequest(), await source.LogInAsync(cancellationToken), cancellationToken: silence.Token);
             file.Position = 0;
             var settled = new ThrottledFileWriter(file);
             ulong left = 0;
             while (await call.ResponseStream.MoveNext(silence.Token))
             {
-                silence.CancelAfter(options.Patience);
+                silence.CancelAfter(options.WaitTimeout);
                 SnapshotResponse piece = call.ResponseStream.Current;
                 await settled.WriteAsync(piece.Blob.Memory, silence.Token);
                 left = piece.RemainingBytes;
@@ -114,29 +115,34 @@ public sealed class SnapshotTaker(ISnapshotStorage place, TakeOptions options)
         {
             throw UserLogin.Denial(source.Endpoint, fault);
         }
-        catch (RpcException fault) when (!stop.IsCancellationRequested)
+        catch (RpcException fault) when (!cancellationToken.IsCancellationRequested)
         {
             throw new DownloadException(
                 $"the snapshot transfer from {source.Endpoint} failed: {fault.Status.Detail} "
                 + $"({fault.StatusCode})", fault);
         }
-        catch (OperationCanceledException fault) when (!stop.IsCancellationRequested)
+        catch (OperationCanceledException fault) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new DownloadException($"{source.Endpoint} sent no data for {options.Patience}", fault);
+            throw new DownloadException($"{source.Endpoint} sent no data for {options.WaitTimeout}", fault);
         }
     }
 
     private async Task<TakenSnapshot> PutAsync(
-        SnapshotDraft draft, SnapshotSourceMember source, string sha256, KeyValueHash history, CancellationToken stop)
+        SnapshotDraft draft,
+        SnapshotSourceMember source,
+        string sha256,
+        KeyValueHash history,
+        CancellationToken cancellationToken)
     {
         long size = draft.File.Length;
-        await place.PutAsync(draft, new SnapshotLabel(options.OwnerUid, sha256, history.Revision, size), stop);
+        await storage.PutAsync(
+            draft, new SnapshotLabel(options.OwnerUid, sha256, history.Revision, size), cancellationToken);
         return new TakenSnapshot
         {
             Revision = history.Revision,
             Size = size,
             Sha256 = sha256,
-            Location = place.Location,
+            Location = storage.Location,
             Endpoint = source.Endpoint.AbsoluteUri,
         };
     }

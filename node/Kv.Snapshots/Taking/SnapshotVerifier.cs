@@ -47,7 +47,7 @@ internal static class SnapshotVerifier
     /// snapshot.</exception>
     /// <exception cref="IOException">The hashes differ.</exception>
     public static async Task CompareAsync(
-        KeyValueHash history, IEnumerable<SnapshotSourceMember> members, CancellationToken stop)
+        KeyValueHash history, IEnumerable<SnapshotSourceMember> members, CancellationToken cancellationToken)
     {
         List<string> answers = [];
         foreach (SnapshotSourceMember member in members)
@@ -57,7 +57,9 @@ internal static class SnapshotVerifier
                 HashKVResponse answer = await member.Maintenance.HashKVAsync(
                     new HashKVRequest { Revision = history.Revision },
                     new CallOptions(
-                        await member.LogInAsync(stop), TimeProvider.System.GetUtcNow().UtcDateTime + HashLimit, stop));
+                        await member.LogInAsync(cancellationToken),
+                        TimeProvider.System.GetUtcNow().UtcDateTime + HashLimit,
+                        cancellationToken));
                 if (answer.CompactRevision != history.CompactRevision)
                     answers.Add($"{member.Endpoint} has compacted at revision {answer.CompactRevision}");
                 else if (answer.Hash == history.Hash)
@@ -65,7 +67,7 @@ internal static class SnapshotVerifier
                 else
                     throw Differs(history, member.Endpoint, answer.Hash);
             }
-            catch (RpcException refused) when (!stop.IsCancellationRequested)
+            catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
             {
                 answers.Add($"{member.Endpoint}: {refused.Status.Detail}");
             }

@@ -25,7 +25,7 @@ public sealed record TakeOptions
     public UserLogin? Login { get; init; }
 
     /// <summary>The download fails if the member sends nothing for this long.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(60);
+    public TimeSpan WaitTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>The limit on attempts. A snapshot is retried if the download fails or a compaction prevents
     /// verification.</summary>

@@ -23,9 +23,9 @@ internal sealed class ThrottledFileWriter(FileStream file)
     private int _pieceBytes = PieceMinBytes;
     private TimeSpan _owed; // pause time not yet slept
 
-    public async Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken stop)
+    public async Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
-        await file.WriteAsync(bytes, stop);
+        await file.WriteAsync(bytes, cancellationToken);
         long written = file.Position;
         if (written - _settled < _pieceBytes)
             return;
@@ -40,7 +40,7 @@ internal sealed class ThrottledFileWriter(FileStream file)
         _owed += 2 * took;
         if (_owed < PauseMin)
             return;
-        await Task.Delay(_owed, stop);
+        await Task.Delay(_owed, cancellationToken);
         _owed = TimeSpan.Zero;
     }
 }

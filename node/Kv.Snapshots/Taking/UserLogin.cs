@@ -32,7 +32,7 @@ public sealed class UserLogin(string user, string password)
     /// <summary>Gets a new token each time, because an earlier one may expire during a long transfer. Null if there is
     /// no user or if authentication is disabled.</summary>
     internal static async Task<global::Grpc.Core.Metadata?> HeadersAsync(
-        UserLogin? login, ClientChannel channel, CancellationToken stop)
+        UserLogin? login, ClientChannel channel, CancellationToken cancellationToken)
     {
         if (login is null)
             return null;
@@ -40,7 +40,7 @@ public sealed class UserLogin(string user, string password)
         {
             DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + Limit;
             AuthenticateResponse answer = await new Auth.AuthClient(channel).AuthenticateAsync(
-                login.Request, deadline: end, cancellationToken: stop);
+                login.Request, deadline: end, cancellationToken: cancellationToken);
             return new() { { "token", answer.Token } };
         }
         catch (RpcException refused) when (refused.Status.Detail.EndsWith("not enabled", StringComparison.Ordinal))

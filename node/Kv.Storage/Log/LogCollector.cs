@@ -46,13 +46,13 @@ internal sealed class LogCollector(LogSnapshot? from)
     /// </summary>
     public LogContents Finish(ulong firstIndex, LogPosition place, LogTornTail? tornTail)
     {
-        LogSnapshot wanted = from!.Value;
+        LogSnapshot snapshot = from!.Value;
         if (_isTailReplaced)
             _entries.Clear();
         if (_isTailReplaced && _jump.Index == 0)
-            LastIndex = wanted.Index;
-        CheckCompleteness(wanted, place);
-        return new LogContents(Metadata!.Value, State, wanted, _entries, Committed(), firstIndex, tornTail);
+            LastIndex = snapshot.Index;
+        CheckCompleteness(snapshot, place);
+        return new LogContents(Metadata!.Value, State, snapshot, _entries, Committed(), firstIndex, tornTail);
     }
 
     /// <summary>Returns a summary without entries.</summary>
@@ -61,26 +61,26 @@ internal sealed class LogCollector(LogSnapshot? from)
 
     private List<LogSnapshot> Committed() => [.. _snapshots.Where(snapshot => snapshot.Index <= State.Commit)];
 
-    private void CheckCompleteness(LogSnapshot wanted, LogPosition place)
+    private void CheckCompleteness(LogSnapshot snapshot, LogPosition place)
     {
         if (!_hasFrom)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"cannot read the WAL from index {wanted.Index}: it has no record of the snapshot at that index");
+                $"cannot read the WAL from index {snapshot.Index}: it has no record of the snapshot at that index");
         }
 
         if (_jump.Index > State.Commit)
         {
             // That snapshot never took effect.
-            LastIndex = _entries.Count > 0 ? _entries[^1].Index : wanted.Index;
+            LastIndex = _entries.Count > 0 ? _entries[^1].Index : snapshot.Index;
         }
         else if (_jump.Index > 0)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"cannot read the WAL from index {wanted.Index}: this member received the entries before {_jump.Index} "
-                + "as a snapshot, so the WAL is readable only from there");
+                $"cannot read the WAL from index {snapshot.Index}: this member received the entries "
+                + $"before {_jump.Index} as a snapshot, so the WAL is readable only from there");
         }
 
         if (LastIndex < State.Commit)
@@ -113,25 +113,25 @@ internal sealed class LogCollector(LogSnapshot? from)
     {
         if (!RecordContent.TryReadEntry(content, out LogEntry entry, out ReadOnlySpan<byte> data))
             return false;
-        if (from is not LogSnapshot wanted)
+        if (from is not LogSnapshot snapshot)
         {
             LastIndex = entry.Index;
             return true;
         }
 
-        _isTailReplaced &= entry.Index > wanted.Index + 1;
-        if (entry.Index <= wanted.Index)
+        _isTailReplaced &= entry.Index > snapshot.Index + 1;
+        if (entry.Index <= snapshot.Index)
         {
             // The snapshot covers this entry, but it still overwrites all later ones. If they came back, the log would
             // end in an old term, and this member would vote for a candidate that lacks committed entries.
-            _termAtFrom = entry.Index == wanted.Index ? entry.Term : 0;
+            _termAtFrom = entry.Index == snapshot.Index ? entry.Term : 0;
             _entries.Clear();
-            ForgetJump(wanted);
+            ForgetJump(snapshot);
             return true;
         }
 
         if (entry.Index <= _jump.Index)
-            ForgetJump(wanted);
+            ForgetJump(snapshot);
         if (entry.Index > LastIndex + 1)
         {
             CorruptDataException.Throw(
@@ -143,7 +143,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         if (_jump.Index > 0)
             return true;
 
-        int kept = (int)(entry.Index - wanted.Index - 1);
+        int kept = (int)(entry.Index - snapshot.Index - 1);
         _entries.RemoveRange(kept, _entries.Count - kept);
         _entries.Add(entry with { Data = _arena.Copy(data) });
         return true;
@@ -151,10 +151,10 @@ internal sealed class LogCollector(LogSnapshot? from)
 
     // Discards a snapshot record that is followed by an entry that it covers. This happens only if the node crashed
     // before it wrote the hard state that commits the snapshot, and then continued from its old log.
-    private void ForgetJump(LogSnapshot wanted)
+    private void ForgetJump(LogSnapshot snapshot)
     {
         _jump = default;
-        LastIndex = _entries.Count > 0 ? _entries[^1].Index : wanted.Index;
+        LastIndex = _entries.Count > 0 ? _entries[^1].Index : snapshot.Index;
     }
 
     private bool TryAddState(ReadOnlySpan<byte> content)
@@ -170,18 +170,18 @@ internal sealed class LogCollector(LogSnapshot? from)
         if (!RecordContent.TryReadSnapshot(content, out LogSnapshot snapshot))
             return false;
         _snapshots.Add(snapshot);
-        if (from is LogSnapshot wanted && wanted.Index == snapshot.Index)
+        if (from is LogSnapshot requested && requested.Index == snapshot.Index)
         {
-            if (wanted.Term != snapshot.Term)
+            if (requested.Term != snapshot.Term)
             {
                 CorruptDataException.Throw(
                     place.ToString(),
                     $"the snapshot at index {snapshot.Index} has term {snapshot.Term} in the WAL, "
-                    + $"expected term {wanted.Term}");
+                    + $"expected term {requested.Term}");
             }
 
             _hasFrom = true;
-            _isTailReplaced = _termAtFrom != 0 && _termAtFrom != wanted.Term;
+            _isTailReplaced = _termAtFrom != 0 && _termAtFrom != requested.Term;
         }
 
         if (snapshot.Index > LastIndex)

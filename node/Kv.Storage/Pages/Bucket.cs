@@ -38,9 +38,9 @@ public readonly struct Bucket
 
     /// <summary>Gets a value, optimized for ascending lookups: the key directly after the previous one is found without
     /// a search.</summary>
-    public bool TryGet(scoped ReadOnlySpan<byte> key, ref BucketSeekHint finger, out ReadOnlySpan<byte> value)
+    public bool TryGet(scoped ReadOnlySpan<byte> key, ref BucketSeekHint hint, out ReadOnlySpan<byte> value)
     {
-        if (!finger.TryStepTo(key, State))
+        if (!hint.TryStepTo(key, State))
         {
             Page leaf = FindLeaf(key, out Page parent, out int child);
             int index = leaf.SearchLeaf(key, out bool isExact);
@@ -50,10 +50,10 @@ public readonly struct Bucket
                 return false;
             }
 
-            finger = new BucketSeekHint(leaf, index, parent, child);
+            hint = new BucketSeekHint(leaf, index, parent, child);
         }
 
-        value = finger.Value;
+        value = hint.Value;
         return true;
     }
 

@@ -10,7 +10,7 @@ internal sealed unsafe class WriteTree
     private readonly WriteTransaction _transaction;
     private readonly BucketHeader _header;
     private Node? _root; // null while nothing has changed
-    private LeafHint _finger;
+    private LeafHint _hint;
 
     public WriteTree(WriteTransaction transaction, BucketHeader header)
     {
@@ -50,9 +50,9 @@ internal sealed unsafe class WriteTree
     {
         byte* memory = _transaction.Memory.Copy(key, value);
         var item = new NodeItem(memory, key.Length, value.Length, isBucket ? BucketFlag : 0);
-        if (_finger.IsBeyondLast(key))
+        if (_hint.IsBeyondLast(key))
         {
-            _finger.Leaf!.Add(item, child: null);
+            _hint.Leaf!.Add(item, child: null);
             return;
         }
 
@@ -71,7 +71,7 @@ internal sealed unsafe class WriteTree
     public bool Remove(ReadOnlySpan<byte> key, bool isBucket)
     {
         // Do not dirty any pages if the key does not exist.
-        if (!_finger.Covers(key) && !TryFind(key, out _, out _))
+        if (!_hint.Covers(key) && !TryFind(key, out _, out _))
             return false;
 
         var leaf = Reach(key);
@@ -86,11 +86,11 @@ internal sealed unsafe class WriteTree
     /// <summary>Loads the nodes on the path to the leaf where <paramref name="key"/> belongs.</summary>
     public Node Reach(ReadOnlySpan<byte> key)
     {
-        if (_finger.Covers(key))
-            return _finger.Leaf!;
+        if (_hint.Covers(key))
+            return _hint.Leaf!;
 
         var node = Root();
-        var finger = default(LeafHint);
+        var hint = default(LeafHint);
         for (int depth = 0; !node.IsLeaf; depth++)
         {
             if (depth == DepthMax)
@@ -98,14 +98,14 @@ internal sealed unsafe class WriteTree
 
             int index = node.SearchBranch(key);
             if (index > 0)
-                finger.SetLow(node[index]);
+                hint.SetLow(node[index]);
             if (index + 1 < node.Count)
-                finger.SetHigh(node[index + 1]);
+                hint.SetHigh(node[index + 1]);
             node = _transaction.LoadChild(node, index);
         }
 
-        finger.Leaf = node;
-        _finger = finger;
+        hint.Leaf = node;
+        _hint = hint;
         return node;
     }
 
@@ -125,7 +125,7 @@ internal sealed unsafe class WriteTree
     public void Rebalance()
     {
         _transaction.Observer?.OnRebalancing();
-        _finger = default;
+        _hint = default;
         _root = new TreeSpill(_transaction, fillPercent: 1).Rebalance(Root());
         _transaction.Observer?.OnRebalanced();
     }

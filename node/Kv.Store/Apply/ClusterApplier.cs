@@ -53,8 +53,8 @@ internal sealed class ClusterApplier(MembershipStore members, AlarmStore alarms)
             throw DamagedEntry.Of(index, "the entry is not a valid request");
         if (change.Version is { } version)
             SetVersion(index, version);
-        if (change.Said is { } said)
-            members.SetAttributes(change.Member, said.Name, said.ClientUrls);
+        if (change.Said is { } reported)
+            members.SetAttributes(change.Member, reported.Name, reported.ClientUrls);
         return KvError.None;
     }
 

@@ -26,7 +26,7 @@ public sealed class Backend : IBucketReader, IDisposable
     private readonly BackendOptions _options;
     private readonly Action _commit;
     private readonly List<PrunedRows> _pruned = []; // guarded by _gate
-    private readonly object _gate = new(); // guards changes of _view; a monitor, because the apply thread waits on it
+    private readonly object _lock = new(); // guards changes of _view; a monitor, because the apply thread waits on it
     private PendingBatch _active;
     private StoreView _view;
     private TimeSpan _lastSeal;
@@ -166,7 +166,7 @@ public sealed class Backend : IBucketReader, IDisposable
     /// <summary>Starts a read transaction on the committed data, for taking a snapshot. Thread-safe.</summary>
     public ReadTransaction BeginRead()
     {
-        lock (_gate)
+        lock (_lock)
             return _view.Pages.File.Pages.BeginRead();
     }
 
@@ -203,7 +203,7 @@ public sealed class Backend : IBucketReader, IDisposable
     internal StoreView Adopt(OpenedStore next)
     {
         StoreView old;
-        lock (_gate)
+        lock (_lock)
         {
             old = _view;
             Volatile.Write(ref _view, next.View);
@@ -250,7 +250,7 @@ public sealed class Backend : IBucketReader, IDisposable
     /// immediately, because a client may be waiting. Thread-safe.</summary>
     internal void Prune(PrunedRows rows, bool commitsNow = false)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (rows.File != _view.Pages.File)
                 return;
@@ -273,7 +273,7 @@ public sealed class Backend : IBucketReader, IDisposable
     {
         if (_active.OperationCount > 0 || _isCommitWanted)
             return true;
-        lock (_gate)
+        lock (_lock)
             return _pruned.Count > 0;
     }
 
@@ -289,7 +289,7 @@ public sealed class Backend : IBucketReader, IDisposable
     private void Seal()
     {
         var next = new PendingBatch { ConsistentIndex = _active.ConsistentIndex, Term = _active.Term };
-        lock (_gate)
+        lock (_lock)
         {
             StoreView old = _view;
             bool isHeld = old.Pages.TryHold();
@@ -305,10 +305,10 @@ public sealed class Backend : IBucketReader, IDisposable
 
     private void WaitForRoom()
     {
-        lock (_gate)
+        lock (_lock)
         {
             while (_view.Batches.Length > SealedMax)
-                Monitor.Wait(_gate);
+                Monitor.Wait(_lock);
         }
 
         Seal();
@@ -319,7 +319,7 @@ public sealed class Backend : IBucketReader, IDisposable
     {
         StoreView view;
         PrunedRows[] pruned;
-        lock (_gate)
+        lock (_lock)
         {
             // Take the view and the pruned rows together, so that they belong to the same file.
             view = Hold();
@@ -377,7 +377,7 @@ public sealed class Backend : IBucketReader, IDisposable
     private void Replace(StoreFile file, int committed)
     {
         var pages = new PinnedPages(file);
-        lock (_gate)
+        lock (_lock)
         {
             StoreView old = _view;
             if (old.Pages.File != file)
@@ -388,7 +388,7 @@ public sealed class Backend : IBucketReader, IDisposable
 
             Volatile.Write(ref _view, new StoreView(pages, old.Batches[committed..].ToArray()));
             Release(old);
-            Monitor.PulseAll(_gate);
+            Monitor.PulseAll(_lock);
         }
     }
 }

@@ -18,12 +18,12 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
     /// <summary>Finds the KeyValue written at a revision. The revision must come from the key index.</summary>
     public ValueSlice Find(Revision revision)
     {
-        var finger = default(BucketSeekHint);
-        return Find(revision, ref finger);
+        var hint = default(BucketSeekHint);
+        return Find(revision, ref hint);
     }
 
     /// <summary>Finds one of many KeyValues. It is fastest when the revisions are consecutive.</summary>
-    public ValueSlice Find(Revision revision, ref BucketSeekHint finger)
+    public ValueSlice Find(Revision revision, ref BucketSeekHint hint)
     {
         for (int index = batches.Length - 1; index >= 0; index--)
         {
@@ -33,7 +33,7 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
 
         Span<byte> key = stackalloc byte[Revision.EncodedBytes];
         revision.Encode(key, isDelete: false);
-        if (!pages.Keys.TryGet(key, ref finger, out ReadOnlySpan<byte> value))
+        if (!pages.Keys.TryGet(key, ref hint, out ReadOnlySpan<byte> value))
             throw Damage(key, $"revision {revision} is in the index, but missing from the database file");
         return new ValueSlice(value);
     }

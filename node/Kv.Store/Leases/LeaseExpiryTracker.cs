@@ -16,27 +16,27 @@ public sealed class LeaseExpiryTracker
 
     private const int StaleKept = 1024;
 
-    private readonly LeaseStore _book;
+    private readonly LeaseStore _leases;
     private readonly TimeProvider _time;
     private readonly LeaseExpiryOptions _options;
     private readonly long _start;
     private readonly PriorityQueue<Lease, long> _looks = new();
     private readonly CheckpointSchedule _checkpoints;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private List<Lease> _granted = []; // guarded by _gate
     private volatile bool _takesGrants;
     private ulong _term;
     private int _stale;
     private int _reign;
 
-    public LeaseExpiryTracker(LeaseStore book, TimeProvider time, LeaseExpiryOptions options)
+    public LeaseExpiryTracker(LeaseStore leases, TimeProvider time, LeaseExpiryOptions options)
     {
-        _book = book;
+        _leases = leases;
         _time = time;
         _options = options;
         _start = time.GetTimestamp();
         _checkpoints = new CheckpointSchedule(options);
-        book.Clock = this;
+        leases.ExpiryTracker = this;
     }
 
     /// <summary>The term for which expiry is being tracked; 0 if this member is not the leader.</summary>
@@ -47,7 +47,7 @@ public sealed class LeaseExpiryTracker
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _granted.Count == 0 && _looks.Count == 0;
         }
     }
@@ -68,7 +68,7 @@ public sealed class LeaseExpiryTracker
         _takesGrants = true;
         long now = Now;
         var leases = new List<(long Expiry, Lease Lease)>();
-        foreach (Lease lease in _book.Leases)
+        foreach (Lease lease in _leases.Leases)
         {
             long seconds = lease.RemainingTtl > 0 ? lease.RemainingTtl : lease.Ttl;
             leases.Add((now + extension.Ticks + (seconds * TimeSpan.TicksPerSecond), lease));
@@ -94,7 +94,7 @@ public sealed class LeaseExpiryTracker
     public void Demote()
     {
         Clear();
-        foreach (Lease lease in _book.Leases)
+        foreach (Lease lease in _leases.Leases)
             lease.SetExpiry(Never);
     }
 
@@ -139,7 +139,7 @@ public sealed class LeaseExpiryTracker
         ttl = 0;
         if (term == 0 || term != Term)
             return LeaseRenewal.NotPrimary;
-        if (!_book.TryFind(id, out Lease? lease))
+        if (!_leases.TryFind(id, out Lease? lease))
             return LeaseRenewal.NotFound;
 
         while (true)
@@ -165,7 +165,7 @@ public sealed class LeaseExpiryTracker
     public bool TryGetLifetime(long id, out LeaseLifetime life)
     {
         life = default;
-        if (!_book.TryFind(id, out Lease? lease))
+        if (!_leases.TryFind(id, out Lease? lease))
             return false;
         long expiry = lease.Expiry;
         long remaining = expiry - Math.Min(Now, expiry);
@@ -177,7 +177,7 @@ public sealed class LeaseExpiryTracker
     public long[] IdsByRemainingTime()
     {
         var found = new List<(long Expiry, long Id)>();
-        foreach (Lease lease in _book.Leases)
+        foreach (Lease lease in _leases.Leases)
             found.Add((lease.Expiry, lease.Id));
         found.Sort();
 
@@ -196,7 +196,7 @@ public sealed class LeaseExpiryTracker
         // Set the expiry before queueing the lease, because the expiry loop may read it immediately. Keep any value
         // that Promote has set.
         lease.TrySetExpiry(Now + (lease.Ttl * TimeSpan.TicksPerSecond), found: Never);
-        lock (_gate)
+        lock (_lock)
             _granted.Add(lease);
     }
 
@@ -212,7 +212,7 @@ public sealed class LeaseExpiryTracker
     {
         Volatile.Write(ref _term, 0);
         _takesGrants = false;
-        lock (_gate)
+        lock (_lock)
             _granted = [];
         _looks.Clear();
         _checkpoints.Clear();
@@ -223,7 +223,7 @@ public sealed class LeaseExpiryTracker
     private void TakeGranted(long now)
     {
         List<Lease> granted;
-        lock (_gate)
+        lock (_lock)
         {
             if (_granted.Count == 0)
                 return;

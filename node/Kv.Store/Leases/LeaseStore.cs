@@ -19,7 +19,7 @@ public sealed class LeaseStore : ILeaseAttachments
     public const int DefaultKeysMax = 1_000_000;
 
     private readonly long _ttlMin;
-    private readonly Lock _keysGate = new();
+    private readonly Lock _keysLock = new();
     private readonly Backend _backend;
     private volatile ConcurrentDictionary<long, Lease> _leases;
     private AttachedKeys _keys;
@@ -48,7 +48,7 @@ public sealed class LeaseStore : ILeaseAttachments
     public bool IsAnyFull => _keys.FullLeaseCount > 0;
 
     /// <summary>Notified of grants and revocations. Set once, before any entry is applied.</summary>
-    internal LeaseExpiryTracker? Clock { get; set; }
+    internal LeaseExpiryTracker? ExpiryTracker { get; set; }
 
     internal IEnumerable<Lease> Leases => _leases.Values;
 
@@ -72,7 +72,7 @@ public sealed class LeaseStore : ILeaseAttachments
             return KvError.LeaseExists;
         _count++;
         Store(lease);
-        Clock?.OnGranted(lease);
+        ExpiryTracker?.OnGranted(lease);
         return KvError.None;
     }
 
@@ -83,7 +83,7 @@ public sealed class LeaseStore : ILeaseAttachments
         sortedKeys = null;
         if (!_leases.TryGetValue(id, out Lease? lease))
             return false;
-        lock (_keysGate)
+        lock (_keysLock)
         {
             sortedKeys = new byte[lease.IsRevoked ? 0 : lease.KeyCount][];
             int number = lease.FirstKey;
@@ -101,7 +101,7 @@ public sealed class LeaseStore : ILeaseAttachments
     {
         if (!_leases.TryGetValue(id, out Lease? lease))
             return KvError.None;
-        lock (_keysGate)
+        lock (_keysLock)
         {
             (byte[]? low, byte[]? high) = lease.Bounds;
             if (lease.IsRevoked || lease.KeyCount == 0)
@@ -121,7 +121,7 @@ public sealed class LeaseStore : ILeaseAttachments
     {
         if (!_leases.TryGetValue(id, out Lease? lease) || lease.KeyCount < KeysMax)
             return true;
-        lock (_keysGate)
+        lock (_keysLock)
             return _keys.Find(key, out _) is var number and not AttachedKeys.None && _keys.LeaseAt(number) == lease;
     }
 
@@ -141,7 +141,7 @@ public sealed class LeaseStore : ILeaseAttachments
         Span<byte> key = stackalloc byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(key, id);
         _backend.Delete(StoreBucket.Lease, key);
-        Clock?.OnRevoked();
+        ExpiryTracker?.OnRevoked();
         return KvError.None;
     }
 
@@ -166,7 +166,7 @@ public sealed class LeaseStore : ILeaseAttachments
         int number = _keys.Find(key, out int hash);
         if (number != AttachedKeys.None && _keys.LeaseAt(number) == target)
             return;
-        lock (_keysGate)
+        lock (_keysLock)
         {
             if (number == AttachedKeys.None)
                 _keys.Add(key.ToArray(), hash, target!);
@@ -181,7 +181,7 @@ public sealed class LeaseStore : ILeaseAttachments
         int number = _keys.Count == 0 ? AttachedKeys.None : _keys.Find(key, out _);
         if (number == AttachedKeys.None)
             return;
-        lock (_keysGate)
+        lock (_keysLock)
             _keys.Remove(number);
     }
 
@@ -192,11 +192,11 @@ public sealed class LeaseStore : ILeaseAttachments
         foreach (Lease gone in _leases.Values)
         {
             gone.IsRevoked = true;
-            Clock?.OnRevoked();
+            ExpiryTracker?.OnRevoked();
         }
 
         // Readers skip revoked leases, whose lists refer to the old table.
-        lock (_keysGate)
+        lock (_keysLock)
             _keys = new AttachedKeys(KeysMax);
         _leases = Load(from);
     }
@@ -211,7 +211,7 @@ public sealed class LeaseStore : ILeaseAttachments
             Leasepb.Lease stored = Parse(from, key, value);
             var lease = new Lease(stored.ID, stored.TTL, GrantedTtl(stored.TTL), stored.RemainingTTL);
             leases[stored.ID] = lease;
-            Clock?.OnGranted(lease);
+            ExpiryTracker?.OnGranted(lease);
         });
         _count = leases.Count;
         return leases;

@@ -34,8 +34,8 @@ public sealed record V2Document(
     private static ClusterMember ReadMember(JsonProperty node)
     {
         ClusterMember raft = Decode(Value(node.Value, "raftAttributes"));
-        ClusterMember said = Decode(Value(node.Value, "attributes"));
-        return raft with { Id = ReadId(node), Name = said.Name, ClientUrls = said.ClientUrls };
+        ClusterMember reported = Decode(Value(node.Value, "attributes"));
+        return raft with { Id = ReadId(node), Name = reported.Name, ClientUrls = reported.ClientUrls };
     }
 
     private static ClusterMember Decode(string json) =>

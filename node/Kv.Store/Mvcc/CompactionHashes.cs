@@ -6,12 +6,12 @@ internal sealed class CompactionHashes
 {
     private const int KeptMax = 10;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<KeyValueHash> _hashes = [];
 
     public void Add(KeyValueHash hash)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _hashes.Add(hash);
             if (_hashes.Count > KeptMax)
@@ -21,13 +21,13 @@ internal sealed class CompactionHashes
 
     public KeyValueHash[] ToArray()
     {
-        lock (_gate)
+        lock (_lock)
             return [.. _hashes];
     }
 
     public bool TryGet(long revision, out KeyValueHash hash)
     {
-        lock (_gate)
+        lock (_lock)
         {
             foreach (KeyValueHash kept in _hashes)
             {

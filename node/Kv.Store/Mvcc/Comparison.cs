@@ -19,7 +19,7 @@ internal readonly ref struct Comparison(KeySpace space, in ReadPoint point)
 
         KeyState state;
         bool isThere;
-        lock (_space.Gate)
+        lock (_space.IndexLock)
             isThere = _index.TryGet(compare.Key, _at, out state);
         return isThere ? HoldsFor(compare, state) : HoldsForMissing(compare);
     }
@@ -59,7 +59,7 @@ internal readonly ref struct Comparison(KeySpace space, in ReadPoint point)
         while (!scan.IsDone)
         {
             states.Clear();
-            lock (_space.Gate)
+            lock (_space.IndexLock)
                 Collect(ref scan, states);
             isAny |= states.Count > 0;
             foreach (KeyState state in states)

@@ -1,7 +1,7 @@
 namespace Kv.Store;
 
 /// <summary>The shared state of the MVCC store: the key index, the backend and the range of readable revisions.
-/// <para>The index lock (Gate) is held only for index operations, never while pages are read. Under the lock, a reader
+/// <para>The index lock is held only for index operations, never while pages are read. Under the lock, a reader
 /// gets the current revision R and the backend's newest view. Rows are appended before their revision becomes current,
 /// so the view has all rows up to R. Index lookups ignore later revisions.</para>
 /// <para>A compaction sets its revision under the lock, which rejects new reads below it. It then waits for earlier
@@ -19,7 +19,7 @@ internal sealed class KeySpace(Backend backend)
     /// <summary>The key index. Modified or replaced only under the index lock.</summary>
     public KeyIndex Index { get; private set; } = new();
 
-    public Lock Gate { get; } = new();
+    public Lock IndexLock { get; } = new();
 
     /// <summary>Tracks the reads in progress on <see cref="Index"/>, and is replaced with it.</summary>
     public ReadEpochs Epochs { get; private set; } = new();
@@ -52,7 +52,7 @@ internal sealed class KeySpace(Backend backend)
     /// <summary>Starts a read that stays consistent across several acquisitions of the index lock.</summary>
     public ReadPoint BeginRead()
     {
-        lock (Gate)
+        lock (IndexLock)
             return new ReadPoint(backend.Hold(), Index, Current, Compacted, Epochs, Epochs.Enter());
     }
 
@@ -79,7 +79,7 @@ internal sealed class KeySpace(Backend backend)
     /// <summary>Atomically switches to another store, and returns the old store's view.</summary>
     public StoreView Replace(OpenedStore next, RestoredKeys keys)
     {
-        lock (Gate)
+        lock (IndexLock)
         {
             StoreView old = backend.Adopt(next);
             Take(keys);

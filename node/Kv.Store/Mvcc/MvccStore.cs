@@ -70,7 +70,7 @@ public sealed class MvccStore : IHistory
     {
         get
         {
-            lock (_space.Gate)
+            lock (_space.IndexLock)
                 return _space.Index.LiveCount;
         }
     }
@@ -86,7 +86,7 @@ public sealed class MvccStore : IHistory
         var scan = new IndexScan(range);
         while (!scan.IsDone && count <= countMax)
         {
-            lock (_space.Gate)
+            lock (_space.IndexLock)
             {
                 count += _space.Index.CountLeaf(ref scan, out int leafBytes);
                 keyBytes += leafBytes;
@@ -100,7 +100,7 @@ public sealed class MvccStore : IHistory
     /// <summary>The number of a key's older revisions that take memory until a compaction. Thread-safe.</summary>
     public int CountPast(ReadOnlySpan<byte> key)
     {
-        lock (_space.Gate)
+        lock (_space.IndexLock)
             return _space.Index.CountPast(key);
     }
 
@@ -191,7 +191,7 @@ public sealed class MvccStore : IHistory
         if (revision > _space.Current)
             return KvError.FutureRevision;
 
-        lock (_space.Gate)
+        lock (_space.IndexLock)
             _space.Compacted = revision;
         Span<byte> encoded = stackalloc byte[Revision.EncodedBytes];
         new Revision(revision, 0).Encode(encoded, isDelete: false);
@@ -284,7 +284,7 @@ public sealed class MvccStore : IHistory
     {
         StoreView view;
         long current;
-        lock (_space.Gate)
+        lock (_space.IndexLock)
         {
             current = _space.Current;
             view = _space.Backend.Hold();
@@ -321,7 +321,7 @@ public sealed class MvccStore : IHistory
         keyValue = default;
         KeyState state;
         StoreView view;
-        lock (_space.Gate)
+        lock (_space.IndexLock)
         {
             if (_space.CheckReadable(revision) != KvError.None || !_space.Index.TryGet(key, revision, out state))
                 return false;
@@ -381,7 +381,7 @@ public sealed class MvccStore : IHistory
 
     private bool Exists(ReadOnlySpan<byte> key)
     {
-        lock (_space.Gate)
+        lock (_space.IndexLock)
             return _space.Index.TryGet(key, _space.Current, out _);
     }
 

@@ -26,7 +26,7 @@ internal static class PutStep
     private static ReadOnlySpan<byte> Previous(KeySpace space, StoreView view, long revision, ReadOnlySpan<byte> key)
     {
         KeyState state;
-        lock (space.Gate)
+        lock (space.IndexLock)
         {
             if (!space.Index.TryGet(key, revision, out state))
                 return default;

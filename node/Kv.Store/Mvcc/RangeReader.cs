@@ -51,7 +51,7 @@ internal ref struct RangeReader
         bool isThere;
         KeyState state;
         StoreView view;
-        lock (space.Gate)
+        lock (space.IndexLock)
         {
             reply.Revision = space.Current;
             long at = request.Revision > 0 ? request.Revision : reply.Revision;
@@ -159,7 +159,7 @@ internal ref struct RangeReader
     {
         KeyState state;
         bool isThere;
-        lock (_space.Gate)
+        lock (_space.IndexLock)
             isThere = _index.TryGet(_request.Key, _at, out state);
         _reply.Count = isThere ? 1 : 0;
         if (isThere && !_request.CountOnly && Passes(_request, state))
@@ -180,7 +180,7 @@ internal ref struct RangeReader
         while (!scan.IsDone)
         {
             int budget = StepSlots;
-            lock (_space.Gate)
+            lock (_space.IndexLock)
                 counted += _index.Count(ref scan, _at, ref budget);
         }
 
@@ -191,16 +191,16 @@ internal ref struct RangeReader
     {
         long limit = _request.Limit > 0 ? _request.Limit : long.MaxValue;
         var scan = new IndexScan(_request.Range);
-        var finger = default(BucketSeekHint);
+        var hint = default(BucketSeekHint);
         while (!scan.IsDone && _reply.Slices.Count < limit)
         {
             _states.Clear();
-            lock (_space.Gate)
+            lock (_space.IndexLock)
                 Step(ref scan, limit - _reply.Slices.Count);
             foreach (KeyState state in _states)
             {
                 _reply.Slices.Add(
-                    _request.KeysOnly ? Fetch(_view, state, _request, _reply) : _view.Find(state.Modified, ref finger));
+                    _request.KeysOnly ? Fetch(_view, state, _request, _reply) : _view.Find(state.Modified, ref hint));
             }
         }
 
@@ -268,7 +268,7 @@ internal ref struct RangeReader
         while (!scan.IsDone && _states.Count < collectMax)
         {
             int budget = StepSlots;
-            lock (_space.Gate)
+            lock (_space.IndexLock)
             {
                 while (budget > 0 && _index.MoveNext(ref scan, out IndexLeaf leaf, out int from, out int to))
                 {

@@ -63,7 +63,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
         _deleted = 0;
         options.Observer?.OnStarting(_current.Revision);
         bool isDrained;
-        lock (space.Gate)
+        lock (space.IndexLock)
             isDrained = _epochs.Drain(() => lane.Post(IndexStep));
         if (isDrained)
             IndexStep();
@@ -73,7 +73,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     {
         var scan = new IndexScan(new KeyRange(_nextKey, KeyRange.All.End));
         int budget = IndexStepSlots;
-        lock (space.Gate)
+        lock (space.IndexLock)
             _isAnyKept |= _index.Compact(ref scan, _current!.Revision, ref budget);
 
         bool isDone = scan.IsDone;
@@ -119,7 +119,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     private void Sort(StoreView view, CompactionJob job)
     {
         Span<bool> isKept = stackalloc bool[RowGroup.RowsMax];
-        lock (space.Gate)
+        lock (space.IndexLock)
         {
             for (int index = 0; index < _group.Count; index++)
             {

@@ -45,7 +45,7 @@ internal static class StoreHash
         var scan = new IndexScan(KeyRange.All);
         while (!scan.IsDone)
         {
-            lock (space.Gate)
+            lock (space.IndexLock)
                 point.Index.CollectHidden(ref scan, point.Compacted, shownAt, hidden);
         }
 
@@ -73,7 +73,7 @@ internal static class StoreHash
     {
         StoreView view = point.View;
         Span<bool> isShown = stackalloc bool[RowGroup.RowsMax];
-        lock (space.Gate)
+        lock (space.IndexLock)
         {
             for (int index = 0; index < group.Count; index++)
             {
@@ -99,7 +99,7 @@ internal static class StoreHash
         while (counted == 0 && !scan.IsDone)
         {
             int budget = StepBudget;
-            lock (space.Gate)
+            lock (space.IndexLock)
                 counted += keys.Count(ref scan, revision, ref budget);
         }
 

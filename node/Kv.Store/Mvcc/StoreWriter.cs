@@ -49,7 +49,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         _tally.PutBytes += key.Length + value.Length;
         var revision = new Revision(_main, _sub++);
         KeyState state;
-        lock (space.Gate)
+        lock (space.IndexLock)
             state = space.Index.Put(key, revision);
 
         int length = KeyValueCodec.SizeOf(key.Length, state, value.Length, lease);
@@ -75,7 +75,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         var scan = new IndexScan(range);
         while (!scan.IsDone)
         {
-            lock (space.Gate)
+            lock (space.IndexLock)
                 DeleteStep(ref scan, previous);
         }
 
@@ -105,7 +105,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
     private long DeleteOne(ReadOnlySpan<byte> key, List<Revision>? previous)
     {
         var revision = new Revision(_main, _sub);
-        lock (space.Gate)
+        lock (space.IndexLock)
         {
             if (!space.Index.TryGet(key, _main, out KeyState state))
                 return 0;

@@ -144,7 +144,7 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
         if (!put.KeepsValue && !put.KeepsLease)
             return KvError.None;
         _looked.Ranges++;
-        lock (space.Gate)
+        lock (space.IndexLock)
             return _point.Index.TryGet(put.Key, _point.Current, out _) ? KvError.None : KvError.KeyNotFound;
     }
 

@@ -37,7 +37,7 @@ internal sealed class HubQueue
             Add(revision, skip);
     }
 
-    public void MoveTo(WatchDispatcher desk)
+    public void MoveTo(WatchDispatcher dispatcher)
     {
         ReadOnlySpan<Change> changes = CollectionsMarshal.AsSpan(_changes);
         int next = 0;
@@ -45,16 +45,16 @@ internal sealed class HubQueue
         {
             if (item.Request is not null)
             {
-                desk.OnRequest(item.Revision, item.Request);
+                dispatcher.OnRequest(item.Revision, item.Request);
             }
             else
             {
-                desk.OnPublished(item.Revision, changes.Slice(next, item.ChangeCount));
+                dispatcher.OnPublished(item.Revision, changes.Slice(next, item.ChangeCount));
                 next += item.ChangeCount;
             }
         }
 
-        desk.Deliver();
+        dispatcher.Deliver();
         _items.Clear();
         _changes.Clear();
         if (_items.Capacity > KeptMax)

@@ -8,7 +8,7 @@ namespace Kv.Store.Watching;
 /// history. Each addition is accepted or rejected as a whole.</para></summary>
 internal sealed class Outbox(WatchLimits limits, PendingTotal total)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Queue<Item> _queue = new();
     private long _cost;
     private int _events;
@@ -25,7 +25,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     /// <summary>Adds a notice; true if the consumer must be woken.</summary>
     public bool Add(WatchNotice notice)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isClosed)
                 return false;
@@ -41,7 +41,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     public bool TryAdd(
         Watcher watcher, ReadOnlySpan<PendingEvent> events, long cost, long headerRevision, out bool mustWake)
     {
-        lock (_gate)
+        lock (_lock)
         {
             mustWake = false;
             if (_isClosed)
@@ -53,9 +53,9 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
                 return false;
             }
 
-            WatcherBatch mail = OpenBatch(watcher);
-            mail.Events.Add(events, cost);
-            mail.HeaderRevision = headerRevision;
+            WatcherBatch batch = OpenBatch(watcher);
+            batch.Events.Add(events, cost);
+            batch.HeaderRevision = headerRevision;
             _cost += cost;
             _events += events.Length;
             total.Add(cost, events.Length);
@@ -68,7 +68,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     /// </summary>
     public bool Nudge()
     {
-        lock (_gate)
+        lock (_lock)
             return !_isClosed && StopsConsumerWaiting();
     }
 
@@ -76,7 +76,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     /// the consumer as waiting so that it will be woken.</summary>
     public bool TryTake(EventList events, out WatchNotice? notice, out Watcher? watcher, out long headerRevision)
     {
-        lock (_gate)
+        lock (_lock)
         {
             headerRevision = 0;
             if (_isClosed || !_queue.TryDequeue(out Item item))
@@ -94,11 +94,11 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
             }
             else
             {
-                WatcherBatch mail = item.Mail!;
-                mail.IsQueued = false;
-                _toldRevision = Math.Max(_toldRevision, mail.HeaderRevision);
+                WatcherBatch batch = item.Mail!;
+                batch.IsQueued = false;
+                _toldRevision = Math.Max(_toldRevision, batch.HeaderRevision);
                 headerRevision = _toldRevision;
-                mail.Events.MoveTo(events);
+                batch.Events.MoveTo(events);
             }
 
             return true;
@@ -109,7 +109,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     /// room again.</summary>
     public bool Release(long cost, int events)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isClosed)
                 return false;
@@ -126,7 +126,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     /// <summary>Discards all items and ignores later ones.</summary>
     public void Close()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isClosed)
                 return;
@@ -139,15 +139,15 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     // Returns the batch for the watcher's next events.
     private WatcherBatch OpenBatch(Watcher watcher)
     {
-        WatcherBatch mail = watcher.Mail;
-        if (mail.IsQueued && mail.NoticesBefore == _noticesEver)
-            return mail;
-        if (mail.IsQueued)
-            watcher.Mail = mail = new WatcherBatch();
-        mail.IsQueued = true;
-        mail.NoticesBefore = _noticesEver;
-        _queue.Enqueue(new Item(Notice: null, watcher, mail));
-        return mail;
+        WatcherBatch batch = watcher.Mail;
+        if (batch.IsQueued && batch.NoticesBefore == _noticesEver)
+            return batch;
+        if (batch.IsQueued)
+            watcher.Mail = batch = new WatcherBatch();
+        batch.IsQueued = true;
+        batch.NoticesBefore = _noticesEver;
+        _queue.Enqueue(new Item(Notice: null, watcher, batch));
+        return batch;
     }
 
     private bool StopsConsumerWaiting()

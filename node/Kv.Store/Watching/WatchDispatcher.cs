@@ -155,25 +155,25 @@ internal sealed class WatchDispatcher
     private void OnCreate(HubRequest.Create request)
     {
         WatchStream stream = request.Stream;
-        WatchCreate wanted = request.Watcher;
+        WatchCreate create = request.Watcher;
         if (request.Refusal is { } refusal)
             Refuse(stream, refusal);
-        else if (wanted.StartRevision < 0)
+        else if (create.StartRevision < 0)
             Refuse(stream, KvErrorTable.Text(KvError.Compacted));
-        else if (wanted.Range.IsEmpty)
+        else if (create.Range.IsEmpty)
             Refuse(stream, RangeIsEmpty);
-        else if (wanted.WatchId != 0 && stream.State.Watchers.ContainsKey(wanted.WatchId))
+        else if (create.WatchId != 0 && stream.State.Watchers.ContainsKey(create.WatchId))
             Refuse(stream, IdIsTaken);
         else if (stream.State.IsClosed)
             _lostInterest++;
-        else if (_weight + WeightOf(wanted) > _limits.WatchersMax)
+        else if (_weight + WeightOf(create) > _limits.WatchersMax)
             RefuseAtLimit(stream);
         else
-            Add(stream, wanted);
+            Add(stream, create);
     }
 
-    private static int WeightOf(WatchCreate wanted) =>
-        1 + ((wanted.Range.Key.Length + wanted.Range.RangeEnd.Length) / 1024);
+    private static int WeightOf(WatchCreate request) =>
+        1 + ((request.Range.Key.Length + request.Range.RangeEnd.Length) / 1024);
 
     private void RefuseAtLimit(WatchStream stream)
     {
@@ -187,16 +187,16 @@ internal sealed class WatchDispatcher
         _delivery.DeliverTo(stream, WatchNotice.Refused(_revision, reason));
     }
 
-    private void Add(WatchStream stream, WatchCreate wanted)
+    private void Add(WatchStream stream, WatchCreate request)
     {
         StreamState state = stream.State;
-        long id = wanted.WatchId != 0 ? wanted.WatchId : state.ChooseId();
-        var watcher = new Watcher(stream, id, wanted)
+        long id = request.WatchId != 0 ? request.WatchId : state.ChooseId();
+        var watcher = new Watcher(stream, id, request)
         {
-            Next = wanted.StartRevision != 0 ? wanted.StartRevision : _revision + 1,
+            Next = request.StartRevision != 0 ? request.StartRevision : _revision + 1,
         };
         state.Watchers.Add(id, watcher);
-        _weight += WeightOf(wanted);
+        _weight += WeightOf(request);
         _counters.AddWatchers(1);
         _delivery.DeliverTo(stream, WatchNotice.Created(id, _revision));
         if (watcher.Next > _revision)
@@ -210,7 +210,7 @@ internal sealed class WatchDispatcher
             _counters.AddSlowWatchers(1);
         }
 
-        if (wanted.ProgressNotify)
+        if (request.ProgressNotify)
             _schedule.Start(state);
         if (state.ListIndex is null)
         {

@@ -15,9 +15,9 @@ public sealed class WatchHub : IChangeSink
     private readonly ILane _lane;
     private readonly Action _work;
     private readonly PendingTotal _pending = new();
-    private readonly WatchDispatcher _desk;
+    private readonly WatchDispatcher _dispatcher;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private HubQueue _queue = new();
     private HubQueue _spare = new();
     private long _revision;
@@ -36,7 +36,7 @@ public sealed class WatchHub : IChangeSink
         _work = Work;
         _revision = history.CurrentRevision;
         Counters = new WatchCounters(_pending);
-        _desk = new WatchDispatcher(history, limits, Counters, random, _revision);
+        _dispatcher = new WatchDispatcher(history, limits, Counters, random, _revision);
     }
 
     public WatchCounters Counters { get; }
@@ -46,7 +46,7 @@ public sealed class WatchHub : IChangeSink
     internal IHistory History { get; }
 
     /// <summary>Null unless debug logging is on.</summary>
-    public IWatchTrace? Trace { get => _desk.Trace; init => _desk.Trace = value; }
+    public IWatchTrace? Trace { get => _dispatcher.Trace; init => _dispatcher.Trace = value; }
 
     /// <summary>Opens a stream; see <see cref="WatchStream"/> for when <paramref name="onReady"/> is called.</summary>
     public WatchStream OpenStream(Action onReady)
@@ -59,7 +59,7 @@ public sealed class WatchHub : IChangeSink
     public void Publish(long revision, ReadOnlySpan<Change> changes)
     {
         bool mustSchedule;
-        lock (_gate)
+        lock (_lock)
         {
             Invariant.Require(revision > _revision);
             _revision = revision;
@@ -81,7 +81,7 @@ public sealed class WatchHub : IChangeSink
     public void Restore(long revision)
     {
         bool mustSchedule;
-        lock (_gate)
+        lock (_lock)
         {
             // Do both under one lock. Otherwise a request could carry the new revision into the queue ahead of the
             // skip.
@@ -101,7 +101,7 @@ public sealed class WatchHub : IChangeSink
     internal void Ask(HubRequest request)
     {
         bool mustSchedule;
-        lock (_gate)
+        lock (_lock)
         {
             // Start queueing changes now, even though the watcher has not been created yet.
             if (request is HubRequest.Create)
@@ -125,19 +125,19 @@ public sealed class WatchHub : IChangeSink
     /// <summary>Processes everything in the queue, then runs one catch-up step.</summary>
     private void Work()
     {
-        lock (_gate)
+        lock (_lock)
             (_queue, _spare) = (_spare, _queue);
 
-        _spare.MoveTo(_desk);
-        _desk.CatchUp();
-        _desk.WakeConsumers();
+        _spare.MoveTo(_dispatcher);
+        _dispatcher.CatchUp();
+        _dispatcher.WakeConsumers();
 
         bool isMore;
-        lock (_gate)
+        lock (_lock)
         {
-            _interest -= _desk.TakeRemovedCount();
+            _interest -= _dispatcher.TakeRemovedCount();
             Invariant.Require(_interest >= 0);
-            isMore = !_queue.IsEmpty || _desk.HasWatchersToCatchUp;
+            isMore = !_queue.IsEmpty || _dispatcher.HasWatchersToCatchUp;
             _isScheduled = isMore;
         }
 

@@ -10,7 +10,7 @@ public sealed class WatchStream
     private readonly WatchHub _hub;
     private readonly WatchLimits _limits;
     private readonly Action _onReady;
-    private readonly WatchResponseBuilder _cutter;
+    private readonly WatchResponseBuilder _responseBuilder;
     private int _requests;
 
     internal WatchStream(WatchHub hub, WatchLimits limits, PendingTotal total, WatchIdentity identity, Action onReady)
@@ -19,7 +19,7 @@ public sealed class WatchStream
         _limits = limits;
         _onReady = onReady;
         Outbox = new Outbox(limits, total);
-        _cutter = new WatchResponseBuilder(limits, new WatchOutput(identity), hub.History);
+        _responseBuilder = new WatchResponseBuilder(limits, new WatchOutput(identity), hub.History);
     }
 
     /// <summary>Whether the gRPC service should stop reading requests until more responses have been sent.</summary>
@@ -58,10 +58,10 @@ public sealed class WatchStream
     /// </summary>
     public bool TryRead([NotNullWhen(true)] out WatchOutput? output)
     {
-        if (_cutter.TakeWritten(out long cost, out int events) && Outbox.Release(cost, events))
+        if (_responseBuilder.TakeWritten(out long cost, out int events) && Outbox.Release(cost, events))
             _hub.Ask(new HubRequest.Room(this));
 
-        output = _cutter.TryCut(Outbox);
+        output = _responseBuilder.TryCut(Outbox);
         return output is not null;
     }
 

@@ -95,11 +95,11 @@ internal sealed class RestoreCommand
             _endpoint, _region,
             new Option<ulong>("--initial-memory-map-size") { Description = "accepted for compatibility; no effect" },
         };
-        command.SetAction((parsed, cancelled) => guard(() => RunAsync(parsed, cancelled)));
+        command.SetAction((parsed, cancellationToken) => guard(() => RunAsync(parsed, cancellationToken)));
         return command;
     }
 
-    private async Task RunAsync(ParseResult parsed, CancellationToken cancelled)
+    private async Task RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         string? file = parsed.GetValue(_file);
         string? from = parsed.GetValue(_from);
@@ -118,12 +118,13 @@ internal sealed class RestoreCommand
 
         DataMarker.RequireNone(parsed.GetValue(_marker), options.DataDirectory);
         var settings = new S3Settings(parsed.GetValue(_endpoint), parsed.GetValue(_region));
-        using ISnapshotStorage place =
+        using ISnapshotStorage storage =
             SnapshotStorageFactory.Open(SnapshotStorageFactory.ParseLocation(from!), settings);
         var restore = new StagedRestore(_disk, options, _freeBytesAt);
-        bool isDone = await restore.RunAsync(place.Location, () => OpenAsync(place, cancelled), cancelled);
+        bool isDone =
+            await restore.RunAsync(storage.Location, () => OpenAsync(storage, cancellationToken), cancellationToken);
         _error.WriteLine(isDone
-            ? $"restored {place.Location} into {options.DataDirectory}"
+            ? $"restored {storage.Location} into {options.DataDirectory}"
             : $"{options.DataDirectory} already exists: nothing to restore");
     }
 
@@ -159,10 +160,10 @@ internal sealed class RestoreCommand
 
     /// <summary>The snapshot, and its length in bytes if that is known beforehand.</summary>
     private static async Task<(Stream Content, long? Bytes)> OpenAsync(
-        ISnapshotStorage place, CancellationToken cancelled)
+        ISnapshotStorage storage, CancellationToken cancellationToken)
     {
-        StoredSnapshotInfo? found = await place.FindAsync(cancelled);
-        return (await place.ReadAsync(cancelled), found?.Size);
+        StoredSnapshotInfo? info = await storage.FindAsync(cancellationToken);
+        return (await storage.ReadAsync(cancellationToken), info?.Size);
     }
 
     private static Option<string> TextOption(string name, string value, string description) =>

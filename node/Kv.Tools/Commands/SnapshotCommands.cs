@@ -66,7 +66,7 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         {
             endpoints, authority, certificate, key, cluster, to, _owner, scratch, _s3Endpoint, _s3Region, _messageFile,
         };
-        command.SetAction((parsed, stop) => DoAsync(parsed, async () =>
+        command.SetAction((parsed, cancellationToken) => DoAsync(parsed, async () =>
         {
             // Lower the CPU priority, because a latency-sensitive member may run on the same machine.
             ThreadPriorities.LowerPriority();
@@ -81,8 +81,8 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
                 KeyFile = parsed.GetValue(key),
                 Login = UserLogin.FromEnvironment(),
             };
-            using ISnapshotStorage place = Open(parsed, to);
-            return (await new SnapshotTaker(place, options).RunAsync(stop)).ToJson();
+            using ISnapshotStorage storage = Open(parsed, to);
+            return (await new SnapshotTaker(storage, options).RunAsync(cancellationToken)).ToJson();
         }));
         return command;
     }
@@ -98,10 +98,10 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         {
             at, _owner, _s3Endpoint, _s3Region, _messageFile,
         };
-        command.SetAction((parsed, stop) => DoAsync(parsed, async () =>
+        command.SetAction((parsed, cancellationToken) => DoAsync(parsed, async () =>
         {
-            using ISnapshotStorage place = Open(parsed, at);
-            await place.DeleteAsync(ReadOwner(parsed), stop);
+            using ISnapshotStorage storage = Open(parsed, at);
+            await storage.DeleteAsync(ReadOwner(parsed), cancellationToken);
             return "{}";
         }));
         return command;
@@ -122,11 +122,11 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         {
             folder, before, _s3Endpoint, _s3Region, _messageFile,
         };
-        command.SetAction((parsed, stop) => DoAsync(parsed, async () => (await LatestSnapshot.FindAsync(
+        command.SetAction((parsed, cancellationToken) => DoAsync(parsed, async () => (await LatestSnapshot.FindAsync(
             SnapshotStorageFactory.ParseLocation(parsed.GetRequiredValue(folder)),
             parsed.GetValue(before),
             new S3Settings(parsed.GetValue(_s3Endpoint), parsed.GetValue(_s3Region)),
-            stop)).ToJson()));
+            cancellationToken)).ToJson()));
         return command;
     }
 

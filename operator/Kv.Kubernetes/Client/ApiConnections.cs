@@ -16,13 +16,13 @@ internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDi
     private static readonly TimeSpan PingMax = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan LifeMax = TimeSpan.FromMinutes(10);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private HttpMessageInvoker? _invoker;
     private X509Certificate2Collection? _certificates;
 
     public HttpMessageInvoker For(ClientIdentity identity)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_invoker is null || !ReferenceEquals(_certificates, identity.Certificates))
             {
@@ -38,7 +38,7 @@ internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDi
 
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
             _invoker?.Dispose();
     }
 

@@ -16,18 +16,18 @@ internal static class ApiFailure
     public static async Task<KubernetesException> ReadAsync(
         ApiRequest request,
         HttpResponseMessage response,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
     {
-        byte[] body = await ReadBodyAsync(response, cancelled);
+        byte[] body = await ReadBodyAsync(response, cancellationToken);
         return new KubernetesException(StatusOf(body, response), request.ToString());
     }
 
-    private static async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancelled)
+    private static async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         using var body = new MemoryStream();
-        await using var stream = await response.Content.ReadAsStreamAsync(cancelled);
+        await using var stream = await response.Content.ReadAsStreamAsync(cancellationToken);
         byte[] buffer = new byte[8192];
-        while (body.Length < BodyBytesMax && await stream.ReadAsync(buffer, cancelled) is > 0 and int read)
+        while (body.Length < BodyBytesMax && await stream.ReadAsync(buffer, cancellationToken) is > 0 and int read)
             body.Write(buffer, 0, read);
         return body.ToArray();
     }

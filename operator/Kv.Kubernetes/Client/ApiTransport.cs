@@ -28,30 +28,30 @@ internal sealed class ApiTransport(
     private readonly string _host = config.Host.Authority;
 
     /// <summary>Sends a request whose response is a single object.</summary>
-    public Task<T> SendAsync<T>(ApiRequest request, CancellationToken cancelled) =>
-        RepeatAsync(request, (response, limit) => ReadAsync<T>(request, response, limit), cancelled);
+    public Task<T> SendAsync<T>(ApiRequest request, CancellationToken cancellationToken) =>
+        RepeatAsync(request, (response, limit) => ReadAsync<T>(request, response, limit), cancellationToken);
 
     /// <summary>Sends a request with a streaming response. The deadline covers only the start of the response. The
     /// caller must dispose the response.</summary>
-    public Task<HttpResponseMessage> OpenAsync(ApiRequest request, CancellationToken cancelled) =>
-        RepeatAsync(request, static (response, _) => Task.FromResult(response), cancelled);
+    public Task<HttpResponseMessage> OpenAsync(ApiRequest request, CancellationToken cancellationToken) =>
+        RepeatAsync(request, static (response, _) => Task.FromResult(response), cancellationToken);
 
     public void Dispose() => _connections.Dispose();
 
     private async Task<T> RepeatAsync<T>(
         ApiRequest request,
         Func<HttpResponseMessage, CancellationToken, Task<T>> read,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
     {
         for (int attempt = 1; ; attempt++)
         {
             if (!request.IsStream)
-                await PaceAsync(request, cancelled);
+                await PaceAsync(request, cancellationToken);
             TimeSpan pause;
             int? code = null;
             try
             {
-                var outcome = await TryAsync(request, read, cancelled);
+                var outcome = await TryAsync(request, read, cancellationToken);
                 if (outcome.Failure is null)
                     return outcome.Answer!;
                 if (PauseAfter(outcome, attempt) is not { } busy)
@@ -68,25 +68,25 @@ internal sealed class ApiTransport(
             }
 
             metrics.CountRetry(request, _host, code);
-            await Task.Delay(pause, time, cancelled);
+            await Task.Delay(pause, time, cancellationToken);
         }
     }
 
-    private async Task PaceAsync(ApiRequest request, CancellationToken cancelled)
+    private async Task PaceAsync(ApiRequest request, CancellationToken cancellationToken)
     {
         var wait = _pace.Take();
         metrics.CountPause(request, _host, wait);
         if (wait > TimeSpan.Zero)
-            await Task.Delay(wait, time, cancelled);
+            await Task.Delay(wait, time, cancellationToken);
     }
 
     private async Task<Outcome<T>> TryAsync<T>(
         ApiRequest request,
         Func<HttpResponseMessage, CancellationToken, Task<T>> read,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(config.Timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancelled, limit.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
             var response = await SendOnceAsync(request, either.Token);
@@ -99,7 +99,7 @@ internal sealed class ApiTransport(
                 return new Outcome<T>(default, failure, RetryAfter(response));
             }
         }
-        catch (OperationCanceledException late) when (!cancelled.IsCancellationRequested)
+        catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
         {
             // Both our request timeout and the connect timeout surface as cancellations, which callers would not treat
             // as failures.
@@ -110,15 +110,15 @@ internal sealed class ApiTransport(
         }
     }
 
-    private async Task<HttpResponseMessage> SendOnceAsync(ApiRequest request, CancellationToken cancelled)
+    private async Task<HttpResponseMessage> SendOnceAsync(ApiRequest request, CancellationToken cancellationToken)
     {
-        var identity = await config.Credential.GetAsync(cancelled);
+        var identity = await config.Credential.GetAsync(cancellationToken);
         using var message = CreateMessage(request, identity);
         long start = time.GetTimestamp();
         HttpResponseMessage response;
         try
         {
-            response = await _connections.For(identity).SendAsync(message, cancelled);
+            response = await _connections.For(identity).SendAsync(message, cancellationToken);
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException)
         {
@@ -157,14 +157,15 @@ internal sealed class ApiTransport(
         return message;
     }
 
-    private async Task<T> ReadAsync<T>(ApiRequest request, HttpResponseMessage response, CancellationToken cancelled)
+    private async Task<T> ReadAsync<T>(
+        ApiRequest request, HttpResponseMessage response, CancellationToken cancellationToken)
     {
         using (response)
         {
-            await using var body = new ByteCountingStream(await response.Content.ReadAsStreamAsync(cancelled));
+            await using var body = new ByteCountingStream(await response.Content.ReadAsStreamAsync(cancellationToken));
             try
             {
-                var answer = await JsonSerializer.DeserializeAsync<T>(body, KubernetesJson.Options, cancelled);
+                var answer = await JsonSerializer.DeserializeAsync<T>(body, KubernetesJson.Options, cancellationToken);
                 metrics.CountResponseBytes(request, _host, body.Count);
                 return answer ?? throw new JsonException("null");
             }

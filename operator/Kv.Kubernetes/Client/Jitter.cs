@@ -3,12 +3,12 @@ namespace Kv.Kubernetes.Client;
 /// <summary>Randomizes delays so that timers do not all fire at once. Thread-safe.</summary>
 public sealed class Jitter(Random random)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     /// <summary>At least <paramref name="least"/>, less than <paramref name="most"/>.</summary>
     public TimeSpan Between(TimeSpan least, TimeSpan most)
     {
-        lock (_gate)
+        lock (_lock)
             return least + ((most - least) * random.NextDouble());
     }
 

@@ -4,7 +4,7 @@ namespace Kv.Kubernetes.Client;
 /// reserves a future token and gets the time to wait, so callers proceed in arrival order.</summary>
 internal sealed class TokenBucket(double perSecond, int burst, TimeProvider time)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private double _tokens = burst;
     private long _filledAt = time.GetTimestamp();
 
@@ -12,7 +12,7 @@ internal sealed class TokenBucket(double perSecond, int burst, TimeProvider time
     /// <returns>How long to wait for the token.</returns>
     public TimeSpan Take()
     {
-        lock (_gate)
+        lock (_lock)
         {
             Fill();
             _tokens--;
@@ -23,7 +23,7 @@ internal sealed class TokenBucket(double perSecond, int burst, TimeProvider time
     /// <summary>Takes a token only if there is one.</summary>
     public bool TryTake()
     {
-        lock (_gate)
+        lock (_lock)
         {
             Fill();
             if (_tokens < 1)

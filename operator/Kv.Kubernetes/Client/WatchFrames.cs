@@ -29,7 +29,7 @@ internal static class WatchFrames
         string request,
         IdleTimeout idle,
         Action<UnreadableObject>? onUnreadable,
-        [EnumeratorCancellation] CancellationToken cancelled)
+        [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class
     {
         var pipe = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: 16 * 1024, leaveOpen: true));
@@ -37,7 +37,7 @@ internal static class WatchFrames
         {
             for (bool isOver = false; !isOver;)
             {
-                var read = await idle.WatchAsync(pipe, cancelled);
+                var read = await idle.WatchAsync(pipe, cancellationToken);
                 var left = read.Buffer;
                 isOver = read.IsCompleted;
                 while (TryTakeLine(ref left, isOver, out var line))

@@ -3,10 +3,10 @@ namespace Kv.Kubernetes.Configuration;
 /// <summary>A credential with both a certificate and a token.</summary>
 internal sealed class CombinedCredential(ICredential certificate, ICredential header) : ICredential
 {
-    public async ValueTask<ClientIdentity> GetAsync(CancellationToken cancelled)
+    public async ValueTask<ClientIdentity> GetAsync(CancellationToken cancellationToken)
     {
-        var second = await header.GetAsync(cancelled);
-        var first = await certificate.GetAsync(cancelled);
+        var second = await header.GetAsync(cancellationToken);
+        var first = await certificate.GetAsync(cancellationToken);
         return new ClientIdentity(second.Header, second.Certificates ?? first.Certificates);
     }
 

@@ -19,17 +19,17 @@ internal sealed class ExecCredential(ExecPlugin plugin, TimeProvider time) : ICr
     private readonly SemaphoreSlim _running = new(1);
     private volatile Known? _known;
 
-    public async ValueTask<ClientIdentity> GetAsync(CancellationToken cancelled)
+    public async ValueTask<ClientIdentity> GetAsync(CancellationToken cancellationToken)
     {
         if (Fresh() is { } known)
             return known;
 
-        await _running.WaitAsync(cancelled);
+        await _running.WaitAsync(cancellationToken);
         try
         {
             if (Fresh() is { } another)
                 return another;
-            string output = await RunAsync(cancelled);
+            string output = await RunAsync(cancellationToken);
             var got = Read(output);
             _known = got;
             return got.Identity;
@@ -57,10 +57,10 @@ internal sealed class ExecCredential(ExecPlugin plugin, TimeProvider time) : ICr
             : null;
     }
 
-    private async Task<string> RunAsync(CancellationToken cancelled)
+    private async Task<string> RunAsync(CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(RunMax, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancelled, limit.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         using var process = Start();
         try
         {

@@ -6,13 +6,13 @@ public abstract class FileCredential(TimeProvider time) : ICredential
 {
     private static readonly TimeSpan RereadEvery = TimeSpan.FromMinutes(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private ClientIdentity? _known;
     private long _readAt;
 
-    public ValueTask<ClientIdentity> GetAsync(CancellationToken cancelled)
+    public ValueTask<ClientIdentity> GetAsync(CancellationToken cancellationToken)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_known is null || time.GetElapsedTime(_readAt) >= RereadEvery)
                 _known = Read(_known);
@@ -22,7 +22,7 @@ public abstract class FileCredential(TimeProvider time) : ICredential
 
     public void Reject(ClientIdentity identity)
     {
-        lock (_gate)
+        lock (_lock)
             _readAt = time.GetTimestamp() - (long)(RereadEvery.TotalSeconds * time.TimestampFrequency);
     }
 

@@ -16,7 +16,7 @@ public sealed class FixedCredential(ClientIdentity identity) : ICredential
         return new FixedCredential(OfHeader(new AuthenticationHeaderValue("Basic", pair)));
     }
 
-    public ValueTask<ClientIdentity> GetAsync(CancellationToken cancelled) => ValueTask.FromResult(identity);
+    public ValueTask<ClientIdentity> GetAsync(CancellationToken cancellationToken) => ValueTask.FromResult(identity);
 
     public void Reject(ClientIdentity identity)
     {

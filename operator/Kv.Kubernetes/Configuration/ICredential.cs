@@ -8,7 +8,7 @@ namespace Kv.Kubernetes.Configuration;
 public interface ICredential
 {
     /// <exception cref="KubeConfigException">The credential cannot be obtained.</exception>
-    ValueTask<ClientIdentity> GetAsync(CancellationToken cancelled);
+    ValueTask<ClientIdentity> GetAsync(CancellationToken cancellationToken);
 
     /// <summary>Invalidates a cached identity after the server answered 401 to it.</summary>
     void Reject(ClientIdentity identity);

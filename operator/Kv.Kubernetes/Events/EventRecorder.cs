@@ -51,12 +51,12 @@ public sealed class EventRecorder : IAsyncDisposable
         EventType type = EventType.Normal,
         string? action = null)
     {
-        var told = new RecordedEvent(entity.MakeObjectReference(), reason, Cut(message), type, action ?? reason)
+        var change = new RecordedEvent(entity.MakeObjectReference(), reason, Cut(message), type, action ?? reason)
         {
             At = _time.GetUtcNow().UtcDateTime,
         };
-        Published?.Invoke(told);
-        if (!_waiting.Writer.TryWrite(told))
+        Published?.Invoke(change);
+        if (!_waiting.Writer.TryWrite(change))
             Log.EventLost(_logger, reason, entity.Name(), "the event queue is full");
     }
 
@@ -73,16 +73,19 @@ public sealed class EventRecorder : IAsyncDisposable
     [SuppressMessage("Design", "CA1031", Justification = "The top of a lane: no event is worth the operator.")]
     private async Task WriteAsync()
     {
-        await foreach (var told in _waiting.Reader.ReadAllAsync())
+        await foreach (var change in _waiting.Reader.ReadAllAsync())
         {
             try
             {
-                if (!await _series.WriteAsync(told, _stop.Token))
-                    Log.EventLost(_logger, told.Reason, told.Regarding.Name ?? "", "the object has too many events");
+                if (!await _series.WriteAsync(change, _stop.Token))
+                {
+                    Log.EventLost(
+                        _logger, change.Reason, change.Regarding.Name ?? "", "the object has too many events");
+                }
             }
             catch (Exception failure)
             {
-                Log.EventLost(_logger, told.Reason, told.Regarding.Name ?? "", failure.Message);
+                Log.EventLost(_logger, change.Reason, change.Regarding.Name ?? "", failure.Message);
             }
         }
     }

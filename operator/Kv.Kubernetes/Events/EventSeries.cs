@@ -21,32 +21,32 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
     private readonly Dictionary<string, TokenBucket> _budgets = [];
 
     /// <returns>False if the rate limit dropped the event.</returns>
-    public async Task<bool> WriteAsync(RecordedEvent told, CancellationToken cancelled)
+    public async Task<bool> WriteAsync(RecordedEvent change, CancellationToken cancellationToken)
     {
         Forget();
-        var key = new EventKey(told.Regarding.Uid ?? "", told.Reason, told.Note, told.Type, told.Action);
+        var key = new EventKey(change.Regarding.Uid ?? "", change.Reason, change.Note, change.Type, change.Action);
         if (_known.TryGetValue(key, out var series))
         {
             series.Count++;
             series.LastAt = time.GetTimestamp();
-            if (await TryCountUpAsync(series, told.At, cancelled))
+            if (await TryCountUpAsync(series, change.At, cancellationToken))
                 return true;
             _known.Remove(key); // the event has expired on the server
         }
 
-        if (told.Type == EventType.Warning && !BudgetOf($"{key.Uid} {key.Reason}").TryTake())
+        if (change.Type == EventType.Warning && !BudgetOf($"{key.Uid} {key.Reason}").TryTake())
             return false;
-        var written = await client.CreateAsync(NewEvent(told), cancelled);
+        var written = await client.CreateAsync(NewEvent(change), cancellationToken);
         _known[key] = new Series(written) { LastAt = time.GetTimestamp() };
         return true;
     }
 
-    private async Task<bool> TryCountUpAsync(Series series, DateTime at, CancellationToken cancelled)
+    private async Task<bool> TryCountUpAsync(Series series, DateTime at, CancellationToken cancellationToken)
     {
         var last = new Eventsv1EventSeries { Count = series.Count, LastObservedTime = at };
         try
         {
-            await client.PatchAsync(series.Written, MergePatches.Of(new { series = last }), cancelled);
+            await client.PatchAsync(series.Written, MergePatches.Of(new { series = last }), cancellationToken);
             return true;
         }
         catch (KubernetesException gone) when (gone.IsNotFound)
@@ -55,22 +55,22 @@ internal sealed class EventSeries(IKubernetesClient client, string controller, s
         }
     }
 
-    private Eventsv1Event NewEvent(RecordedEvent told) => new()
+    private Eventsv1Event NewEvent(RecordedEvent change) => new()
     {
         Metadata = new()
         {
             // As in client-go, the object name plus a timestamp makes the event name unique.
-            Name = $"{told.Regarding.Name}.{told.At.Ticks.ToString("x", CultureInfo.InvariantCulture)}",
-            NamespaceProperty = told.Regarding.NamespaceProperty ?? "default",
+            Name = $"{change.Regarding.Name}.{change.At.Ticks.ToString("x", CultureInfo.InvariantCulture)}",
+            NamespaceProperty = change.Regarding.NamespaceProperty ?? "default",
         },
-        EventTime = told.At,
+        EventTime = change.At,
         ReportingController = controller,
         ReportingInstance = instance,
-        Action = told.Action,
-        Reason = told.Reason,
-        Regarding = told.Regarding,
-        Note = told.Note,
-        Type = told.Type.ToString(),
+        Action = change.Action,
+        Reason = change.Reason,
+        Regarding = change.Regarding,
+        Note = change.Note,
+        Type = change.Type.ToString(),
     };
 
     private TokenBucket BudgetOf(string key)

@@ -3,12 +3,12 @@ namespace Kv.Kubernetes.Hosting;
 /// <summary>Named health checks. Each returns a description of the problem, or null if healthy.</summary>
 public sealed class HealthChecks
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<(string Name, Func<string?> Check)> _checks = [];
 
     public void Add(string name, Func<string?> check)
     {
-        lock (_gate)
+        lock (_lock)
             _checks.Add((name, check));
     }
 
@@ -16,7 +16,7 @@ public sealed class HealthChecks
     public (bool IsHealthy, string Report) Run()
     {
         (string Name, Func<string?> Check)[] checks;
-        lock (_gate)
+        lock (_lock)
             checks = [.. _checks];
         bool isHealthy = true;
         var report = new System.Text.StringBuilder();

@@ -57,14 +57,14 @@ public sealed class OperatorRuntime
     public Informer<TEntity> GetInformer<TEntity>(InformerOptions options)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        string wanted = string.Join(
+        string desired = string.Join(
             '|', [.. options.Namespaces, options.LabelSelector, options.FieldSelector, $"{options.MetadataOnly}"]);
-        if (_informers.TryGetValue((typeof(TEntity), wanted), out object? known))
+        if (_informers.TryGetValue((typeof(TEntity), desired), out object? known))
             return (Informer<TEntity>)known;
 
         var logger = _loggers.CreateLogger("Kv.Kubernetes.Informers");
         var informer = new Informer<TEntity>(_client, options, _metrics, logger, _time, _jitter);
-        _informers.Add((typeof(TEntity), wanted), informer);
+        _informers.Add((typeof(TEntity), desired), informer);
         _running.Add(new RunningInformer(
             informer.Name, informer.Synced, () => informer.SinceContact, informer.RunAsync));
         return informer;
@@ -100,26 +100,26 @@ public sealed class OperatorRuntime
     /// <exception cref="LeadershipLostException">Another replica may be the leader; this process must exit.
     /// </exception>
     /// <exception cref="TimeoutException">The caches did not sync in time.</exception>
-    public async Task RunAsync(IKubernetesClient? electionClient, CancellationToken stop)
+    public async Task RunAsync(IKubernetesClient? electionClient, CancellationToken cancellationToken)
     {
         var elector = CreateElector(electionClient);
         using var informersStop = new CancellationTokenSource();
         var informers = Task.WhenAll(_running.Select(each => each.RunAsync(informersStop.Token)));
         try
         {
-            await SyncAsync(informers, stop);
+            await SyncAsync(informers, cancellationToken);
             if (elector is not null)
             {
-                await LeadAsync(elector, informers, stop);
+                await LeadAsync(elector, informers, cancellationToken);
                 return;
             }
 
             // Without leader election the process still reports itself as leader, so the same alerts work in both
             // modes.
             _metrics.LeaderElection.Set(_settings.Name, leads: true);
-            await WorkAsync(election: null, informers, stop);
+            await WorkAsync(election: null, informers, cancellationToken);
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // Stopped during startup.
         }
@@ -144,12 +144,12 @@ public sealed class OperatorRuntime
         return elector;
     }
 
-    private async Task SyncAsync(Task informers, CancellationToken stop)
+    private async Task SyncAsync(Task informers, CancellationToken cancellationToken)
     {
         var synced = Task.WhenAll(_running.Select(each => each.Synced));
         try
         {
-            var first = await Task.WhenAny(synced, informers).WaitAsync(_settings.SyncMax, _time, stop);
+            var first = await Task.WhenAny(synced, informers).WaitAsync(_settings.SyncMax, _time, cancellationToken);
             await first;
         }
         catch (TimeoutException)
@@ -161,14 +161,14 @@ public sealed class OperatorRuntime
         }
     }
 
-    private async Task LeadAsync(LeaderElector elector, Task informers, CancellationToken stop)
+    private async Task LeadAsync(LeaderElector elector, Task informers, CancellationToken cancellationToken)
     {
-        await (await Task.WhenAny(elector.AcquireAsync(stop), informers));
+        await (await Task.WhenAny(elector.AcquireAsync(cancellationToken), informers));
         using var holdStop = new CancellationTokenSource();
         var election = elector.HoldAsync(holdStop.Token);
         try
         {
-            await WorkAsync(election, informers, stop);
+            await WorkAsync(election, informers, cancellationToken);
         }
         finally
         {
@@ -183,13 +183,13 @@ public sealed class OperatorRuntime
 
     /// <summary>Runs the workers until shutdown, loss of leadership, or the end of a required background task.
     /// </summary>
-    private async Task WorkAsync(Task? election, Task informers, CancellationToken stop)
+    private async Task WorkAsync(Task? election, Task informers, CancellationToken cancellationToken)
     {
-        using var workersStop = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var workersStop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var workers = Task.WhenAll(_controllers.Select(each => each.RunAsync(workersStop.Token)));
         _working.TrySetResult();
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var registered = stop.Register(stopped.SetResult);
+        await using var registered = cancellationToken.Register(stopped.SetResult);
         List<Task> ends = [workers, informers, stopped.Task, .. election is null ? [] : new[] { election }];
         var first = await Task.WhenAny(ends);
 

@@ -6,7 +6,7 @@ namespace Kv.Kubernetes.Informers;
 internal sealed class EntityStore<TEntity>
     where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<ObjectKey, TEntity> _entities = [];
     private readonly Dictionary<string, Index> _indexes = [];
 
@@ -14,14 +14,14 @@ internal sealed class EntityStore<TEntity>
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _entities.Count;
         }
     }
 
     public void AddIndex(string name, Func<TEntity, IEnumerable<string>> keysOf)
     {
-        lock (_gate)
+        lock (_lock)
         {
             var index = new Index(keysOf, []);
             _indexes.Add(name, index);
@@ -32,26 +32,26 @@ internal sealed class EntityStore<TEntity>
 
     public TEntity? Get(ObjectKey key)
     {
-        lock (_gate)
+        lock (_lock)
             return _entities.GetValueOrDefault(key);
     }
 
     public IReadOnlyList<TEntity> List()
     {
-        lock (_gate)
+        lock (_lock)
             return [.. _entities.Values];
     }
 
     /// <summary>The objects of one namespace, or all.</summary>
     public IReadOnlyList<TEntity> ListOf(string? @namespace)
     {
-        lock (_gate)
+        lock (_lock)
             return [.. _entities.Values.Where(each => @namespace is null || each.Namespace() == @namespace)];
     }
 
     public IReadOnlyList<TEntity> ByIndex(string name, string key)
     {
-        lock (_gate)
+        lock (_lock)
         {
             return _indexes[name].Entries.TryGetValue(key, out var keys)
                 ? [.. keys.Select(each => _entities[each])]
@@ -63,7 +63,7 @@ internal sealed class EntityStore<TEntity>
     public TEntity? Put(TEntity entity)
     {
         var key = ObjectKey.Of(entity);
-        lock (_gate)
+        lock (_lock)
         {
             _entities.TryGetValue(key, out var old);
             _entities[key] = entity;
@@ -81,7 +81,7 @@ internal sealed class EntityStore<TEntity>
     /// <returns>The removed object, or null.</returns>
     public TEntity? Remove(ObjectKey key)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_entities.Remove(key, out var old))
                 return null;

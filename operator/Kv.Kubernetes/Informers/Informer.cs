@@ -30,7 +30,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     private readonly Jitter _jitter;
     private readonly EntityStore<TEntity> _store = new();
     private readonly List<Action<EntityChange<TEntity>>> _listeners = [];
-    private readonly Lock _telling = new();
+    private readonly Lock _notifyLock = new();
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<string, long> _contactAt = new(); // by namespace; "" for all
     private int _unsynced;
@@ -81,32 +81,32 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     /// updated, and must not block.</summary>
     public void OnChange(Action<EntityChange<TEntity>> listener)
     {
-        lock (_telling)
+        lock (_notifyLock)
             _listeners.Add(listener);
     }
 
     /// <summary>Lists and watches until stopped.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var tasks = Namespaces.Select(each => FollowAsync(each, stop)).ToList();
+        var tasks = Namespaces.Select(each => FollowAsync(each, cancellationToken)).ToList();
         if (_options.ResyncEvery is { } period)
-            tasks.Add(ResyncAsync(period, stop));
+            tasks.Add(ResyncAsync(period, cancellationToken));
         await Task.WhenAll(tasks);
     }
 
-    private async Task FollowAsync(string? @namespace, CancellationToken stop)
+    private async Task FollowAsync(string? @namespace, CancellationToken cancellationToken)
     {
         var reflector = new Reflector<TEntity>(_client, _options, @namespace, _time, _jitter);
         var pause = new ReconnectBackoff(_time, _jitter);
         bool isSynced = false;
-        while (!stop.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
             try
             {
                 if (reflector.NeedsList)
                 {
                     _metrics.Informers.CountList(Name);
-                    await ListAsync(reflector, @namespace, stop);
+                    await ListAsync(reflector, @namespace, cancellationToken);
                     if (!isSynced && Interlocked.Decrement(ref _unsynced) == 0)
                         _synced.TrySetResult();
                     isSynced = true;
@@ -124,12 +124,12 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                         OnContact(@namespace);
                         Skip(unreadable);
                     },
-                    stop);
+                    cancellationToken);
                 OnContact(@namespace); // a clean end of the watch shows that the server is reachable
                 if (!wasWorthwhile)
-                    await RestAsync(pause, "the watch closed immediately", stop);
+                    await RestAsync(pause, "the watch closed immediately", cancellationToken);
             }
-            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
                 return;
             }
@@ -137,18 +137,18 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
             {
                 Log.WatchExpired(_logger, Name);
                 if (reflector.Forget() == ForgetOutcome.Again)
-                    await RestAsync(pause, expired.Message, stop);
+                    await RestAsync(pause, expired.Message, cancellationToken);
             }
             catch (Exception failure) when (
                 failure is KubernetesException or HttpRequestException or IOException or TimeoutException
                     or Configuration.KubeConfigException)
             {
-                await RestAsync(pause, failure.Message, stop);
+                await RestAsync(pause, failure.Message, cancellationToken);
             }
         }
     }
 
-    private async Task ListAsync(Reflector<TEntity> reflector, string? @namespace, CancellationToken stop)
+    private async Task ListAsync(Reflector<TEntity> reflector, string? @namespace, CancellationToken cancellationToken)
     {
         var unreadable = new HashSet<ObjectKey>();
         var list = await reflector.ListAsync(
@@ -157,26 +157,26 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                 unreadable.Add(each.Key);
                 Skip(each);
             },
-            stop);
+            cancellationToken);
         Replace(@namespace, list, unreadable);
     }
 
     private void OnContact(string? @namespace) => _contactAt[@namespace ?? ""] = _time.GetTimestamp();
 
-    private async Task RestAsync(ReconnectBackoff pause, string cause, CancellationToken stop)
+    private async Task RestAsync(ReconnectBackoff pause, string cause, CancellationToken cancellationToken)
     {
         var time = pause.Next();
         Log.InformerFailed(_logger, Name, time, cause);
-        await Task.Delay(time, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(time, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task ResyncAsync(TimeSpan period, CancellationToken stop)
+    private async Task ResyncAsync(TimeSpan period, CancellationToken cancellationToken)
     {
         try
         {
             while (true)
             {
-                await Task.Delay(_jitter.Around(period, part: 0.1), _time, stop);
+                await Task.Delay(_jitter.Around(period, part: 0.1), _time, cancellationToken);
                 foreach (var entity in _store.List())
                 {
                     NotifyListeners(
@@ -195,7 +195,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     {
         OnContact(@namespace);
         Log.Listed(_logger, Name, list.Items.Count, list.Metadata.ResourceVersion);
-        lock (_telling)
+        lock (_notifyLock)
         {
             var gone = _store.ListOf(@namespace).ToDictionary(ObjectKey.Of);
             foreach (var entity in list.Items)
@@ -213,7 +213,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     private void Skip(UnreadableObject unreadable)
     {
         Log.Unreadable(_logger, Name, unreadable.Key, unreadable.Why);
-        lock (_telling)
+        lock (_notifyLock)
         {
             if (unreadable.Type == WatchEventType.Deleted && _store.Get(unreadable.Key) is { } known)
                 Delete(known, isTombstone: true);
@@ -222,7 +222,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
 
     private void Apply(WatchEventType type, TEntity entity)
     {
-        lock (_telling)
+        lock (_notifyLock)
         {
             if (type == WatchEventType.Deleted)
                 Delete(entity, isTombstone: false);
@@ -262,7 +262,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     [SuppressMessage("Design", "CA1031", Justification = "The top of a call: a bad listener must not blind the rest.")]
     private void NotifyListeners(EntityChange<TEntity> change)
     {
-        lock (_telling)
+        lock (_notifyLock)
         {
             foreach (var listener in _listeners)
             {

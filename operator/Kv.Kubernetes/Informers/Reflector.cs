@@ -28,8 +28,9 @@ internal sealed class Reflector<TEntity>(
     public bool NeedsList => _version is null;
 
     /// <param name="skip">Called for objects that cannot be deserialized.</param>
-    /// <param name="stop">Cancels the request.</param>
-    public async Task<KubernetesList<TEntity>> ListAsync(Action<UnreadableObject> skip, CancellationToken stop)
+    /// <param name="cancellationToken">Cancels the request.</param>
+    public async Task<KubernetesList<TEntity>> ListAsync(
+        Action<UnreadableObject> skip, CancellationToken cancellationToken)
     {
         // Pass no resource version, so that the list cannot be older than events already seen.
         var list = await client.ListAllAsync<TEntity>(
@@ -41,14 +42,14 @@ internal sealed class Reflector<TEntity>(
                 MetadataOnly = options.MetadataOnly,
                 OnUnreadable = skip,
             },
-            stop);
+            cancellationToken);
         _version = list.Metadata.ResourceVersion ?? throw new IOException("The list response has no resourceVersion.");
         return list;
     }
 
     /// <returns>Whether the watch delivered an event or lasted long enough to count as successful.</returns>
     public async Task<bool> WatchAsync(
-        Action<WatchEventType, TEntity> apply, Action<UnreadableObject> skip, CancellationToken stop)
+        Action<WatchEventType, TEntity> apply, Action<UnreadableObject> skip, CancellationToken cancellationToken)
     {
         var timeout = jitter.Between(WatchLeast, WatchMost);
         bool hasSeen = false;
@@ -76,7 +77,7 @@ internal sealed class Reflector<TEntity>(
             },
         };
         long start = time.GetTimestamp();
-        await foreach ((var type, var entity) in client.WatchAsync<TEntity>(request, stop))
+        await foreach ((var type, var entity) in client.WatchAsync<TEntity>(request, cancellationToken))
         {
             apply(type, entity);
             Move(entity.ResourceVersion());

@@ -41,11 +41,11 @@ public sealed class LeaderElector(
     private TimeSpan SinceRenewal => time.GetElapsedTime(Interlocked.Read(ref _renewedAt));
 
     /// <summary>Waits until this process is the leader.</summary>
-    public async Task AcquireAsync(CancellationToken stop)
+    public async Task AcquireAsync(CancellationToken cancellationToken)
     {
         metrics.LeaderElection.Set(config.LeaseName, leads: false);
-        while (!await TryWithinAsync(config.RequestMax, stop))
-            await PauseAsync(stop);
+        while (!await TryWithinAsync(config.RequestMax, cancellationToken))
+            await PauseAsync(cancellationToken);
         _leads = true;
         metrics.LeaderElection.Set(config.LeaseName, leads: true);
         Log.LeaseTaken(logger, _name, config.Identity);
@@ -53,16 +53,16 @@ public sealed class LeaderElector(
 
     /// <summary>Renews the lease until stopped.</summary>
     /// <exception cref="LeadershipLostException">Another process took the lease, or renewal timed out.</exception>
-    public async Task HoldAsync(CancellationToken stop)
+    public async Task HoldAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            await PauseAsync(stop);
+            await PauseAsync(cancellationToken);
 
             // A request that times out must leave time for a retry.
             var left = config.RenewDeadline - SinceRenewal;
             var most = left < config.RequestMax ? left : config.RequestMax;
-            if (most > TimeSpan.Zero && await TryWithinAsync(most, stop))
+            if (most > TimeSpan.Zero && await TryWithinAsync(most, cancellationToken))
                 continue;
 
             bool isTaken = _observed?.Spec.HolderIdentity is { Length: > 0 } holder && holder != config.Identity;
@@ -78,7 +78,7 @@ public sealed class LeaderElector(
 
     /// <summary>Releases the lease so that another process can take over at once. Call only after all work has stopped.
     /// </summary>
-    public async Task ReleaseAsync(CancellationToken cancelled)
+    public async Task ReleaseAsync(CancellationToken cancellationToken)
     {
         if (!_leads || _observed is not { } lease)
             return;
@@ -90,7 +90,7 @@ public sealed class LeaderElector(
             free.Spec.HolderIdentity = "";
             free.Spec.LeaseDurationSeconds = 1;
             free.Spec.RenewTime = time.GetUtcNow().UtcDateTime;
-            await client.PatchAsync(lease, free, cancelled);
+            await client.PatchAsync(lease, free, cancellationToken);
         }
         catch (Exception failure) when (IsRequestFailure(failure) || failure is OperationCanceledException)
         {
@@ -98,45 +98,45 @@ public sealed class LeaderElector(
         }
     }
 
-    private Task PauseAsync(CancellationToken stop) =>
-        Task.Delay(jitter.Between(config.RetryPeriod, config.RetryPeriod * (1 + RetryJitter)), time, stop);
+    private Task PauseAsync(CancellationToken cancellationToken) =>
+        Task.Delay(jitter.Between(config.RetryPeriod, config.RetryPeriod * (1 + RetryJitter)), time, cancellationToken);
 
-    private async Task<bool> TryWithinAsync(TimeSpan most, CancellationToken stop)
+    private async Task<bool> TryWithinAsync(TimeSpan most, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(most, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
             return await TryAsync(either.Token);
         }
-        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             return false;
         }
     }
 
     /// <summary>Takes or renews the lease, if that is possible now.</summary>
-    private async Task<bool> TryAsync(CancellationToken cancelled)
+    private async Task<bool> TryAsync(CancellationToken cancellationToken)
     {
         Interlocked.Exchange(ref _turnAt, time.GetTimestamp());
         try
         {
             // Fast path: renew without reading first. If another process changed the lease, the server reports a
             // conflict.
-            if (_leads && _observed is not null && await TryRenewAsync(_observed, cancelled))
+            if (_leads && _observed is not null && await TryRenewAsync(_observed, cancellationToken))
                 return true;
 
             metrics.LeaderElection.CountSlowPath(config.LeaseName);
-            var lease = await client.GetAsync<V1Lease>(config.LeaseName, config.LeaseNamespace, cancelled);
+            var lease = await client.GetAsync<V1Lease>(config.LeaseName, config.LeaseNamespace, cancellationToken);
             if (lease is null)
             {
-                await WriteAsync(() => client.CreateAsync(NewLease(), cancelled));
+                await WriteAsync(() => client.CreateAsync(NewLease(), cancellationToken));
                 return true;
             }
 
             if (!IsSame(lease, _observed))
                 Observe(lease);
-            return !IsHeldByAnother(lease) && await TryRenewAsync(lease, cancelled);
+            return !IsHeldByAnother(lease) && await TryRenewAsync(lease, cancellationToken);
         }
         catch (KubernetesException lost) when (lost.IsConflict || lost.IsAlreadyExists)
         {
@@ -149,7 +149,7 @@ public sealed class LeaderElector(
         }
     }
 
-    private async Task<bool> TryRenewAsync(V1Lease lease, CancellationToken cancelled)
+    private async Task<bool> TryRenewAsync(V1Lease lease, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow().UtcDateTime;
         var next = KubernetesJson.Clone(lease);
@@ -165,7 +165,7 @@ public sealed class LeaderElector(
 
         try
         {
-            await WriteAsync(() => client.PatchAsync(lease, next, cancelled));
+            await WriteAsync(() => client.PatchAsync(lease, next, cancellationToken));
             return true;
         }
         catch (KubernetesException lost) when (lost.IsConflict || lost.IsNotFound)

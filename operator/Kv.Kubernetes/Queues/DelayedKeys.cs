@@ -8,7 +8,7 @@ internal sealed class DelayedKeys<TKey> : IDisposable
     /// <summary>A timer cannot wait longer than a few weeks, so a long delay is split into several waits.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromDays(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<TKey, DateTimeOffset> _due = [];
 
     // May contain entries superseded by an earlier due time; _due is authoritative.
@@ -33,7 +33,7 @@ internal sealed class DelayedKeys<TKey> : IDisposable
 
     public void Add(TKey key, TimeSpan delay)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isDisposed)
                 return;
@@ -48,7 +48,7 @@ internal sealed class DelayedKeys<TKey> : IDisposable
 
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
             _isDisposed = true;
         _timer.Dispose();
     }
@@ -56,7 +56,7 @@ internal sealed class DelayedKeys<TKey> : IDisposable
     private void Ring()
     {
         List<TKey> ripe = [];
-        lock (_gate)
+        lock (_lock)
         {
             if (_isDisposed)
                 return;

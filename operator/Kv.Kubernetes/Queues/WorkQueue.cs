@@ -10,7 +10,7 @@ namespace Kv.Kubernetes.Queues;
 public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     where TKey : notnull
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Queue<TKey> _ready = new();
     private readonly Dictionary<TKey, long> _dirty = []; // value: when it was added
     private readonly Dictionary<TKey, long> _working = []; // value: when work started
@@ -37,7 +37,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _ready.Count;
         }
     }
@@ -46,7 +46,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _working.Values.Aggregate(TimeSpan.Zero, (sum, start) => sum + _time.GetElapsedTime(start));
         }
     }
@@ -55,14 +55,14 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _working.Count == 0 ? TimeSpan.Zero : _time.GetElapsedTime(_working.Values.Min());
         }
     }
 
     public void Add(TKey key)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_dirty.TryAdd(key, _time.GetTimestamp()))
                 return;
@@ -86,7 +86,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     public TimeSpan AddRateLimited(TKey key)
     {
         TimeSpan delay;
-        lock (_gate)
+        lock (_lock)
         {
             int failures = _failures.GetValueOrDefault(key);
             _failures[key] = failures + 1;
@@ -104,15 +104,15 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     /// <summary>Resets the key's backoff.</summary>
     public void Forget(TKey key)
     {
-        lock (_gate)
+        lock (_lock)
             _failures.Remove(key);
     }
 
     /// <summary>Waits for a key. The caller must call <see cref="Done"/> afterwards, even on failure.</summary>
-    public async Task<TKey> TakeAsync(CancellationToken stop)
+    public async Task<TKey> TakeAsync(CancellationToken cancellationToken)
     {
-        await _available.WaitAsync(stop);
-        lock (_gate)
+        await _available.WaitAsync(cancellationToken);
+        lock (_lock)
         {
             var key = _ready.Dequeue();
             _dirty.Remove(key, out long since);
@@ -125,7 +125,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     /// <exception cref="InvalidOperationException">The key is not being processed.</exception>
     public void Done(TKey key)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_working.Remove(key, out long since))
                 throw new InvalidOperationException($"{key} is not being processed.");

@@ -49,18 +49,19 @@ public sealed class Controller<TEntity> : IController, IDisposable
     }
 
     /// <summary>Runs until stopped, and returns when all workers have exited.</summary>
-    public Task RunAsync(CancellationToken stop)
+    public Task RunAsync(CancellationToken cancellationToken)
     {
         _hasBegun = true; // set before listing, so that no change is missed
         foreach (var key in _reconciler.Begin())
             _queue.Add(key);
-        return WorkAllAsync(stop);
+        return WorkAllAsync(cancellationToken);
     }
 
     public void Dispose() => _queue.Dispose();
 
-    private Task WorkAllAsync(CancellationToken stop) =>
-        Task.WhenAll(Enumerable.Range(0, _options.Workers).Select(_ => Task.Run(() => WorkAsync(stop), stop)))
+    private Task WorkAllAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(Enumerable.Range(0, _options.Workers)
+            .Select(_ => Task.Run(() => WorkAsync(cancellationToken), cancellationToken)))
             .ContinueWith(
                 static ended => ended.IsFaulted ? ended : Task.CompletedTask, // cancellation is the normal exit
                 CancellationToken.None,
@@ -68,16 +69,16 @@ public sealed class Controller<TEntity> : IController, IDisposable
                 TaskScheduler.Default)
             .Unwrap();
 
-    private async Task WorkAsync(CancellationToken stop)
+    private async Task WorkAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            var key = await _queue.TakeAsync(stop);
+            var key = await _queue.TakeAsync(cancellationToken);
             long start = _time.GetTimestamp();
             _metrics.Begin(Name);
             try
             {
-                await PassAsync(key, stop);
+                await PassAsync(key, cancellationToken);
             }
             finally
             {
@@ -88,11 +89,11 @@ public sealed class Controller<TEntity> : IController, IDisposable
     }
 
     [SuppressMessage("Design", "CA1031", Justification = "The top of a reconcile: one object must not stop the rest.")]
-    private async Task PassAsync(ObjectKey key, CancellationToken stop)
+    private async Task PassAsync(ObjectKey key, CancellationToken cancellationToken)
     {
         using var span = ReconcileSpan.Begin(Name, key);
         using var limit = new CancellationTokenSource(_options.ReconcileMax, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         long start = _time.GetTimestamp();
         try
         {
@@ -102,7 +103,7 @@ public sealed class Controller<TEntity> : IController, IDisposable
             else
                 OnSuccess(key, result?.RequeueAfter, _time.GetElapsedTime(start));
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // Shutting down. The next process reconciles every key at startup.
         }

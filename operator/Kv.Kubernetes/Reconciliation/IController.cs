@@ -6,5 +6,5 @@ public interface IController
     string Name { get; }
 
     /// <summary>Runs until stopped, and returns when all workers have exited.</summary>
-    Task RunAsync(CancellationToken stop);
+    Task RunAsync(CancellationToken cancellationToken);
 }

@@ -17,7 +17,7 @@ internal sealed class Reconciler<TEntity>(
     IReadOnlyList<(string Name, IEntityFinalizer<TEntity> Finalizer)> finalizers)
     where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<ObjectKey, TEntity> _ended = [];
     private bool _hasBegun;
 
@@ -25,7 +25,7 @@ internal sealed class Reconciler<TEntity>(
     /// <returns>The keys of all cached objects.</returns>
     public IEnumerable<ObjectKey> Begin()
     {
-        lock (_gate)
+        lock (_lock)
             _hasBegun = true;
         return cache.List().Select(each => ObjectKey.Of(each));
     }
@@ -34,7 +34,7 @@ internal sealed class Reconciler<TEntity>(
     /// entries would only accumulate.</summary>
     public void Observe(EntityChange<TEntity> change)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_hasBegun)
                 return;
@@ -46,31 +46,32 @@ internal sealed class Reconciler<TEntity>(
     }
 
     /// <returns>Null if there was nothing to do.</returns>
-    public async Task<ReconciliationResult<TEntity>?> RunAsync(ObjectKey key, CancellationToken cancelled)
+    public async Task<ReconciliationResult<TEntity>?> RunAsync(ObjectKey key, CancellationToken cancellationToken)
     {
         var cached = cache.Get(key);
         if (cached is null)
-            return await EndAsync(key, cancelled);
+            return await EndAsync(key, cancellationToken);
 
         var entity = KubernetesJson.Clone(cached);
         if (entity.DeletionTimestamp() is not null)
-            return await FinalizeAsync(entity, cancelled);
-        return await controller.ReconcileAsync(entity, cancelled);
+            return await FinalizeAsync(entity, cancellationToken);
+        return await controller.ReconcileAsync(entity, cancellationToken);
     }
 
-    private async Task<ReconciliationResult<TEntity>?> EndAsync(ObjectKey key, CancellationToken cancelled)
+    private async Task<ReconciliationResult<TEntity>?> EndAsync(ObjectKey key, CancellationToken cancellationToken)
     {
         TEntity? last;
-        lock (_gate)
+        lock (_lock)
         {
             if (!_ended.Remove(key, out last))
                 return null;
         }
 
-        return await controller.DeletedAsync(KubernetesJson.Clone(last), cancelled);
+        return await controller.DeletedAsync(KubernetesJson.Clone(last), cancellationToken);
     }
 
-    private async Task<ReconciliationResult<TEntity>?> FinalizeAsync(TEntity entity, CancellationToken cancelled)
+    private async Task<ReconciliationResult<TEntity>?> FinalizeAsync(
+        TEntity entity, CancellationToken cancellationToken)
     {
         TEntity? current = entity;
         ReconciliationResult<TEntity>? result = null;
@@ -78,10 +79,10 @@ internal sealed class Reconciler<TEntity>(
         {
             if (current is null || !current.HasFinalizer(name))
                 continue;
-            result = await finalizer.FinalizeAsync(current, cancelled);
+            result = await finalizer.FinalizeAsync(current, cancellationToken);
             if (result.IsFailure || result.RequeueAfter is not null)
                 return result;
-            current = await Finalizers.DetachAsync(client, current, name, cancelled);
+            current = await Finalizers.DetachAsync(client, current, name, cancellationToken);
         }
 
         return result;

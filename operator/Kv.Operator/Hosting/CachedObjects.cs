@@ -62,29 +62,30 @@ public sealed class CachedObjects : IClusterObjects
         where TEntity : k8s.IKubernetesObject<V1ObjectMeta> =>
         entity.GetLabel(Names.Cluster) is { } cluster ? [new ObjectKey(entity.Namespace(), cluster)] : [];
 
-    public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken stop) =>
+    public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken) =>
         Task.FromResult(
-            _clusters.Get(new ObjectKey(@namespace, name)) is { } found ? KubernetesJson.Clone(found) : null);
+            _clusters.Get(new ObjectKey(@namespace, name)) is { } current ? KubernetesJson.Clone(current) : null);
 
-    public Task<IReadOnlyList<V1Pod>> PodsOfAsync(string @namespace, string cluster, CancellationToken stop) =>
+    public Task<IReadOnlyList<V1Pod>> PodsOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
         Task.FromResult(_pods.ByIndex(ByCluster, KeyOf(@namespace, cluster)));
 
     public Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
-        string @namespace, string cluster, CancellationToken stop) =>
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
         Task.FromResult(_volumes.ByIndex(ByCluster, KeyOf(@namespace, cluster)));
 
     public bool IsServiceGone(string @namespace, string name) => _services.Get(new ObjectKey(@namespace, name)) is null;
 
     public bool IsBudgetGone(string @namespace, string name) => _budgets.Get(new ObjectKey(@namespace, name)) is null;
 
-    public async Task<bool?> CanGrowAsync(string? storageClass, CancellationToken stop)
+    public async Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken)
     {
         string key = storageClass ?? "";
         bool isKnown = _classes.TryGetValue(key, out (bool? CanGrow, long At) known) &&
             _clock.GetElapsedTime(known.At) < ClassesKeptFor;
         if (isKnown)
             return known.CanGrow;
-        bool? canGrow = await _live.CanGrowAsync(storageClass, stop);
+        bool? canGrow = await _live.CanGrowAsync(storageClass, cancellationToken);
         _classes[key] = (canGrow, _clock.GetTimestamp());
         return canGrow;
     }

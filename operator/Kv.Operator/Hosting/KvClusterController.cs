@@ -36,13 +36,14 @@ public sealed class KvClusterController(ClusterReconciler reconciler, IKubernete
     }
 
     private async Task<ReconciliationResult<V1KvCluster>> PassAsync(
-        V1KvCluster entity, TimeSpan? otherwise, CancellationToken cancelled)
+        V1KvCluster entity, TimeSpan? otherwise, CancellationToken cancellationToken)
     {
         try
         {
-            TimeSpan? again = await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancelled);
+            TimeSpan? again =
+                await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
             if (again is not null)
-                await StampAsync(entity, cancelled);
+                await StampAsync(entity, cancellationToken);
             return ReconciliationResult<V1KvCluster>.Success(entity, again ?? otherwise);
         }
         catch (MemberCallException refused)
@@ -58,7 +59,7 @@ public sealed class KvClusterController(ClusterReconciler reconciler, IKubernete
     }
 
     /// <summary>Renews status.observedAt, whose age shows that no operator is watching the cluster.</summary>
-    private async Task StampAsync(V1KvCluster cluster, CancellationToken cancelled)
+    private async Task StampAsync(V1KvCluster cluster, CancellationToken cancellationToken)
     {
         DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
         if (cluster.Status.ObservedAt is not { } last || now - last < BetweenStamps)
@@ -67,7 +68,7 @@ public sealed class KvClusterController(ClusterReconciler reconciler, IKubernete
         changed.Status.ObservedAt = now;
         try
         {
-            await client.PatchStatusAsync(cluster, changed, cancelled);
+            await client.PatchStatusAsync(cluster, changed, cancellationToken);
         }
         catch (KubernetesException outdated) when (outdated.IsConflict || outdated.IsNotFound)
         {

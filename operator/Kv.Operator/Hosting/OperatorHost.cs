@@ -98,7 +98,7 @@ internal static class OperatorHost
             ? KubernetesClientConfiguration.BuildDefaultConfig()
             : KubernetesClientConfiguration.BuildConfigFromConfigFile(options.KubeConfig))
         .AddSingleton<RuntimeMetrics>()
-        .AddSingleton<IKubernetesClient>(services => new KubernetesClient(
+        .AddSingleton<IKubernetesClient>(services => new KubernetesApiClient(
             services.Get<KubernetesClientConfiguration>() with
             {
                 QueriesPerSecond = options.QueriesPerSecond,
@@ -158,7 +158,7 @@ internal static class OperatorHost
         where T : notnull => services.GetRequiredService<T>();
 
     private static StatusPage CreateStatusPage(
-        OperatorRuntime runtime, EventRecorder recorder, OperatorOptions options, CancellationToken stop)
+        OperatorRuntime runtime, EventRecorder recorder, OperatorOptions options, CancellationToken cancellationToken)
     {
         var followed = new InformerOptions { Namespaces = options.Namespaces };
         var clusters = runtime.GetInformer<V1KvCluster>(followed);
@@ -177,7 +177,7 @@ internal static class OperatorHost
                 Trouble = runtime.Live.Run() is { IsHealthy: false, Report: var report } ? report : null,
             },
             TimeProvider.System,
-            stop);
+            cancellationToken);
         recorder.Published += events.Add;
         recorder.Published += _ => page.OnChange();
         clusters.OnChange(_ => page.OnChange());

@@ -54,7 +54,7 @@ internal sealed class OperatorService(
 
         string namespaces = _followed.Namespaces.Count == 0 ? "all" : string.Join(',', _followed.Namespaces);
         Log.Started(logger, options.Value.Defaults.DefaultVersion, namespaces, Releases.Current);
-        using var electionClient = ActivatorUtilities.CreateInstance<KubernetesClient>(services);
+        using var electionClient = ActivatorUtilities.CreateInstance<KubernetesApiClient>(services);
 
         // The stopping token is cancelled only after the HTTP server has stopped, which a slow client can delay.
         await runtime.RunAsync(electionClient, lifetime.ApplicationStopping);

@@ -26,11 +26,11 @@ internal sealed class UninstallGuard(IKubernetesClient client, IEntityFinalizer<
         return await cleanup.FinalizeAsync(entity, cancellationToken);
     }
 
-    private async Task<bool> IsUninstallAsync(V1KvCluster cluster, CancellationToken stop)
+    private async Task<bool> IsUninstallAsync(V1KvCluster cluster, CancellationToken cancellationToken)
     {
         try
         {
-            return await DeletionProbe.AskAsync(client, cluster, stop) == DeletionScope.Definition;
+            return await DeletionProbe.AskAsync(client, cluster, cancellationToken) == DeletionScope.Definition;
         }
         catch (KubernetesException refused) when (refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
         {

@@ -22,14 +22,14 @@ public sealed class AddressRanges
     /// <summary>Returns the host's allowed addresses. Connect to these and not to the name, which may resolve
     /// differently the next time.</summary>
     /// <exception cref="UnauthorizedAccessException">No address of the host is allowed.</exception>
-    public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken stop)
+    public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellationToken)
     {
-        IPAddress[] found = IPAddress.TryParse(host, out IPAddress? literal)
+        IPAddress[] addresses = IPAddress.TryParse(host, out IPAddress? literal)
             ? [literal]
-            : await Dns.GetHostAddressesAsync(host, stop);
+            : await Dns.GetHostAddressesAsync(host, cancellationToken);
         IPAddress[] allowed =
         [
-            .. found.Select(each => each.IsIPv4MappedToIPv6 ? each.MapToIPv4() : each)
+            .. addresses.Select(each => each.IsIPv4MappedToIPv6 ? each.MapToIPv4() : each)
                 .Where(each => _networks.Any(network => network.Contains(each))),
         ];
         return allowed.Length > 0

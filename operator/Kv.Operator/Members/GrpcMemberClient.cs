@@ -20,32 +20,32 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     /// <summary>The longest timeout of any call.</summary>
     internal static readonly TimeSpan StoreLimit = TimeSpan.FromMinutes(5);
 
-    public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop) =>
-        AskAsync(member, _ => { }, stop);
+    public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
+        AskAsync(member, _ => { }, cancellationToken);
 
     public async Task<MemberReport?> AskAsync(
-        MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken stop)
+        MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken cancellationToken)
     {
         try
         {
-            MemberReport report = await LookAsync(member, stop);
+            MemberReport report = await LookAsync(member, cancellationToken);
             if (report.Members is null)
                 return report;
 
             // During an adoption the leader may be an etcd, so every voter is asked whether authentication is on.
             bool isLeader = report.Answer.LeaderId == report.Answer.Id;
-            bool? isAuthEnabled = await IsAuthEnabledAsync(member, stop);
+            bool? isAuthEnabled = await IsAuthEnabledAsync(member, cancellationToken);
             return report with
             {
                 IsAuthEnabled = isAuthEnabled,
-                Denial = isLeader && isAuthEnabled == true ? await CheckRootAsync(member, stop) : null,
+                Denial = isLeader && isAuthEnabled == true ? await CheckRootAsync(member, cancellationToken) : null,
             };
         }
         catch (RpcException refused) when (IsLockedOut(refused))
         {
             throw new MemberCallException(refused.Status.Detail, refused);
         }
-        catch (RpcException failure) when (!stop.IsCancellationRequested)
+        catch (RpcException failure) when (!cancellationToken.IsCancellationRequested)
         {
             if (ConnectionFailure.Of(member, failure) is { } cause)
                 onFailure(cause);
@@ -53,13 +53,13 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    public async Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken stop)
+    public async Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
         {
-            return await LookAsync(member, stop);
+            return await LookAsync(member, cancellationToken);
         }
-        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {
             if (InnermostOf(refused) is UnauthorizedAccessException outside)
                 throw new MemberCallException(outside.Message, refused);
@@ -79,11 +79,13 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    public async Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken stop)
+    public async Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(
+        MemberEndpoint member, CancellationToken cancellationToken)
     {
         AlarmResponse answer = await ChangeAsync(member, "list alarms", (invoker, options) =>
             new Maintenance.MaintenanceClient(invoker).AlarmAsync(
-                new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get }, options), ChangeLimit, stop);
+                new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get }, options), ChangeLimit,
+            cancellationToken);
         return
         [
             .. answer.Alarms
@@ -94,37 +96,39 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         ];
     }
 
-    public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken stop) =>
+    public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken cancellationToken) =>
         ChangeAsync(member, $"add the learner {peerUrl}", (invoker, options) =>
             new Cluster.ClusterClient(invoker).MemberAddAsync(
-                new MemberAddRequest { PeerURLs = { peerUrl }, IsLearner = true }, options), ChangeLimit, stop);
+                new MemberAddRequest { PeerURLs = { peerUrl }, IsLearner = true }, options), ChangeLimit,
+            cancellationToken);
 
-    public Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken stop) =>
+    public Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken) =>
         ChangeAsync(member, $"promote member {id:x}", (invoker, options) =>
             new Cluster.ClusterClient(invoker).MemberPromoteAsync(
-                new MemberPromoteRequest { ID = id }, options), ChangeLimit, stop);
+                new MemberPromoteRequest { ID = id }, options), ChangeLimit, cancellationToken);
 
-    public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken stop) =>
+    public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken) =>
         ChangeAsync(member, $"remove member {id:x}", (invoker, options) =>
             new Cluster.ClusterClient(invoker).MemberRemoveAsync(
-                new MemberRemoveRequest { ID = id }, options), ChangeLimit, stop);
+                new MemberRemoveRequest { ID = id }, options), ChangeLimit, cancellationToken);
 
-    public Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken stop) =>
+    public Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken) =>
         ChangeAsync(leader, $"move leadership to {to:x}", (invoker, options) =>
             new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(
-                new MoveLeaderRequest { TargetID = to }, options), ChangeLimit, stop);
+                new MoveLeaderRequest { TargetID = to }, options), ChangeLimit, cancellationToken);
 
-    public async Task CompactAsync(MemberEndpoint member, CancellationToken stop)
+    public async Task CompactAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         RangeResponse now = await ChangeAsync(member, "read the revision", (invoker, options) =>
             new KV.KVClient(invoker).RangeAsync(
-                new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, options), ChangeLimit, stop);
+                new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, options), ChangeLimit,
+            cancellationToken);
         try
         {
             await ChangeAsync(member, "compact the key history", (invoker, options) =>
                 new KV.KVClient(invoker).CompactAsync(
                     new CompactionRequest { Revision = now.Header.Revision, Physical = true },
-                    options), StoreLimit, stop);
+                    options), StoreLimit, cancellationToken);
         }
         catch (MemberCallException refused) when (
             refused.InnerException is RpcException { StatusCode: StatusCode.OutOfRange })
@@ -134,16 +138,16 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
     }
 
-    public Task DefragmentAsync(MemberEndpoint member, CancellationToken stop) =>
+    public Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
         ChangeAsync(
             member,
             "defragment its database",
             (invoker, options) => new Maintenance.MaintenanceClient(invoker).DefragmentAsync(
                 new DefragmentRequest(), options),
             StoreLimit,
-            stop);
+            cancellationToken);
 
-    public Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken stop) =>
+    public Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken cancellationToken) =>
         ChangeAsync(member, $"disarm the {alarm.Kind} alarm", (invoker, options) =>
             new Maintenance.MaintenanceClient(invoker).AlarmAsync(
                 new AlarmRequest
@@ -152,69 +156,71 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                     MemberID = alarm.MemberId,
                     Alarm = alarm.Kind == AlarmKind.NoSpace ? AlarmType.Nospace : AlarmType.Corrupt,
                 },
-                options), ChangeLimit, stop);
+                options), ChangeLimit, cancellationToken);
 
     // Unauthenticated right after a login only means that the token has not reached this member yet.
     private static bool IsLockedOut(RpcException refused) =>
         MemberLogin.IsDenied(refused) && refused.StatusCode != StatusCode.Unauthenticated;
 
-    private async Task<bool?> IsAuthEnabledAsync(MemberEndpoint member, CancellationToken stop)
+    private async Task<bool?> IsAuthEnabledAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
         {
             AuthStatusResponse status = await new Auth.AuthClient(channels.For(member))
-                .AuthStatusAsync(new AuthStatusRequest(), Within(QueryTimeout, token: null, stop));
+                .AuthStatusAsync(new AuthStatusRequest(), Within(QueryTimeout, token: null, cancellationToken));
             return status.Enabled;
         }
-        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {
             return MemberLogin.IsDenied(refused) ? true : null;
         }
     }
 
     // Any user may query the status, so check the root role explicitly, before a repair depends on it.
-    private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken stop)
+    private async Task<string?> CheckRootAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
         {
             await LoggedInAsync(member, QueryTimeout, async options => await new Auth.AuthClient(channels.For(member))
-                .RoleListAsync(new AuthRoleListRequest(), options), stop);
+                .RoleListAsync(new AuthRoleListRequest(), options), cancellationToken);
             return null;
         }
-        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {
             return IsLockedOut(refused) ? refused.Status.Detail : null;
         }
     }
 
     private async Task<T> LoggedInAsync<T>(
-        MemberEndpoint member, TimeSpan limit, Func<CallOptions, Task<T>> call, CancellationToken stop)
+        MemberEndpoint member, TimeSpan limit, Func<CallOptions, Task<T>> call, CancellationToken cancellationToken)
     {
         try
         {
-            return await call(Within(limit, member.Login?.Token, stop));
+            return await call(Within(limit, member.Login?.Token, cancellationToken));
         }
         catch (RpcException refused) when (member.Login is { } login && MemberLogin.IsDenied(refused))
         {
-            await login.RenewAsync(channels, member, Within(ChangeLimit, token: null, stop));
-            return await call(Within(limit, login.Token, stop));
+            await login.RenewAsync(channels, member, Within(ChangeLimit, token: null, cancellationToken));
+            return await call(Within(limit, login.Token, cancellationToken));
         }
     }
 
-    private async Task<MemberReport> LookAsync(MemberEndpoint member, CancellationToken stop)
+    private async Task<MemberReport> LookAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         MemberReport report =
-            await LoggedInAsync(member, QueryTimeout, options => LookAsync(member, options, stop), stop);
+            await LoggedInAsync(
+                member, QueryTimeout, options => LookAsync(member, options, cancellationToken), cancellationToken);
         if (report.Members is not null)
             member.Login?.NoteVoter(member);
         return report;
     }
 
-    private async Task<MemberReport> LookAsync(MemberEndpoint member, CallOptions options, CancellationToken stop)
+    private async Task<MemberReport> LookAsync(
+        MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
     {
         CallInvoker invoker = channels.For(member);
         Task<IReadOnlyList<MemberListItem>?> list = ListAsync(invoker, options);
-        Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, stop);
+        Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, cancellationToken);
         const string ReleaseHeader = "kv-release";
         CallOptions asking = options.WithHeaders([.. options.Headers ?? [], new(ReleaseHeader, "?")]);
         using AsyncUnaryCall<StatusResponse> call =
@@ -326,25 +332,26 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         string what,
         Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call,
         TimeSpan limit,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         try
         {
-            return await LoggedInAsync(member, limit, async options => await call(channels.For(member), options), stop);
+            return await LoggedInAsync(
+                member, limit, async options => await call(channels.For(member), options), cancellationToken);
         }
-        catch (RpcException refused) when (!stop.IsCancellationRequested)
+        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {
             throw new MemberCallException(
                 $"{member.Member} could not {what}: {refused.Status.Detail} ({refused.StatusCode})", refused);
         }
     }
 
-    private CallOptions Within(TimeSpan limit, string? token, CancellationToken stop)
+    private CallOptions Within(TimeSpan limit, string? token, CancellationToken cancellationToken)
     {
         global::Grpc.Core.Metadata? headers = TraceHeaders();
         if (token is not null)
             (headers ??= []).Add("token", token);
-        return new CallOptions(headers, clock.GetUtcNow().UtcDateTime + limit, stop);
+        return new CallOptions(headers, clock.GetUtcNow().UtcDateTime + limit, cancellationToken);
     }
 
     // Propagates W3C Trace Context, so that the member's spans appear in the reconcile's trace.

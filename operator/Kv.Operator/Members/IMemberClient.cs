@@ -8,32 +8,33 @@ public interface IMemberClient
 {
     /// <summary>Queries a member's state. Returns null if the member does not respond.</summary>
     /// <exception cref="MemberCallException">The member rejected the operator's credentials.</exception>
-    Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop);
+    Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
     /// <summary>Queries a member's state, and reports the cause if the connection fails.</summary>
-    Task<MemberReport?> AskAsync(MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken stop) =>
-        AskAsync(member, stop);
+    Task<MemberReport?> AskAsync(
+        MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken cancellationToken) =>
+        AskAsync(member, cancellationToken);
 
     /// <summary>Queries an endpoint that the operator does not manage, and that may not be an etcd at all.</summary>
     /// <exception cref="MemberCallException">The query failed; the message gives the cause.</exception>
-    Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken stop);
+    Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
-    Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken stop);
+    Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
-    Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken stop);
+    Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken cancellationToken);
 
-    Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken stop);
+    Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken);
 
-    Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken stop);
+    Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken);
 
-    Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken stop);
+    Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken);
 
     /// <summary>Compacts the history up to the current revision.</summary>
-    Task CompactAsync(MemberEndpoint member, CancellationToken stop);
+    Task CompactAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
-    Task DefragmentAsync(MemberEndpoint member, CancellationToken stop);
+    Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
-    Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken stop);
+    Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken cancellationToken);
 }
 
 /// <summary>A call to a member was rejected or timed out.</summary>

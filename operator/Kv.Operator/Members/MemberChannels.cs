@@ -29,10 +29,11 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
 
     /// <summary>Reads the cluster version from a member's HTTP endpoint; the gRPC API does not expose it.</summary>
     /// <returns>Empty if the member does not report it in time.</returns>
-    public async Task<string> ClusterVersionAsync(MemberEndpoint member, TimeSpan limit, CancellationToken stop)
+    public async Task<string> ClusterVersionAsync(
+        MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var late = new CancellationTokenSource(limit, _clock);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, late.Token);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
         try
         {
             byte[] answer = await EntryOf(member).Http.GetByteArrayAsync("/version", end.Token);
@@ -43,7 +44,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
         catch (Exception fault) when (
             fault is HttpRequestException or JsonException or InvalidOperationException or ObjectDisposedException ||
-            (fault is OperationCanceledException && !stop.IsCancellationRequested))
+            (fault is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
             return "";
         }
@@ -84,7 +85,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         {
             ActivityHeadersPropagator = null,
             AllowAutoRedirect = false,
-            ConnectCallback = (_, cancelled) => ConnectAsync(member, cancelled),
+            ConnectCallback = (_, cancellationToken) => ConnectAsync(member, cancellationToken),
             ConnectTimeout = ConnectLimit,
             UseCookies = false,
             UseProxy = false,
@@ -109,16 +110,22 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         return new Entry(channel, http);
     }
 
-    private static async ValueTask<Stream> ConnectAsync(MemberEndpoint member, CancellationToken cancelled)
+    private static async ValueTask<Stream> ConnectAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         Uri address = member.Address;
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
             if (member.Ranges is { } ranges)
-                await socket.ConnectAsync(await ranges.ResolveAsync(address.Host, cancelled), address.Port, cancelled);
+            {
+                await socket.ConnectAsync(
+                    await ranges.ResolveAsync(address.Host, cancellationToken), address.Port, cancellationToken);
+            }
             else
-                await socket.ConnectAsync(address.Host, address.Port, cancelled);
+            {
+                await socket.ConnectAsync(address.Host, address.Port, cancellationToken);
+            }
+
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch

@@ -30,12 +30,12 @@ public static class MemberPod
     {
         V1Pod pod = Template(layout, member);
         V1Container container = pod.Spec.Containers![0];
-        string told = start == PodStart.JoinCluster ? initialCluster : $"{member}={layout.PeerUrlOf(member)}";
+        string reported = start == PodStart.JoinCluster ? initialCluster : $"{member}={layout.PeerUrlOf(member)}";
         container.Args =
         [
             .. container.Args!,
             .. PeerAdmission.Flags(layout, member),
-            $"--initial-cluster={told}",
+            $"--initial-cluster={reported}",
             $"--initial-cluster-state={(start == PodStart.FormCluster ? "new" : "existing")}",
 
             // A restarted container still has its bootstrap flags. The marker keeps it from bootstrapping again if its

@@ -9,7 +9,7 @@ internal static class PodQuotaUsage
     public static bool IsLarger(V1Pod pod, V1Pod than)
     {
         Dictionary<string, decimal> has = SumOf(than);
-        return SumOf(pod).Any(wanted => wanted.Value > has.GetValueOrDefault(wanted.Key));
+        return SumOf(pod).Any(desired => desired.Value > has.GetValueOrDefault(desired.Key));
     }
 
     private static Dictionary<string, decimal> SumOf(V1Pod pod) =>

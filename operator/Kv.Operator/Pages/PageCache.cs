@@ -13,7 +13,7 @@ internal sealed class PageCache(Func<PageData> read, TimeProvider time)
     /// </summary>
     public static readonly TimeSpan ViewMax = TimeSpan.FromSeconds(10);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private TaskCompletionSource _changed = NewChange();
     private RenderedPage? _last;
 
@@ -21,7 +21,7 @@ internal sealed class PageCache(Func<PageData> read, TimeProvider time)
     public void OnChange()
     {
         TaskCompletionSource changed;
-        lock (_gate)
+        lock (_lock)
         {
             changed = _changed;
             if (changed.Task.IsCompleted)
@@ -34,7 +34,7 @@ internal sealed class PageCache(Func<PageData> read, TimeProvider time)
     /// <summary>Returns the page, at most a second out of date.</summary>
     public RenderedPage Read()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_last is { } last && IsFresh(last))
                 return last;

@@ -53,25 +53,25 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
         }
     }
 
-    private async Task StreamEventsAsync(HttpContext context, CancellationToken ends)
+    private async Task StreamEventsAsync(HttpContext context, CancellationToken cancellationToken)
     {
-        var told = new Dictionary<string, string>();
+        var reported = new Dictionary<string, string>();
         while (true)
         {
             PageCache.RenderedPage look = feed.Read();
-            await WriteAsync(context, MessageOf(look.View, told), ends);
-            await Task.Delay(PageCache.Pause, time, ends);
-            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(ends);
+            await WriteAsync(context, MessageOf(look.View, reported), cancellationToken);
+            await Task.Delay(PageCache.Pause, time, cancellationToken);
+            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             await Task.WhenAny(look.Changed, Task.Delay(KeepAlive, time, waiting.Token));
             await waiting.CancelAsync();
-            ends.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
         }
     }
 
-    private async Task WriteAsync(HttpContext context, string message, CancellationToken ends)
+    private async Task WriteAsync(HttpContext context, string message, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(WriteMax, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, ends);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         try
         {
             await context.Response.WriteAsync(message, either.Token);
@@ -86,15 +86,15 @@ internal sealed class PageStreams(PageCache feed, TimeProvider time, Cancellatio
 
     /// <summary>Builds an event with the sections that changed since the last one, or an SSE comment if none did.
     /// </summary>
-    private static string MessageOf(PageView view, Dictionary<string, string> told)
+    private static string MessageOf(PageView view, Dictionary<string, string> reported)
     {
-        PageView.Part[] changed = [.. view.Parts.Where(part => told.GetValueOrDefault(part.Id) != part.Mark)];
-        if (changed.Length == 0 && told.Count == view.Parts.Count)
+        PageView.Part[] changed = [.. view.Parts.Where(part => reported.GetValueOrDefault(part.Id) != part.Mark)];
+        if (changed.Length == 0 && reported.Count == view.Parts.Count)
             return ":\n\n";
 
-        told.Clear();
+        reported.Clear();
         foreach (PageView.Part part in view.Parts)
-            told[part.Id] = part.Mark;
+            reported[part.Id] = part.Mark;
 
         // Compact JSON contains no line breaks, which would end the event.
         string json = JsonSerializer.Serialize(

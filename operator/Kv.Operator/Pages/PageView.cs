@@ -19,18 +19,18 @@ internal sealed class PageView
 
     public IReadOnlyList<Part> Parts { get; }
 
-    public static PageView Of(PageData scene)
+    public static PageView Of(PageData data)
     {
         ILookup<(string, string), V1KvSnapshot> snapshots =
-            scene.Snapshots.ToLookup(snapshot => (snapshot.Namespace(), snapshot.Spec.Cluster));
-        ILookup<string, RecordedEvent> events = scene.Events.ToLookup(each => each.Regarding.Uid);
+            data.Snapshots.ToLookup(snapshot => (snapshot.Namespace(), snapshot.Spec.Cluster));
+        ILookup<string, RecordedEvent> events = data.Events.ToLookup(each => each.Regarding.Uid);
         V1KvCluster[] clusters =
         [
-            .. scene.Clusters.OrderBy(ClusterStates.Of)
+            .. data.Clusters.OrderBy(ClusterStates.Of)
                 .ThenBy(cluster => cluster.Namespace(), StringComparer.Ordinal)
                 .ThenBy(cluster => cluster.Name(), StringComparer.Ordinal).Take(ClustersMax),
         ];
-        var summary = new SummaryPart(scene, clusters.Length);
+        var summary = new SummaryPart(data, clusters.Length);
         return new PageView(
         [
             new Part(Summary, "", summary.Write()),

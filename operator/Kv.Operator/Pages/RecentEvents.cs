@@ -9,13 +9,13 @@ internal sealed class RecentEvents
     private const int PerObjectMax = 10;
     private const int TotalMax = PerObjectMax * PageView.ClustersMax;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<RecordedEvent> _newestFirst = [];
 
     public void Add(RecordedEvent added)
     {
         bool IsOfSameObject(RecordedEvent other) => other.Regarding.Uid == added.Regarding.Uid;
-        lock (_gate)
+        lock (_lock)
         {
             _newestFirst.Insert(0, added);
             if (_newestFirst.Count(IsOfSameObject) > PerObjectMax)
@@ -27,7 +27,7 @@ internal sealed class RecentEvents
 
     public IReadOnlyList<RecordedEvent> List()
     {
-        lock (_gate)
+        lock (_lock)
             return [.. _newestFirst];
     }
 }

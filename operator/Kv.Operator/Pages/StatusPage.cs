@@ -11,16 +11,16 @@ public sealed class StatusPage
 
     /// <param name="read">Reads the caches; called at most once a second.</param>
     /// <param name="time">The clock for delays.</param>
-    /// <param name="stop">Ends the event streams.</param>
-    public StatusPage(Func<PageData> read, TimeProvider time, CancellationToken stop)
-        : this(new PageCache(read, time), time, stop)
+    /// <param name="cancellationToken">Ends the event streams.</param>
+    public StatusPage(Func<PageData> read, TimeProvider time, CancellationToken cancellationToken)
+        : this(new PageCache(read, time), time, cancellationToken)
     {
     }
 
     internal StatusPage(PageCache feed, PageStreams streams) => (_feed, _streams) = (feed, streams);
 
-    private StatusPage(PageCache feed, TimeProvider time, CancellationToken stop)
-        : this(feed, new PageStreams(feed, time, stop))
+    private StatusPage(PageCache feed, TimeProvider time, CancellationToken cancellationToken)
+        : this(feed, new PageStreams(feed, time, cancellationToken))
     {
     }
 

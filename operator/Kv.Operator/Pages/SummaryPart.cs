@@ -3,9 +3,9 @@ using Kv.Operator.Api;
 namespace Kv.Operator.Pages;
 
 /// <summary>Renders the summary: this process's state and the number of clusters in each state.</summary>
-/// <param name="scene">The page's data.</param>
+/// <param name="data">The page's data.</param>
 /// <param name="shown">The number of clusters on the page.</param>
-internal sealed class SummaryPart(PageData scene, int shown)
+internal sealed class SummaryPart(PageData data, int shown)
 {
     /// <summary>The starter manifest from docs/install.md.</summary>
     private const string FirstCluster =
@@ -32,45 +32,45 @@ internal sealed class SummaryPart(PageData scene, int shown)
 
     private Markup Process()
     {
-        string part = scene.Leads ? "This operator is the leader" : "This operator is on standby";
-        string where = scene.Namespaces.Count == 0
+        string part = data.Leads ? "This operator is the leader" : "This operator is on standby";
+        string where = data.Namespaces.Count == 0
             ? "all namespaces"
-            : $"the namespaces {string.Join(", ", scene.Namespaces)}";
-        Markup trouble = scene.Trouble is { } text
+            : $"the namespaces {string.Join(", ", data.Namespaces)}";
+        Markup trouble = data.Trouble is { } text
             ? Markup.Of($"""<p class="note no">{StatusIcons.Bad}This operator is unhealthy: {text}</p>""")
             : Markup.Empty;
         return Markup.Of(
             $"""
-            <p class="process">{part}. It watches {where}. Default node version: {scene.DefaultVersion}.</p>{trouble}
+            <p class="process">{part}. It watches {where}. Default node version: {data.DefaultVersion}.</p>{trouble}
             """);
     }
 
     private Markup Counts()
     {
-        if (scene.Clusters.Count == 0)
+        if (data.Clusters.Count == 0)
             return Markup.Empty;
-        var counts = scene.Clusters.CountBy(ClusterStates.Of).ToDictionary();
+        var counts = data.Clusters.CountBy(ClusterStates.Of).ToDictionary();
         IEnumerable<Markup> lines = States.Where(counts.ContainsKey).Select(state => Markup.Of(
             $"""
             <li class="badge {state.ToString().ToLowerInvariant()}">{StatusIcons.Of(state)}<b>{counts[state]}</b>
             {ClusterStates.TextOf(state)}</li>
 
             """));
-        int serving = scene.Clusters.Sum(cluster => MembersOf(cluster).Count(member => member.Healthy == true));
-        int members = scene.Clusters.Sum(cluster => MembersOf(cluster).Count);
-        string clusters = scene.Clusters.Count == 1 ? "cluster" : "clusters";
+        int serving = data.Clusters.Sum(cluster => MembersOf(cluster).Count(member => member.Healthy == true));
+        int members = data.Clusters.Sum(cluster => MembersOf(cluster).Count);
+        string clusters = data.Clusters.Count == 1 ? "cluster" : "clusters";
         return Markup.Of(
             $"""
-            <p>{scene.Clusters.Count} {clusters}, {serving} of {members} members healthy.</p>
+            <p>{data.Clusters.Count} {clusters}, {serving} of {members} members healthy.</p>
             <ul class="counts">{lines}</ul>
             """);
     }
 
     private Markup Empty()
     {
-        if (scene.Clusters.Count > 0)
+        if (data.Clusters.Count > 0)
             return Markup.Empty;
-        if (!scene.AreCachesFilled)
+        if (!data.AreCachesFilled)
         {
             return Markup.Of(
                 $"""<p class="note">The operator is still loading the list of clusters.</p>""");
@@ -87,7 +87,7 @@ internal sealed class SummaryPart(PageData scene, int shown)
 
     private Markup More()
     {
-        int left = scene.Clusters.Count - shown;
+        int left = data.Clusters.Count - shown;
         return left == 0
             ? Markup.Empty
             : Markup.Of(

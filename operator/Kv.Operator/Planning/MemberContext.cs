@@ -2,7 +2,7 @@ namespace Kv.Operator.Planning;
 
 /// <summary>One member's record, pod, volume, member list entry and reported status, joined by name.</summary>
 public sealed class MemberContext(
-    PlanContext scene,
+    PlanContext context,
     MemberRecord record,
     ObservedPod? pod,
     ObservedVolume? volume,
@@ -26,18 +26,18 @@ public sealed class MemberContext(
 
     public bool IsLearner => entry is { IsLearner: true };
 
-    public bool IsLeader => entry is not null && entry.Id == scene.LeaderId;
+    public bool IsLeader => entry is not null && entry.Id == context.LeaderId;
 
     /// <summary>Whether the member is a voter that responds with the expected identity, serves linearizable reads, is
     /// caught up with the leader, and is not suspected of corruption.</summary>
-    public bool IsHealthy => entry is not null && scene.IsHealthy(entry);
+    public bool IsHealthy => entry is not null && context.IsHealthy(entry);
 
     /// <summary>Whether the member is healthy, or has only just missed a check while its pod is ready. One lost
     /// response must not get a serving member removed.</summary>
     public bool IsServing => IsHealthy ||
         (IsVoter && pod is { IsTerminating: false, ReadySince: not null } &&
-            !scene.HasAlarm(entry!.Id, AlarmKind.Corrupt) &&
-            SilentFor(scene.Now) < scene.Desired.Times.SilentBeforeRestart);
+            !context.HasAlarm(entry!.Id, AlarmKind.Corrupt) &&
+            SilentFor(context.Now) < context.Desired.Times.SilentBeforeRestart);
 
     /// <summary>Whether the member is a healthy voter that would survive a restart.</summary>
     public bool IsSound => IsHealthy && HasData;
@@ -54,11 +54,11 @@ public sealed class MemberContext(
     /// <summary>Where its pod runs; null if it has none or is not scheduled.</summary>
     public Place? Place => pod is { Node.Length: > 0 } ? new Place(pod.Node, pod.Zone) : null;
 
-    public bool IsOutdated => pod is { IsTerminating: false } && pod.Template != scene.Desired.Template;
+    public bool IsOutdated => pod is { IsTerminating: false } && pod.Template != context.Desired.Template;
 
     /// <summary>Whether the pod has the desired template and is not terminating. A terminating pod may still respond,
     /// but that proves nothing about its replacement.</summary>
-    public bool IsUpdated => pod is { IsTerminating: false } && pod.Template == scene.Desired.Template;
+    public bool IsUpdated => pod is { IsTerminating: false } && pod.Template == context.Desired.Template;
 
     /// <summary>Whether the member is down: it does not respond and its pod is not ready.</summary>
     public bool IsIdle => answer is null && pod?.ReadySince is null;
@@ -69,15 +69,15 @@ public sealed class MemberContext(
     /// <summary>Whether the volume holds this cluster's data. The first member has data before its volume can be marked
     /// with the cluster ID.</summary>
     public bool HasData => HasVolume && volume!.Origin != VolumeOrigin.Copy &&
-        (volume.MarkedFor == scene.Observed.Record.ClusterId || (volume.MarkedFor == 0 && IsFormingSeed));
+        (volume.MarkedFor == context.Observed.Record.ClusterId || (volume.MarkedFor == 0 && IsFormingSeed));
 
     /// <summary>Whether the member has ever had data of this cluster. If so, starting it empty would lose votes and
     /// entries that it has acknowledged.</summary>
     public bool HadData =>
         record.Phase is MemberPhase.Ready or MemberPhase.Leaving || HasFailed || IsMoving ||
-        entry is { HasStarted: true } || (record.IsSeed && scene.Observed.Record.ClusterId != 0);
+        entry is { HasStarted: true } || (record.IsSeed && context.Observed.Record.ClusterId != 0);
 
-    public bool HasNodeTimedOut => scene.Now - pod?.NodeDownSince >= scene.Desired.Times.NodeTimeout;
+    public bool HasNodeTimedOut => context.Now - pod?.NodeDownSince >= context.Desired.Times.NodeTimeout;
 
     private bool IsFormingSeed => record is { IsSeed: true, Phase: MemberPhase.Joining };
 

@@ -19,33 +19,33 @@ internal sealed class Placement
     private readonly bool _countsNodes;
     private readonly bool _countsZones;
 
-    private Placement(PlanContext scene, MemberContext[] voters)
+    private Placement(PlanContext context, MemberContext[] voters)
     {
         _voters = voters;
         _tolerated = ToleratedOf(voters.Length);
         Place[] used = [.. voters.Select(member => member.Place!)];
         bool hasZones = used.All(place => place.Zone.Length > 0);
-        Place[] usable = [.. (scene.Observed.UsableNodes ?? []).Where(place => !hasZones || place.Zone.Length > 0)];
+        Place[] usable = [.. (context.Observed.UsableNodes ?? []).Where(place => !hasZones || place.Zone.Length > 0)];
         bool Suffice(Func<Place, string> domainOf) =>
             used.Concat(usable).DistinctBy(domainOf).Count() * _tolerated >= voters.Length;
         bool IsUsed(Place place) => used.Any(each => each.Node == place.Node);
 
-        _countsNodes = scene.Desired.SpreadsOverNodes && Suffice(place => place.Node);
-        _countsZones = scene.Desired.SpreadsOverZones && hasZones && Suffice(place => place.Zone);
+        _countsNodes = context.Desired.SpreadsOverNodes && Suffice(place => place.Node);
+        _countsZones = context.Desired.SpreadsOverZones && hasZones && Suffice(place => place.Zone);
 
         // The nodes of a zone that have no member are all alike.
         _targets =
         [
-            .. usable.Where(place => !(scene.Desired.NeedsOwnNodes && IsUsed(place)))
+            .. usable.Where(place => !(context.Desired.NeedsOwnNodes && IsUsed(place)))
                 .DistinctBy(place => IsUsed(place) ? place : place with { Node = "" }),
         ];
     }
 
     /// <summary>The placement of the members that stay or are being moved; null unless all are on a node.</summary>
-    public static Placement? Of(PlanContext scene)
+    public static Placement? Of(PlanContext context)
     {
-        MemberContext[] voters = [.. scene.Ready, .. scene.Members.Where(each => each.IsMoving && each.IsVoter)];
-        return voters.All(member => member.Place is not null) ? new Placement(scene, voters) : null;
+        MemberContext[] voters = [.. context.Ready, .. context.Members.Where(each => each.IsMoving && each.IsVoter)];
+        return voters.All(member => member.Place is not null) ? new Placement(context, voters) : null;
     }
 
     /// <summary>The number of voters that the cluster can lose.</summary>

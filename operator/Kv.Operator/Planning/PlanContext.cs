@@ -6,13 +6,13 @@ public sealed class PlanContext
     /// <summary>A member counts as caught up if it is at most this many entries behind the leader.</summary>
     public const ulong LagMax = 1000;
 
-    public PlanContext(DesiredCluster wanted, ObservedCluster found)
+    public PlanContext(DesiredCluster desired, ObservedCluster observed)
     {
-        Desired = wanted;
-        Observed = found;
-        LeaderId = FindLeader(found);
-        Members = [.. found.Record.Members.Select(Join)];
-        MemberEntry[] voters = [.. (found.Members ?? []).Where(entry => !entry.IsLearner)];
+        Desired = desired;
+        Observed = observed;
+        LeaderId = FindLeader(observed);
+        Members = [.. observed.Record.Members.Select(Join)];
+        MemberEntry[] voters = [.. (observed.Members ?? []).Where(entry => !entry.IsLearner)];
         Quorum = new Quorum(voters.Length, voters.Count(IsHealthy));
     }
 
@@ -131,8 +131,8 @@ public sealed class PlanContext
         Observed.Members?.FirstOrDefault(entry => entry.Member == record.Name),
         Observed.Answers.FirstOrDefault(answer => answer.Member == record.Name));
 
-    private static ulong FindLeader(ObservedCluster found) =>
-        found.Answers.Where(answer => answer.LeaderId != 0)
+    private static ulong FindLeader(ObservedCluster observed) =>
+        observed.Answers.Where(answer => answer.LeaderId != 0)
             .OrderByDescending(answer => answer.Term)
             .Select(answer => answer.LeaderId)
             .FirstOrDefault();

@@ -16,12 +16,12 @@ public static class AccessConditions
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(10);
 
     /// <summary>Updates both conditions in a new status.</summary>
-    public static void Write(ClusterLayout layout, Observation seen, Step step, KvClusterStatus status)
+    public static void Write(ClusterLayout layout, Observation observation, Step step, KvClusterStatus status)
     {
         (string Member, ConnectionFailure Cause)[] failures =
         [
-            .. seen.ConnectionFailures
-                .Where(each => IsExpectedToRespond(each.Key, each.Value, seen))
+            .. observation.ConnectionFailures
+                .Where(each => IsExpectedToRespond(each.Key, each.Value, observation))
                 .OrderBy(each => each.Value.Reason != ConnectionFailure.TlsError)
                 .ThenBy(each => each.Key, StringComparer.Ordinal)
                 .Select(each => (each.Key, each.Value)),
@@ -36,9 +36,9 @@ public static class AccessConditions
                 status.Message = $"{status.Message} {message}".TrimStart();
         }
 
-        if (seen.AuthorityLoss is { } loss)
+        if (observation.AuthorityLoss is { } loss)
             Add(AuthorityLost, loss.Reason, loss.Message);
-        else if (seen.AuthorityRotation is null && Find(layout.Cluster.Status, AuthorityLost) is { } last)
+        else if (observation.AuthorityRotation is null && Find(layout.Cluster.Status, AuthorityLost) is { } last)
             Add(AuthorityLost, last.Reason, last.Message); // the CA could not be read
         status.Conditions =
             ConditionList.Replace(status.Conditions, each => each.Type is MemberUnreachable or AuthorityLost, own);
@@ -50,7 +50,8 @@ public static class AccessConditions
             Reason = reason,
             Message = message,
             ObservedGeneration = layout.Cluster.Generation() ?? 0,
-            LastTransitionTime = Find(layout.Cluster.Status, type)?.LastTransitionTime ?? seen.Observed.Now.UtcDateTime,
+            LastTransitionTime =
+                Find(layout.Cluster.Status, type)?.LastTransitionTime ?? observation.Observed.Now.UtcDateTime,
         });
     }
 
@@ -73,13 +74,13 @@ public static class AccessConditions
         status?.Conditions?.FirstOrDefault(each => each.Type == type);
 
     // A container that is not running has a better explanation than a failed connection.
-    private static bool IsExpectedToRespond(string member, ConnectionFailure failure, Observation seen)
+    private static bool IsExpectedToRespond(string member, ConnectionFailure failure, Observation observation)
     {
-        V1Pod? pod = seen.Pods.FirstOrDefault(each => each.Name() == member && each.DeletionTimestamp() is null);
+        V1Pod? pod = observation.Pods.FirstOrDefault(each => each.Name() == member && each.DeletionTimestamp() is null);
         V1ContainerStatus? node =
             pod?.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == MemberPod.Container);
         return node is { State.Running: { } running } &&
             (node.Started == true || failure.Reason == ConnectionFailure.TlsError ||
-                seen.Observed.Now.UtcDateTime - running.StartedAt > StartTime);
+                observation.Observed.Now.UtcDateTime - running.StartedAt > StartTime);
     }
 }

@@ -7,23 +7,23 @@ namespace Kv.Operator.Reconciling;
 internal static class AccessReport
 {
     /// <summary>Whether the cluster serves clients while the operator can learn nothing from its members.</summary>
-    public static bool IsLockedOut(DesiredCluster wanted, Observation seen)
+    public static bool IsLockedOut(DesiredCluster desired, Observation observation)
     {
-        if (seen.Denial is null || seen.Observed.Members is not null)
+        if (observation.Denial is null || observation.Observed.Members is not null)
             return false;
-        var scene = new PlanContext(wanted, seen.Observed);
+        var context = new PlanContext(desired, observation.Observed);
         MemberContext[] voters =
-            [.. scene.Members.Where(member => !scene.HasFormed || member.Record.Phase != MemberPhase.Joining)];
+            [.. context.Members.Where(member => !context.HasFormed || member.Record.Phase != MemberPhase.Joining)];
         return new Quorum(voters.Length, voters.Count(IsReady)).Holds;
     }
 
     public static bool IsReady(MemberContext member) => member.Pod is { IsTerminating: false, ReadySince: not null };
 
     /// <summary>Adds the denial to a step. Steps that need no access, such as recreating a pod, still run.</summary>
-    public static Step Add(Step step, Observation seen, bool isLockedOut)
+    public static Step Add(Step step, Observation observation, bool isLockedOut)
     {
         step = step with { IsLockedOut = isLockedOut };
-        if (seen.Denial is not { } denial || step.Desired is not { IsPaused: false, Problem: null })
+        if (observation.Denial is not { } denial || step.Desired is not { IsPaused: false, Problem: null })
             return step;
         var denied = new ClusterAction.Blocked(Obstacle.AccessDenied, denial);
         return step.Action is ClusterAction.Nothing || (isLockedOut && step.Action.IsPassive)

@@ -16,18 +16,18 @@ public sealed class AdoptionProgress
 
     /// <summary>Returns the reason for the delay if the adoption has not advanced for a minute; otherwise null.
     /// </summary>
-    public string? Observe(PlanContext scene, Step step)
+    public string? Observe(PlanContext context, Step step)
     {
-        if (!scene.IsAdopting || step.Action is ClusterAction.Nothing or ClusterAction.Blocked)
+        if (!context.IsAdopting || step.Action is ClusterAction.Nothing or ClusterAction.Blocked)
         {
             _since = null;
             return null;
         }
 
-        (int, int) members = (scene.Ready.Count(), scene.Others.Count());
+        (int, int) members = (context.Ready.Count(), context.Others.Count());
         if (_since is null || members != _members)
-            (_since, _members, Refusal) = (scene.Now, members, null);
-        if (scene.Now - _since < ReportAfter)
+            (_since, _members, Refusal) = (context.Now, members, null);
+        if (context.Now - _since < ReportAfter)
             return null;
         string refusal = Refusal is null ? "" : $" The last request failed: {Refusal}";
         return $"No member has finished joining or leaving for over a minute. {step.Message}{refusal}";

@@ -8,28 +8,28 @@ internal static class AdoptionReport
 {
     private const string Adopted = "Adopted";
 
-    public static KvAdoptionStatus? Make(PlanContext scene, KvAdoptionStatus? before)
+    public static KvAdoptionStatus? Make(PlanContext context, KvAdoptionStatus? before)
     {
-        if (!scene.Desired.Adopts)
+        if (!context.Desired.Adopts)
             return null;
 
-        bool isListed = scene.Observed.Members is not null;
+        bool isListed = context.Observed.Members is not null;
         return new KvAdoptionStatus
         {
-            Phase = PhaseOf(scene),
-            AdoptedAt = scene.Observed.Record.AdoptedAt?.UtcDateTime,
-            ForeignMembers = scene.IsAdopting && !isListed
+            Phase = PhaseOf(context),
+            AdoptedAt = context.Observed.Record.AdoptedAt?.UtcDateTime,
+            ForeignMembers = context.IsAdopting && !isListed
                 ? before?.ForeignMembers
-                : [.. scene.Others.OrderBy(entry => entry.Id).Select(entry => Describe(scene, entry))],
+                : [.. context.Others.OrderBy(entry => entry.Id).Select(entry => Describe(context, entry))],
         };
     }
 
-    public static string PhaseOf(PlanContext scene)
+    public static string PhaseOf(PlanContext context)
     {
-        if (!scene.IsAdopting)
+        if (!context.IsAdopting)
             return Adopted;
-        bool isComplete = scene.HasFormed && scene.Ready.Count() >= scene.Desired.Replicas;
-        return (isComplete, scene.Desired.IsAdoptionFinal) switch
+        bool isComplete = context.HasFormed && context.Ready.Count() >= context.Desired.Replicas;
+        return (isComplete, context.Desired.IsAdoptionFinal) switch
         {
             (false, _) => "Joining",
             (true, false) => "AwaitingFinalize",
@@ -37,13 +37,13 @@ internal static class AdoptionReport
         };
     }
 
-    private static KvForeignMemberStatus Describe(PlanContext scene, MemberEntry entry) => new()
+    private static KvForeignMemberStatus Describe(PlanContext context, MemberEntry entry) => new()
     {
         Id = StatusRecord.FormatId(entry.Id),
         Name = entry.PublishedName,
         PeerUrl = entry.PeerUrl,
-        Role = entry.IsLearner ? "Learner" : entry.Id == scene.LeaderId ? "Leader" : "Voter",
-        Healthy = scene.IsHealthy(entry),
-        Version = scene.AnswerOf(entry)?.Version,
+        Role = entry.IsLearner ? "Learner" : entry.Id == context.LeaderId ? "Leader" : "Voter",
+        Healthy = context.IsHealthy(entry),
+        Version = context.AnswerOf(entry)?.Version,
     };
 }

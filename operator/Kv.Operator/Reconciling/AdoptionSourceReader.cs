@@ -23,12 +23,12 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
     /// <param name="ours">The responses of the operator's own members in this reconcile.</param>
     public async Task<SourceObservation?> LookAsync(
         ClusterLayout layout,
-        DesiredCluster wanted,
+        DesiredCluster desired,
         ClusterRecord record,
         IReadOnlyList<MemberReport> ours,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
-        bool isAsked = wanted is { Adopts: true, IsDeleting: false, Problem: null } && record.AdoptedAt is null;
+        bool isAsked = desired is { Adopts: true, IsDeleting: false, Problem: null } && record.AdoptedAt is null;
         if (!isAsked)
             return null;
 
@@ -37,17 +37,18 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
             return new SourceObservation(new ObservedSource(record.ClusterId), [], []);
 
         EtcdSource spec = layout.Spec.Bootstrap!.FromEtcd!;
-        (TlsCredentials? trust, string? fault) = await TrustAsync(layout, spec, stop);
+        (TlsCredentials? trust, string? fault) = await TrustAsync(layout, spec, cancellationToken);
         if (fault is not null)
             return SourceObservation.Of(Obstacle.EtcdUntrusted, fault);
 
         AddressRanges? ranges = layout.Defaults.AdoptionRanges;
-        Asked[] named = await AskAsync(spec.Endpoints, trust, ranges, stop);
+        Asked[] named = await AskAsync(spec.Endpoints, trust, ranges, cancellationToken);
         ulong id = record.ClusterId != 0
             ? record.ClusterId
             : named.Select(each => each.Report?.Answer.ClusterId ?? 0).FirstOrDefault(each => each != 0);
         others ??= OthersIn(layout, id, [.. named.Select(each => each.Report).OfType<MemberReport>()]);
-        Asked[] all = [.. named, .. await AskAsync(UrlsOfUnreached(others ?? [], spec, named), trust, ranges, stop)];
+        Asked[] all =
+            [.. named, .. await AskAsync(UrlsOfUnreached(others ?? [], spec, named), trust, ranges, cancellationToken)];
         Asked[] good =
         [
             .. all.Where(each => each.Report is { } report && report.Answer.ClusterId == id &&
@@ -55,9 +56,9 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
                 .DistinctBy(each => each.Report!.Answer.Id),
         ];
         string? advice = all.Any(each => each.Fault is { IsDenied: true }) ? access.OnDeniedBySource(layout) : null;
-        ObservedSource found = Judge(id, record.ClusterId, named, good, advice);
+        ObservedSource observed = Judge(id, record.ClusterId, named, good, advice);
         return new SourceObservation(
-            found.Obstacle is null ? JudgePeers(layout, found, others ?? []) : found,
+            observed.Obstacle is null ? JudgePeers(layout, observed, others ?? []) : observed,
             [.. good.Select(each => each.Endpoint with { Member = NameOf(each.Report!.Answer.Id) })],
             [.. good.Select(each => Rename(each.Report!))]);
     }
@@ -118,18 +119,18 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
 
     /// <summary>Checks that the original members use the same peer URL scheme. Otherwise a new member could never catch
     /// up.</summary>
-    private static ObservedSource JudgePeers(ClusterLayout layout, ObservedSource found, MemberListItem[] others)
+    private static ObservedSource JudgePeers(ClusterLayout layout, ObservedSource observed, MemberListItem[] others)
     {
         string scheme = layout.PeerScheme + "://";
         MemberListItem? other = Array.Find(
             others, line => !line.PeerUrl.StartsWith(scheme, StringComparison.OrdinalIgnoreCase));
         if (other is null)
-            return found;
+            return observed;
 
         string what = layout.HasPeerTls
             ? "does not use TLS. Recreate this KvCluster without spec.tls.peer."
             : "uses TLS. Recreate this KvCluster with spec.tls.peer and certificates from etcd's peer CA.";
-        return found with
+        return observed with
         {
             Obstacle = Obstacle.EtcdUntrusted,
             Trouble = $"The etcd cluster's peer URL {other.PeerUrl} {what}",
@@ -160,10 +161,11 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         .Except(spec.Endpoints).Distinct(StringComparer.Ordinal);
 
     private Task<Asked[]> AskAsync(
-        IEnumerable<string> urls, TlsCredentials? trust, AddressRanges? ranges, CancellationToken stop) =>
-        Task.WhenAll(urls.Select(url => AskAsync(new Uri(url), trust, ranges, stop)));
+        IEnumerable<string> urls, TlsCredentials? trust, AddressRanges? ranges, CancellationToken cancellationToken) =>
+        Task.WhenAll(urls.Select(url => AskAsync(new Uri(url), trust, ranges, cancellationToken)));
 
-    private async Task<Asked> AskAsync(Uri url, TlsCredentials? trust, AddressRanges? ranges, CancellationToken stop)
+    private async Task<Asked> AskAsync(
+        Uri url, TlsCredentials? trust, AddressRanges? ranges, CancellationToken cancellationToken)
     {
         var endpoint = new MemberEndpoint($"~{url.Authority}", url, url.Host)
         {
@@ -173,7 +175,7 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         };
         try
         {
-            return new Asked(endpoint, await calls.AskForeignAsync(endpoint, stop), null);
+            return new Asked(endpoint, await calls.AskForeignAsync(endpoint, cancellationToken), null);
         }
         catch (MemberCallException fault)
         {
@@ -182,12 +184,12 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
     }
 
     private async Task<(TlsCredentials? Trust, string? Fault)> TrustAsync(
-        ClusterLayout layout, EtcdSource spec, CancellationToken stop)
+        ClusterLayout layout, EtcdSource spec, CancellationToken cancellationToken)
     {
         if (spec.TlsSecret is not { } name)
             return (null, null);
 
-        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
         if (secret is null)
             return (null, $"The Secret {name} does not exist.");
         string Text(string key) =>

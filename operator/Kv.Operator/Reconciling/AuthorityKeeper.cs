@@ -13,7 +13,8 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
 {
     private const string MemoryKey = "authority owners";
 
-    public async Task KeepAsync(ClusterLayout layout, ReconcileState memory, CancellationToken stop)
+    public async Task KeepAsync(
+        ClusterLayout layout, ReconcileState reconcileState, CancellationToken cancellationToken)
     {
         if (layout.Spec.Tls is not
             ({ Client.Issuer: CertificateIssuer.Operator } or { Peer.Issuer: CertificateIssuer.Operator }))
@@ -23,7 +24,7 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
 
         V1PersistentVolumeClaim[] claims =
         [
-            .. (await objects.VolumesOfAsync(layout.Namespace, layout.Name, stop))
+            .. (await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken))
                 .Where(claim => claim.DeletionTimestamp() is null).OrderBy(claim => claim.Name()),
         ];
 
@@ -31,20 +32,21 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
         KvClusterStatus? status = layout.Cluster.Status;
         string state = $"{status?.AuthorityRotation} {status?.CertificatesExpireAt} " +
             string.Join(' ', claims.Select(claim => claim.Uid()));
-        if (claims.Length == 0 || memory.Applied.GetValueOrDefault(MemoryKey) == state)
+        if (claims.Length == 0 || reconcileState.Applied.GetValueOrDefault(MemoryKey) == state)
             return;
         try
         {
-            V1Secret? found = await client.ModifyAsync<V1Secret>(
-                layout.AuthoritySecret, layout.Namespace, secret => SetOwners(secret, layout, claims), stop);
-            if (found is not null)
-                memory.Applied[MemoryKey] = state;
+            V1Secret? existing = await client.ModifyAsync<V1Secret>(
+                layout.AuthoritySecret, layout.Namespace, secret => SetOwners(secret, layout, claims),
+                cancellationToken);
+            if (existing is not null)
+                reconcileState.Applied[MemoryKey] = state;
         }
         catch (KubernetesException refused) when (!refused.IsConflict)
         {
             // A policy or a broken webhook must not stop repairs. At worst, a resumed cluster gets a new CA.
             if (refused.IsForbidden)
-                memory.Applied[MemoryKey] = state;
+                reconcileState.Applied[MemoryKey] = state;
         }
     }
 

@@ -14,26 +14,27 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
     private const string MemoryKey = "refused claim annotations";
 
     public async Task KeepAsync(
-        IClusterObjects objects, ClusterLayout layout, ReconcileState memory, CancellationToken stop)
+        IClusterObjects objects, ClusterLayout layout, ReconcileState state, CancellationToken cancellationToken)
     {
-        foreach (V1PersistentVolumeClaim claim in await objects.VolumesOfAsync(layout.Namespace, layout.Name, stop))
+        foreach (V1PersistentVolumeClaim claim in await objects.VolumesOfAsync(
+            layout.Namespace, layout.Name, cancellationToken))
         {
             string key = $"{MemoryKey} {claim.Name()}";
             if (Annotate(layout, claim) is not { } changed ||
-                memory.Applied.GetValueOrDefault(key) == claim.ResourceVersion())
+                state.Applied.GetValueOrDefault(key) == claim.ResourceVersion())
             {
                 continue;
             }
 
             try
             {
-                await client.PatchAsync(claim, changed, stop);
+                await client.PatchAsync(claim, changed, cancellationToken);
             }
             catch (KubernetesException refused)
             {
                 // A policy or a broken webhook must not stop repairs. A refusal is retried when the claim changes.
                 if (refused.IsForbidden)
-                    memory.Applied[key] = claim.ResourceVersion();
+                    state.Applied[key] = claim.ResourceVersion();
             }
         }
     }

@@ -24,14 +24,16 @@ public sealed class ClusterAccess
     public MemberLogin? Login { get; private set; }
 
     public async Task RefreshAsync(
-        IKubernetesClient client, ClusterLayout layout, DateTimeOffset now, CancellationToken stop)
+        IKubernetesClient client, ClusterLayout layout, DateTimeOffset now, CancellationToken cancellationToken)
     {
         string? name =
             GeneratedLogins.AreUsed(layout) ? GeneratedLogins.OperatorSecret(layout) : layout.Spec.Auth?.SecretName;
         if (name == _secretName && now - _readAt < ReadAgainAfter)
             return;
 
-        V1Secret? secret = name is null ? null : await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+        V1Secret? secret = name is null
+            ? null
+            : await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
         (_secretName, _secretFault, _readAt) = (name, name is null ? null : FaultOf(name, secret), now);
         (string user, string password) = (Text(secret, AuthSpec.UserKey), Text(secret, AuthSpec.PasswordKey));
         if (user.Length == 0 || password.Length == 0)

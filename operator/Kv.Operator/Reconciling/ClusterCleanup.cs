@@ -16,21 +16,22 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
 
     /// <param name="reasonToKeep">Null to delete the claims.</param>
     /// <returns>Whether only retained claims are left.</returns>
-    public async Task<bool> AdvanceAsync(ClusterLayout layout, string? reasonToKeep, CancellationToken stop)
+    public async Task<bool> AdvanceAsync(
+        ClusterLayout layout, string? reasonToKeep, CancellationToken cancellationToken)
     {
         // What a backup tool has restored since the deletion has the same annotations, but is wanted.
         bool IsOurs(V1Pod pod) => pod.GetAnnotation(Names.ClusterUid) == layout.Uid && !RestoredState.IsFilling(pod);
         bool IsToRelease(V1PersistentVolumeClaim claim) =>
             ClusterObserver.Read(claim, layout) is { IsOurs: true, IsRetained: false } &&
             (ClaimHome.Read(claim) is not { } home || home.Uid == claim.Uid());
-        V1Pod[] pods = [.. (await _live.PodsOfAsync(layout.Namespace, layout.Name, stop)).Where(IsOurs)];
+        V1Pod[] pods = [.. (await _live.PodsOfAsync(layout.Namespace, layout.Name, cancellationToken)).Where(IsOurs)];
         foreach (V1Pod pod in pods.Where(pod => pod.DeletionTimestamp() is null))
-            await client.DeleteAsync(pod, stop);
+            await client.DeleteAsync(pod, cancellationToken);
 
         V1PersistentVolumeClaim[] claims =
-            [.. (await _live.VolumesOfAsync(layout.Namespace, layout.Name, stop)).Where(IsToRelease)];
+            [.. (await _live.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken)).Where(IsToRelease)];
         foreach (V1PersistentVolumeClaim claim in claims.Where(claim => claim.DeletionTimestamp() is null))
-            Publish(layout, await ReleaseAsync(layout, claim, reasonToKeep, stop));
+            Publish(layout, await ReleaseAsync(layout, claim, reasonToKeep, cancellationToken));
         if (pods.Length + claims.Length > 0)
             return false;
         Publish(layout, new ClusterAction.RemoveFinalizer("The cluster was deleted. Cleanup is complete."));
@@ -38,7 +39,7 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
     }
 
     private async Task<ClusterAction> ReleaseAsync(
-        ClusterLayout layout, V1PersistentVolumeClaim claim, string? reasonToKeep, CancellationToken stop)
+        ClusterLayout layout, V1PersistentVolumeClaim claim, string? reasonToKeep, CancellationToken cancellationToken)
     {
         ClusterRecord record = StatusRecord.Read(layout.Cluster.Status ?? new KvClusterStatus());
         ObservedVolume volume = ClusterObserver.Read(claim, layout);
@@ -47,14 +48,14 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         if (reasonToKeep is null)
         {
             await client.DeleteAsync<V1PersistentVolumeClaim>(
-                claim.Name(), layout.Namespace, ClusterExecutor.Exactly(volume.Uid, volume.Version), stop);
+                claim.Name(), layout.Namespace, ClusterExecutor.Exactly(volume.Uid, volume.Version), cancellationToken);
             return new ClusterAction.DeleteVolume(
                 volume.Member, volume.Uid, volume.Version, "The cluster was deleted.");
         }
 
         V1PersistentVolumeClaim retained = KubernetesJson.Clone(claim);
         ClusterExecutor.Retain(layout, record, retained);
-        await client.PatchAsync(claim, retained, stop);
+        await client.PatchAsync(claim, retained, cancellationToken);
         return new ClusterAction.RetainVolume(volume.Member, volume.Uid, $"It is kept because {reasonToKeep}.");
     }
 

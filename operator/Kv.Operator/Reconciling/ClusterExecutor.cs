@@ -22,125 +22,143 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     /// </exception>
     public Task DoAsync(
         ClusterLayout layout,
-        Observation seen,
-        ReconcileState memory,
+        Observation observation,
+        ReconcileState state,
         ClusterAction action,
-        CancellationToken stop) => action switch
+        CancellationToken cancellationToken) => action switch
         {
-            ClusterAction.AddFinalizer => SetFinalizerAsync(layout, isWanted: true, stop),
-            ClusterAction.RemoveFinalizer => SetFinalizerAsync(layout, isWanted: false, stop),
-            ClusterAction.CreateVolume create => CreateAsync(NewVolume(layout, seen, create.Member), stop),
+            ClusterAction.AddFinalizer => SetFinalizerAsync(layout, isWanted: true, cancellationToken),
+            ClusterAction.RemoveFinalizer => SetFinalizerAsync(layout, isWanted: false, cancellationToken),
+            ClusterAction.CreateVolume create =>
+                CreateAsync(NewVolume(layout, observation, create.Member), cancellationToken),
             ClusterAction.MarkVolume mark => ChangeVolumeAsync(
-                layout, mark.Member, mark.Uid, claim => Mark(layout, claim, mark.ClusterId), stop),
+                layout, mark.Member, mark.Uid, claim => Mark(layout, claim, mark.ClusterId), cancellationToken),
             ClusterAction.GrowVolume grow => ChangeVolumeAsync(
-                layout, grow.Member, grow.Uid, claim => Grow(layout, claim), stop),
+                layout, grow.Member, grow.Uid, claim => Grow(layout, claim), cancellationToken),
             ClusterAction.RetainVolume retain => ChangeVolumeAsync(
-                layout, retain.Member, retain.Uid, claim => Retain(layout, seen.Observed.Record, claim), stop),
+                layout, retain.Member, retain.Uid, claim => Retain(layout, observation.Observed.Record, claim),
+                cancellationToken),
             ClusterAction.ResumeVolume resume => ChangeVolumeAsync(
-                layout, resume.Member, resume.Uid, claim => Resume(layout, claim), stop),
+                layout, resume.Member, resume.Uid, claim => Resume(layout, claim), cancellationToken),
             ClusterAction.FenceVolume fence => ChangeVolumeAsync(
-                layout, fence.Member, fence.Uid, claim => Fence(layout, claim, fence), stop),
+                layout, fence.Member, fence.Uid, claim => Fence(layout, claim, fence), cancellationToken),
             ClusterAction.TakeCopy take => ChangeVolumeAsync(
-                layout, take.Member, take.Uid, claim => TakeCopy(layout, claim, take), stop),
-            ClusterAction.InspectVolume inspect => InspectAsync(layout, seen, inspect, stop),
-            ClusterAction.AdoptPod adopt => AdoptAsync(layout, adopt, stop),
-            ClusterAction.DropRequest drop => DropRequestAsync(layout, drop.Request, stop),
+                layout, take.Member, take.Uid, claim => TakeCopy(layout, claim, take), cancellationToken),
+            ClusterAction.InspectVolume inspect => InspectAsync(layout, observation, inspect, cancellationToken),
+            ClusterAction.AdoptPod adopt => AdoptAsync(layout, adopt, cancellationToken),
+            ClusterAction.DropRequest drop => DropRequestAsync(layout, drop.Request, cancellationToken),
             ClusterAction.DeleteVolume delete => client.DeleteAsync<V1PersistentVolumeClaim>(
-                ClusterLayout.VolumeNameOf(delete.Member), layout.Namespace, Exactly(delete.Uid, delete.Version), stop),
-            ClusterAction.CreatePod create => CreatePodAsync(layout, seen, create, stop),
-            ClusterAction.TakeSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), stop),
+                ClusterLayout.VolumeNameOf(delete.Member), layout.Namespace, Exactly(delete.Uid, delete.Version),
+                cancellationToken),
+            ClusterAction.CreatePod create => CreatePodAsync(layout, observation, create, cancellationToken),
+            ClusterAction.TakeSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), cancellationToken),
             ClusterAction.DropSnapshot drop => client.DeleteAsync<V1KvSnapshot>(
-                drop.Name, layout.Namespace, Exactly(drop.Uid, drop.Version), stop),
-            ClusterAction.OpenToClients open => OpenAsync(layout, open, stop),
+                drop.Name, layout.Namespace, Exactly(drop.Uid, drop.Version), cancellationToken),
+            ClusterAction.OpenToClients open => OpenAsync(layout, open, cancellationToken),
             ClusterAction.DeletePod delete => client.DeleteAsync<V1Pod>(
-                delete.Member, layout.Namespace, Exactly(delete.Uid, delete.Version), stop),
-            ClusterAction.RestartPod restart => RestartAsync(layout, seen, restart, stop),
-            _ => AskClusterAsync(layout, seen, memory, action, stop),
+                delete.Member, layout.Namespace, Exactly(delete.Uid, delete.Version), cancellationToken),
+            ClusterAction.RestartPod restart => RestartAsync(layout, observation, restart, cancellationToken),
+            _ => AskClusterAsync(layout, observation, state, action, cancellationToken),
         };
 
     private Task AskClusterAsync(
         ClusterLayout layout,
-        Observation seen,
-        ReconcileState memory,
+        Observation observation,
+        ReconcileState state,
         ClusterAction action,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         MemberEndpoint PreferredEndpoint() =>
-            seen.PreferredEndpoint() ?? throw new MemberCallException("No member of the cluster responds.");
+            observation.PreferredEndpoint() ?? throw new MemberCallException("No member of the cluster responds.");
         return action switch
         {
             ClusterAction.AddLearner add =>
-                calls.AddLearnerAsync(PreferredEndpoint(), layout.PeerUrlOf(add.Member), stop),
-            ClusterAction.Promote promote => calls.PromoteAsync(PreferredEndpoint(), promote.Id, stop),
-            ClusterAction.Remove remove => calls.RemoveAsync(PreferredEndpoint(), remove.Id, stop),
-            ClusterAction.MoveLeader move => MoveLeaderAsync(seen, memory, move, stop),
-            ClusterAction.Compact => CompactAsync(PreferredEndpoint(), seen, memory, stop),
-            ClusterAction.Defragment shorten => calls.DefragmentAsync(EndpointOf(seen, shorten.Member), stop),
+                calls.AddLearnerAsync(PreferredEndpoint(), layout.PeerUrlOf(add.Member), cancellationToken),
+            ClusterAction.Promote promote => calls.PromoteAsync(PreferredEndpoint(), promote.Id, cancellationToken),
+            ClusterAction.Remove remove => calls.RemoveAsync(PreferredEndpoint(), remove.Id, cancellationToken),
+            ClusterAction.MoveLeader move => MoveLeaderAsync(observation, state, move, cancellationToken),
+            ClusterAction.Compact => CompactAsync(PreferredEndpoint(), observation, state, cancellationToken),
+            ClusterAction.Defragment shorten =>
+                calls.DefragmentAsync(EndpointOf(observation, shorten.Member), cancellationToken),
             ClusterAction.Disarm disarm =>
-                calls.DisarmAsync(PreferredEndpoint(), new ObservedAlarm(disarm.MemberId, disarm.Kind), stop),
+                calls.DisarmAsync(
+                    PreferredEndpoint(), new ObservedAlarm(disarm.MemberId, disarm.Kind), cancellationToken),
             _ => Task.CompletedTask, // the action only updates the record
         };
     }
 
     private async Task CompactAsync(
-        MemberEndpoint member, Observation seen, ReconcileState memory, CancellationToken stop)
+        MemberEndpoint member, Observation observation, ReconcileState state, CancellationToken cancellationToken)
     {
         try
         {
-            await calls.CompactAsync(member, stop);
-            memory.CompactionFailure = null;
+            await calls.CompactAsync(member, cancellationToken);
+            state.CompactionFailure = null;
         }
         catch (MemberCallException failure)
         {
-            memory.CompactionFailure = (seen.Observed.Now, failure.Message);
+            state.CompactionFailure = (observation.Observed.Now, failure.Message);
             throw;
         }
     }
 
     private async Task MoveLeaderAsync(
-        Observation seen, ReconcileState memory, ClusterAction.MoveLeader move, CancellationToken stop)
+        Observation observation,
+        ReconcileState state,
+        ClusterAction.MoveLeader move,
+        CancellationToken cancellationToken)
     {
         try
         {
-            await calls.MoveLeaderAsync(EndpointOf(seen, move.From), move.ToId, stop);
-            memory.LeaderMoveFailures = 0;
+            await calls.MoveLeaderAsync(EndpointOf(observation, move.From), move.ToId, cancellationToken);
+            state.LeaderMoveFailures = 0;
         }
         catch (MemberCallException)
         {
-            memory.LeaderMoveFailures++;
+            state.LeaderMoveFailures++;
             throw;
         }
     }
 
-    private static MemberEndpoint EndpointOf(Observation seen, string member) =>
-        seen.EndpointOf(member) ?? throw new MemberCallException($"The member {member} has no address.");
+    private static MemberEndpoint EndpointOf(Observation observation, string member) =>
+        observation.EndpointOf(member) ?? throw new MemberCallException($"The member {member} has no address.");
 
     private async Task CreatePodAsync(
-        ClusterLayout layout, Observation seen, ClusterAction.CreatePod create, CancellationToken stop)
+        ClusterLayout layout,
+        Observation observation,
+        ClusterAction.CreatePod create,
+        CancellationToken cancellationToken)
     {
-        bool isReady = seen.Observed.Record.Find(create.Member) is { Phase: MemberPhase.Ready };
+        bool isReady = observation.Observed.Record.Find(create.Member) is { Phase: MemberPhase.Ready };
         bool isServing = isReady && create.Start != PodStart.Survive;
         V1Pod pod = MemberPod.Build(layout, create.Member, create.Start, create.InitialCluster, isServing);
         Spread.Avoid(pod, create.Avoids);
         ObservedVolume? copy =
-            seen.Observed.Volumes.FirstOrDefault(volume => volume.Member == create.Member && volume.IsChosenCopy);
+            observation.Observed.Volumes.FirstOrDefault(
+                volume => volume.Member == create.Member && volume.IsChosenCopy);
         if (create.Start == PodStart.FormCluster && copy is not null)
             VolumePreparation.Detach(pod, layout, create.Member, copy.Uid);
-        else if (create.Start == PodStart.FormCluster && seen.Snapshot is { } source)
+        else if (create.Start == PodStart.FormCluster && observation.Snapshot is { } source)
             VolumePreparation.Restore(pod, layout, create.Member, source);
-        if (create.Start == PodStart.Survive && seen.Observed.Record.Recovery is { } recovery)
+        if (create.Start == PodStart.Survive && observation.Observed.Record.Recovery is { } recovery)
             VolumePreparation.Keep(pod, recovery);
-        await CreateAsync(await _memory.AddAsync(pod, layout, seen.Observed.Volumes, stop), stop);
+        await CreateAsync(
+            await _memory.AddAsync(pod, layout, observation.Observed.Volumes, cancellationToken), cancellationToken);
     }
 
     private async Task InspectAsync(
-        ClusterLayout layout, Observation seen, ClusterAction.InspectVolume inspect, CancellationToken stop)
+        ClusterLayout layout,
+        Observation observation,
+        ClusterAction.InspectVolume inspect,
+        CancellationToken cancellationToken)
     {
         V1Pod pod = InspectionPod.Build(layout, inspect.Member, inspect.Uid);
-        await CreateAsync(await _memory.AddAsync(pod, layout, seen.Observed.Volumes, stop), stop);
+        await CreateAsync(
+            await _memory.AddAsync(pod, layout, observation.Observed.Volumes, cancellationToken), cancellationToken);
     }
 
-    private Task<V1Pod?> AdoptAsync(ClusterLayout layout, ClusterAction.AdoptPod adopt, CancellationToken stop) =>
+    private Task<V1Pod?> AdoptAsync(
+        ClusterLayout layout, ClusterAction.AdoptPod adopt, CancellationToken cancellationToken) =>
         client.ModifyAsync<V1Pod>(
             adopt.Member,
             layout.Namespace,
@@ -149,23 +167,26 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 RestoredObjects.Own(layout, pod);
                 return pod.Uid() == adopt.Uid;
             },
-            stop);
+            cancellationToken);
 
     /// <summary>Dry-runs the new pod before deleting the old one, so that a rejected pod does not leave the member
     /// down. A quota error is ignored unless the new pod is larger, because deleting the old pod frees its share.
     /// </summary>
     private async Task RestartAsync(
-        ClusterLayout layout, Observation seen, ClusterAction.RestartPod restart, CancellationToken stop)
+        ClusterLayout layout,
+        Observation observation,
+        ClusterAction.RestartPod restart,
+        CancellationToken cancellationToken)
     {
         V1Pod trial = MemberPod.Build(layout, restart.Member, PodStart.Resume, "", isServing: true);
         trial.Metadata.Name = null;
         trial.Metadata.GenerateName = restart.Member + "-";
-        trial = await _memory.AddAsync(trial, layout, seen.Observed.Volumes, stop);
-        V1Pod? old = seen.Pods.FirstOrDefault(pod => pod.Uid() == restart.Uid);
+        trial = await _memory.AddAsync(trial, layout, observation.Observed.Volumes, cancellationToken);
+        V1Pod? old = observation.Pods.FirstOrDefault(pod => pod.Uid() == restart.Uid);
         try
         {
             var dryRun = new WriteOptions { DryRun = true, FieldManager = Names.FieldManager };
-            await client.CreateAsync(trial, dryRun, stop);
+            await client.CreateAsync(trial, dryRun, cancellationToken);
         }
         catch (KubernetesException full) when (
             full.IsOverQuota && old is not null && !PodQuotaUsage.IsLarger(trial, old))
@@ -173,10 +194,11 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         }
 
         await client.DeleteAsync<V1Pod>(
-            restart.Member, layout.Namespace, Exactly(restart.Uid, restart.Version), stop);
+            restart.Member, layout.Namespace, Exactly(restart.Uid, restart.Version), cancellationToken);
     }
 
-    private Task<V1Pod?> OpenAsync(ClusterLayout layout, ClusterAction.OpenToClients open, CancellationToken stop) =>
+    private Task<V1Pod?> OpenAsync(
+        ClusterLayout layout, ClusterAction.OpenToClients open, CancellationToken cancellationToken) =>
         client.ModifyAsync<V1Pod>(
             open.Member,
             layout.Namespace,
@@ -187,14 +209,14 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                     pod.SetLabel(Names.Serving, "true");
                 return isToOpen;
             },
-            stop);
+            cancellationToken);
 
     private Task<V1PersistentVolumeClaim?> ChangeVolumeAsync(
         ClusterLayout layout,
         string member,
         string uid,
         Action<V1PersistentVolumeClaim> change,
-        CancellationToken stop) =>
+        CancellationToken cancellationToken) =>
         client.ModifyAsync<V1PersistentVolumeClaim>(
             ClusterLayout.VolumeNameOf(member),
             layout.Namespace,
@@ -204,7 +226,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                     change(claim);
                 return claim.Uid() == uid;
             },
-            stop);
+            cancellationToken);
 
     /// <summary>Also records what a later KvCluster of this name needs to know to resume.</summary>
     internal static void Retain(ClusterLayout layout, ClusterRecord record, V1PersistentVolumeClaim claim)
@@ -259,7 +281,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         claim.SetAnnotation(Names.ClusterUid, layout.Uid);
     }
 
-    private Task<V1KvCluster?> DropRequestAsync(ClusterLayout layout, string request, CancellationToken stop) =>
+    private Task<V1KvCluster?> DropRequestAsync(
+        ClusterLayout layout, string request, CancellationToken cancellationToken) =>
         client.ModifyAsync<V1KvCluster>(
             layout.Name,
             layout.Namespace,
@@ -270,17 +293,17 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                     cluster.SetAnnotation(Names.Recover, null);
                 return isSame;
             },
-            stop);
+            cancellationToken);
 
     /// <summary>Builds a claim at least as large as the other members' claims. It must hold the same data, and theirs
     /// do not shrink if the spec's size is lowered.</summary>
-    private static V1PersistentVolumeClaim NewVolume(ClusterLayout layout, Observation seen, string member)
+    private static V1PersistentVolumeClaim NewVolume(ClusterLayout layout, Observation observation, string member)
     {
         V1PersistentVolumeClaim claim = MemberVolume.Build(layout, member);
         claim.SetAnnotation(Names.RequestedClass, layout.Spec.Storage.StorageClassName);
-        if (DefaultMemory.AppliesTo(layout, seen.Observed))
+        if (DefaultMemory.AppliesTo(layout, observation.Observed))
             claim.SetAnnotation(Names.DefaultMemory, "true");
-        long most = seen.Observed.Volumes
+        long most = observation.Observed.Volumes
             .Where(volume => volume is { IsOurs: true, IsRetained: false } &&
                 volume.CapacityBytes >= volume.RequestedBytes)
             .Select(volume => volume.RequestedBytes).DefaultIfEmpty().Max();
@@ -296,7 +319,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         claim.Spec.Resources.Requests["storage"] = new ExactQuantity(layout.Spec.Storage.Size);
     }
 
-    private async Task SetFinalizerAsync(ClusterLayout layout, bool isWanted, CancellationToken stop) =>
+    private async Task SetFinalizerAsync(ClusterLayout layout, bool isWanted, CancellationToken cancellationToken) =>
         await client.ModifyAsync<V1KvCluster>(
             layout.Name,
             layout.Namespace,
@@ -311,15 +334,15 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                     cluster.Metadata.Finalizers.Remove(Names.Finalizer);
                 return true;
             },
-            stop);
+            cancellationToken);
 
     /// <summary>Creates the object. If it already exists, the next reconcile examines it.</summary>
-    private async Task CreateAsync<TEntity>(TEntity entity, CancellationToken stop)
+    private async Task CreateAsync<TEntity>(TEntity entity, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         try
         {
-            await client.CreateAsync(entity, new WriteOptions { FieldManager = Names.FieldManager }, stop);
+            await client.CreateAsync(entity, new WriteOptions { FieldManager = Names.FieldManager }, cancellationToken);
         }
         catch (KubernetesException there) when (there.IsAlreadyExists)
         {

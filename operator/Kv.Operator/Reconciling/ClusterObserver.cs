@@ -23,24 +23,26 @@ public sealed class ClusterObserver(
 
     public async Task<Observation> ObserveAsync(
         ClusterLayout layout,
-        DesiredCluster wanted,
-        ReconcileState memory,
+        DesiredCluster desired,
+        ReconcileState state,
         ClusterCertificates certificates,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         ClusterRecord record = StatusRecord.Read(layout.Cluster.Status ?? new KvClusterStatus());
-        List<V1Pod> pods = [.. await objects.PodsOfAsync(layout.Namespace, layout.Name, stop)];
+        List<V1Pod> pods = [.. await objects.PodsOfAsync(layout.Namespace, layout.Name, cancellationToken)];
         List<V1PersistentVolumeClaim> volumes =
-            [.. await objects.VolumesOfAsync(layout.Namespace, layout.Name, stop)];
-        await AddCopiesAsync(layout, wanted, record, volumes, stop);
-        await AddForeignAsync(layout, record, pods, volumes, stop);
+            [.. await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken)];
+        await AddCopiesAsync(layout, desired, record, volumes, cancellationToken);
+        await AddForeignAsync(layout, record, pods, volumes, cancellationToken);
 
         // Members of a cluster being deleted are not queried: deletion must not depend on them.
         IReadOnlyList<MemberEndpoint> endpoints =
-            wanted.IsDeleting ? [] : await EndpointsAsync(layout, pods, certificates.Trust, memory.Access, stop);
-        (MemberReport[] reports, string? denial) = await AskAsync(endpoints, record.ClusterId, stop);
-        SourceObservation? source = await new AdoptionSourceReader(client, calls, memory.Access)
-            .LookAsync(layout, wanted, record, reports, stop);
+            desired.IsDeleting
+                ? []
+                : await EndpointsAsync(layout, pods, certificates.Trust, state.Access, cancellationToken);
+        (MemberReport[] reports, string? denial) = await AskAsync(endpoints, record.ClusterId, cancellationToken);
+        SourceObservation? source = await new AdoptionSourceReader(client, calls, state.Access)
+            .LookAsync(layout, desired, record, reports, cancellationToken);
         if (source is not null)
         {
             endpoints = [.. endpoints, .. source.Endpoints];
@@ -49,36 +51,33 @@ public sealed class ClusterObserver(
 
         IReadOnlyList<MemberEntry>? members = MembersOf(layout, reports);
         (IReadOnlyList<ObservedPod> podsFound, HashSet<string> stranded) =
-            await FindAsync(layout, pods, volumes, memory.Starts, stop);
-        ObservedVolume[] volumesFound =
-        [
-            .. volumes.Select(claim => Read(claim, layout))
-                .Select(volume => stranded.Contains(volume.Member) ? volume with { IsLost = true } : volume),
-        ];
-        bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < wanted.VolumeBytes);
+            await FindAsync(layout, pods, volumes, state.Starts, cancellationToken);
+        ObservedVolume[] volumesFound = ReadAll(volumes, layout, stranded);
+        bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < desired.VolumeBytes);
         (RestoreSource? snapshot, string? problem) =
-            await new SnapshotFinder(client).FindAsync(layout, record, wanted.Recovery, stop);
+            await new SnapshotFinder(client).FindAsync(layout, record, desired.Recovery, cancellationToken);
         podsFound = [.. podsFound.Select(pod => RestoreCorrection.Apply(pod, pods, layout, snapshot))];
-        var found = new ObservedCluster
+        var observed = new ObservedCluster
         {
             Now = clock.GetUtcNow(),
             Record = record,
             HasFinalizer = layout.Cluster.HasFinalizer(Names.Finalizer),
-            Pods = [.. podsFound.Select(pod => memory.Crashes.Count(pod, clock.GetUtcNow()))],
+            Pods = [.. podsFound.Select(pod => state.Crashes.Count(pod, clock.GetUtcNow()))],
             Volumes = volumesFound,
             Members = members,
-            Answers = CountObservations(reports, memory),
-            Alarms = await AlarmsAsync(endpoints, reports, stop),
-            CanVolumesGrow = mustGrow && (await objects.CanGrowAsync(ClassOf(volumes), stop) ?? true),
-            ResizeRefusal = memory.ResizeRefusal(wanted.VolumeBytes, clock),
+            Answers = CountObservations(reports, state),
+            Alarms = await AlarmsAsync(endpoints, reports, cancellationToken),
+            CanVolumesGrow = mustGrow && (await objects.CanGrowAsync(ClassOf(volumes), cancellationToken) ?? true),
+            ResizeRefusal = state.ResizeRefusal(desired.VolumeBytes, clock),
             Source = source?.Observed,
-            LeaderMoveFailures = memory.LeaderMoveFailures,
-            CompactionFailure = memory.CompactionFailure,
+            LeaderMoveFailures = state.LeaderMoveFailures,
+            CompactionFailure = state.CompactionFailure,
             SnapshotProblem = problem,
-            IsLastMemberPinned = memory.LastMember.IsPinned,
-            UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, wanted, record, stop),
+            IsLastMemberPinned = state.LastMember.IsPinned,
+            UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, desired, record, cancellationToken),
         };
-        return new Observation(pods, volumes, endpoints, await AddOnDemandAsync(layout, wanted, found, pods, stop))
+        return new Observation(
+            pods, volumes, endpoints, await AddOnDemandAsync(layout, desired, observed, pods, cancellationToken))
         {
             Snapshot = snapshot,
             CertificatesEndAt = certificates.EndsAt,
@@ -86,9 +85,16 @@ public sealed class ClusterObserver(
             AuthorityLoss = certificates.Loss,
             ConnectionFailures = _failures,
             IsAuthEnabled = denial is null ? reports.Min(report => report.IsAuthEnabled) : true,
-            Denial = denial is null ? null : memory.Access.OnDenied(layout, certificates.Trust, denial),
+            Denial = denial is null ? null : state.Access.OnDenied(layout, certificates.Trust, denial),
         };
     }
+
+    private static ObservedVolume[] ReadAll(
+        List<V1PersistentVolumeClaim> claims, ClusterLayout layout, HashSet<string> stranded) =>
+    [
+        .. claims.Select(claim => Read(claim, layout))
+            .Select(volume => stranded.Contains(volume.Member) ? volume with { IsLost = true } : volume),
+    ];
 
     internal static ObservedVolume Read(V1PersistentVolumeClaim claim, ClusterLayout layout) =>
         RestoredState.Add(ObservedStateReader.Read(claim, MemberOf(claim), layout.Uid), claim, layout);
@@ -97,10 +103,10 @@ public sealed class ClusterObserver(
     /// to another cluster's member, whose member list would make ours appear removed.</summary>
     /// <param name="clusterId">0 if not yet known.</param>
     private async Task<(MemberReport[] Reports, string? Denial)> AskAsync(
-        IReadOnlyList<MemberEndpoint> endpoints, ulong clusterId, CancellationToken stop)
+        IReadOnlyList<MemberEndpoint> endpoints, ulong clusterId, CancellationToken cancellationToken)
     {
         (MemberReport? Report, string? Denial)[] answers =
-            await Task.WhenAll(endpoints.Select(each => AskAsync(each, stop)));
+            await Task.WhenAll(endpoints.Select(each => AskAsync(each, cancellationToken)));
         MemberReport[] reports =
         [
             .. answers.Select(each => each.Report).OfType<MemberReport>()
@@ -112,11 +118,12 @@ public sealed class ClusterObserver(
         return (reports, denials.FirstOrDefault(each => each is not null));
     }
 
-    private async Task<(MemberReport? Report, string? Denial)> AskAsync(MemberEndpoint member, CancellationToken stop)
+    private async Task<(MemberReport? Report, string? Denial)> AskAsync(
+        MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
         {
-            return (await calls.AskAsync(member, cause => _failures[member.Member] = cause, stop), null);
+            return (await calls.AskAsync(member, cause => _failures[member.Member] = cause, cancellationToken), null);
         }
         catch (MemberCallException denied)
         {
@@ -126,19 +133,28 @@ public sealed class ClusterObserver(
 
     /// <summary>Adds the facts that only some plans need.</summary>
     private async Task<ObservedCluster> AddOnDemandAsync(
-        ClusterLayout layout, DesiredCluster wanted, ObservedCluster found, List<V1Pod> pods, CancellationToken stop)
+        ClusterLayout layout,
+        DesiredCluster desired,
+        ObservedCluster observed,
+        List<V1Pod> pods,
+        CancellationToken cancellationToken)
     {
-        found = found with { IsSnapshotRunning = await IsSnapshotRunningAsync(layout, wanted, found, stop) };
-        return await PlacementReader.AddAsync(layout, new PlanContext(wanted, found), pods, zones.Schedulable, stop);
+        observed = observed with
+        {
+            IsSnapshotRunning = await IsSnapshotRunningAsync(layout, desired, observed, cancellationToken),
+        };
+        return await PlacementReader.AddAsync(
+            layout, new PlanContext(desired, observed), pods, zones.Schedulable, cancellationToken);
     }
 
     /// <summary>Checked only when a defragmentation is due, because nothing else waits for snapshots.</summary>
     private async Task<bool> IsSnapshotRunningAsync(
-        ClusterLayout layout, DesiredCluster wanted, ObservedCluster found, CancellationToken stop)
+        ClusterLayout layout, DesiredCluster desired, ObservedCluster observed, CancellationToken cancellationToken)
     {
-        if (MaintenanceRules.DueMember(new PlanContext(wanted, found)) is null)
+        if (MaintenanceRules.DueMember(new PlanContext(desired, observed)) is null)
             return false;
-        IList<V1KvSnapshot> snapshots = await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: stop);
+        IList<V1KvSnapshot> snapshots =
+            await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: cancellationToken);
         return snapshots.Any(each => each.Spec.Cluster == layout.Name &&
             each.Status?.Phase is SnapshotReport.Running or SnapshotReport.Verifying);
     }
@@ -149,7 +165,7 @@ public sealed class ClusterObserver(
         List<V1Pod> pods,
         List<V1PersistentVolumeClaim> volumes,
         StartDelays starts,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         var found = new List<ObservedPod>();
         var stranded = new HashSet<string>();
@@ -158,18 +174,18 @@ public sealed class ClusterObserver(
             ObservedPod read = ObservedStateReader.Read(pod, pod.Name(), layout.Uid) with
             {
                 Node = pod.Spec.NodeName ?? "",
-                Zone = await zones.OfAsync(pod, stop),
+                Zone = await zones.OfAsync(pod, cancellationToken),
             };
             read = RestoredState.Add(read, pod, layout);
             if (read.Inspection is null && PeerAdmission.IsRolledOut(layout) && PeerAdmission.IsMissingIn(layout, pod))
                 read = read with { Template = $"{read.Template}-any-peer" }; // makes the pod outdated
             V1PersistentVolumeClaim? claim =
                 volumes.Find(each => each.Name() == ClusterLayout.VolumeNameOf(pod.Name()));
-            read = await UnboundVolumes.ExplainAsync(read, claim, client, stop);
-            read = await starts.ExplainAsync(read, pod, client, clock.GetUtcNow(), stop);
+            read = await UnboundVolumes.ExplainAsync(read, claim, client, cancellationToken);
+            read = await starts.ExplainAsync(read, pod, client, clock.GetUtcNow(), cancellationToken);
             (bool? isStranded, DateTimeOffset? downSince) =
-                await new StrandedVolumes(client, clock).FindAsync(read, pod, claim, stop);
-            downSince ??= await new NodeHealth(client, clock).DownSinceAsync(read, pod, stop);
+                await new StrandedVolumes(client, clock).FindAsync(read, pod, claim, cancellationToken);
+            downSince ??= await new NodeHealth(client, clock).DownSinceAsync(read, pod, cancellationToken);
             read = read with { NodeDownSince = downSince };
             if (isStranded == true)
                 stranded.Add(read.Member);
@@ -186,17 +202,17 @@ public sealed class ClusterObserver(
     /// that cluster's labels.</summary>
     private async Task AddCopiesAsync(
         ClusterLayout layout,
-        DesiredCluster wanted,
+        DesiredCluster desired,
         ClusterRecord record,
         List<V1PersistentVolumeClaim> volumes,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         // Without a choice in the spec, the cached pass plans an action, so a live pass follows.
-        bool mustLook = objects is LiveObjects || wanted.TakesCopies || wanted.ResumeFrom != 0;
-        if (!mustLook || wanted.IsDeleting || record is not { ClusterId: 0, Members: [], Recovery: null })
+        bool mustLook = objects is LiveObjects || desired.TakesCopies || desired.ResumeFrom != 0;
+        if (!mustLook || desired.IsDeleting || record is not { ClusterId: 0, Members: [], Recovery: null })
             return;
         IList<V1PersistentVolumeClaim> all =
-            await client.ListAsync<V1PersistentVolumeClaim>(layout.Namespace, cancellationToken: stop);
+            await client.ListAsync<V1PersistentVolumeClaim>(layout.Namespace, cancellationToken: cancellationToken);
         volumes.AddRange(all.Where(claim => layout.IsMemberClaim(claim.Name()) &&
             claim.GetLabel(Names.Cluster) != layout.Name &&
             (claim.GetAnnotation(Names.InitializedFor) is not null ||
@@ -209,31 +225,36 @@ public sealed class ClusterObserver(
         ClusterRecord record,
         List<V1Pod> pods,
         List<V1PersistentVolumeClaim> volumes,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         foreach (MemberRecord member in record.Members)
         {
             string claimName = ClusterLayout.VolumeNameOf(member.Name);
             bool hasVolume = volumes.Any(claim => claim.Name() == claimName);
             if (!hasVolume)
-                AddFound(volumes, await client.GetAsync<V1PersistentVolumeClaim>(claimName, layout.Namespace, stop));
+            {
+                AddFound(
+                    volumes,
+                    await client.GetAsync<V1PersistentVolumeClaim>(claimName, layout.Namespace, cancellationToken));
+            }
+
             if (pods.All(pod => pod.Name() != member.Name))
-                AddFound(pods, await client.GetAsync<V1Pod>(member.Name, layout.Namespace, stop));
+                AddFound(pods, await client.GetAsync<V1Pod>(member.Name, layout.Namespace, cancellationToken));
         }
     }
 
-    private static void AddFound<TEntity>(List<TEntity> to, TEntity? found)
+    private static void AddFound<TEntity>(List<TEntity> to, TEntity? existing)
         where TEntity : class
     {
-        if (found is not null)
-            to.Add(found);
+        if (existing is not null)
+            to.Add(existing);
     }
 
     private async Task<List<MemberEndpoint>> EndpointsAsync(
         ClusterLayout layout, IEnumerable<V1Pod> pods, TlsCredentials? trust, ClusterAccess access,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
-        await access.RefreshAsync(client, layout, clock.GetUtcNow(), stop);
+        await access.RefreshAsync(client, layout, clock.GetUtcNow(), cancellationToken);
         if (layout.HasClientTls && trust is null)
             return []; // members cannot be queried without certificates
 
@@ -275,7 +296,7 @@ public sealed class ClusterObserver(
     private async Task<IReadOnlyList<ObservedAlarm>> AlarmsAsync(
         IEnumerable<MemberEndpoint> endpoints,
         MemberReport[] reports,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         // Listing alarms writes a Raft entry, so do it only if a member reports an alarm.
         MemberReport? serving = reports.FirstOrDefault(report => report.Members is not null);
@@ -283,17 +304,17 @@ public sealed class ClusterObserver(
             return [];
 
         MemberEndpoint endpoint = endpoints.First(each => each.Member == serving.Answer.Member);
-        return await calls.ListAlarmsAsync(endpoint, stop);
+        return await calls.ListAlarmsAsync(endpoint, cancellationToken);
     }
 
-    private ObservedMemberStatus[] CountObservations(MemberReport[] reports, ReconcileState memory)
+    private ObservedMemberStatus[] CountObservations(MemberReport[] reports, ReconcileState state)
     {
         ulong furthest = reports.Length == 0 ? 0 : reports.Max(report => report.Answer.RaftIndex);
         return
         [
             .. reports.Select(report => report.Answer with
             {
-                CaughtUpObservations = memory.CountCaughtUp(
+                CaughtUpObservations = state.CountCaughtUp(
                     report.Answer.Id,
                     report.Answer.LeaderId != 0 && furthest <= report.Answer.AppliedIndex + PlanContext.LagMax,
                     clock),

@@ -25,10 +25,10 @@ public sealed class ClusterReconciler(
     OperatorDefaults defaults,
     TimeProvider clock)
 {
-    private readonly ConcurrentDictionary<string, ReconcileState> _memories = new();
+    private readonly ConcurrentDictionary<string, ReconcileState> _states = new();
     private readonly LiveObjects _live = new(client);
-    private readonly ClusterExecutor _hands = new(client, calls);
-    private readonly SharedObjectsReconciler _keeper = new(client);
+    private readonly ClusterExecutor _executor = new(client, calls);
+    private readonly SharedObjectsReconciler _sharedObjects = new(client);
     private readonly AuthorityKeeper _authority = new(client, cached);
     private readonly ClaimKeeper _claims = new(client);
     private readonly NodeZones _zones = new(client, clock);
@@ -46,25 +46,25 @@ public sealed class ClusterReconciler(
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     /// <exception cref="MemberCallException">The cluster rejected a call; retry later.</exception>
-    public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken stop)
+    public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
     {
-        V1KvCluster? cluster = await cached.FindAsync(@namespace, name, stop);
+        V1KvCluster? cluster = await cached.FindAsync(@namespace, name, cancellationToken);
         if (cluster is null)
         {
-            _memories.TryRemove($"{@namespace}/{name}", out _);
+            _states.TryRemove($"{@namespace}/{name}", out _);
             return null;
         }
 
         // A new cluster must not resume from volumes that are about to be deleted.
         if (Deletions?.IsPending(cluster) == true)
             return Times.Recheck;
-        ClusterAction action = await PassAsync(cached, cluster, stop);
+        ClusterAction action = await PassAsync(cached, cluster, cancellationToken);
         if (!action.IsPassive && cached is not LiveObjects)
         {
-            V1KvCluster? live = await _live.FindAsync(@namespace, name, stop);
+            V1KvCluster? live = await _live.FindAsync(@namespace, name, cancellationToken);
             if (live is null || live.Uid() != cluster.Uid())
                 return null; // The watch has yet to report the deletion.
-            action = await PassAsync(_live, live, stop);
+            action = await PassAsync(_live, live, cancellationToken);
         }
 
         return action switch
@@ -76,48 +76,52 @@ public sealed class ClusterReconciler(
         };
     }
 
-    private async Task<ClusterAction> PassAsync(IClusterObjects objects, V1KvCluster cluster, CancellationToken stop)
+    private async Task<ClusterAction> PassAsync(
+        IClusterObjects objects, V1KvCluster cluster, CancellationToken cancellationToken)
     {
         bool mayAct = objects is LiveObjects;
         bool needsFinalizer =
-            Deletions is null || await Deletions.NeedsFinalizersAsync(cluster.Namespace() ?? "", stop);
+            Deletions is null || await Deletions.NeedsFinalizersAsync(cluster.Namespace() ?? "", cancellationToken);
         if (!needsFinalizer && cluster.HasFinalizer(Names.Finalizer) && cluster.DeletionTimestamp() is null)
-            cluster = await DropFinalizerAsync(cluster, stop);
+            cluster = await DropFinalizerAsync(cluster, cancellationToken);
 
         if (cluster.Status?.ObservedUid is { } writtenFor && writtenFor != cluster.Uid())
-            cluster = await DiscardStatusAsync(cluster, stop);
+            cluster = await DiscardStatusAsync(cluster, cancellationToken);
 
-        ReconcileState memory = MemoryOf(cluster);
+        ReconcileState state = MemoryOf(cluster);
         var layout = new ClusterLayout(cluster, defaults);
-        DesiredCluster wanted = DesiredStateReader.Read(layout, Times) with { NeedsFinalizer = needsFinalizer };
+        DesiredCluster desired = DesiredStateReader.Read(layout, Times) with { NeedsFinalizer = needsFinalizer };
         (ClusterAction? obstacle, ClusterCertificates? certificates) =
-            await PrepareAsync(objects, layout, wanted, memory, stop);
+            await PrepareAsync(objects, layout, desired, state, cancellationToken);
         var observer = new ClusterObserver(objects, client, calls, _zones, clock);
-        Observation seen = await observer.ObserveAsync(
-            layout, wanted, memory, certificates ?? ClusterCertificates.None, stop);
+        Observation observation = await observer.ObserveAsync(
+            layout, desired, state, certificates ?? ClusterCertificates.None, cancellationToken);
 
         // Members that deny the operator access are not down, so this time must not count towards their replacement.
-        bool isLockedOut = AccessReport.IsLockedOut(wanted, seen);
-        ClusterRecord record = isLockedOut ? seen.Observed.Record : RecordTimers.Refresh(wanted, seen.Observed);
-        ObservedCluster found = seen.Observed with { Record = record };
-        Step step = AccessReport.Add(PlanStep(wanted, found, obstacle, certificates is null), seen, isLockedOut);
-        step = step with { AdoptionDelay = memory.Adoption.Observe(new PlanContext(wanted, found), step) };
+        bool isLockedOut = AccessReport.IsLockedOut(desired, observation);
+        ClusterRecord record = isLockedOut
+            ? observation.Observed.Record
+            : RecordTimers.Refresh(desired, observation.Observed);
+        ObservedCluster observed = observation.Observed with { Record = record };
+        Step step =
+            AccessReport.Add(PlanStep(desired, observed, obstacle, certificates is null), observation, isLockedOut);
+        step = step with { AdoptionDelay = state.Adoption.Observe(new PlanContext(desired, observed), step) };
 
         if (!step.Action.IsPassive && !mayAct)
             return step.Action;
 
-        record = step.Action.RecordIntent(record, found.Now);
-        return await ActAsync(layout, seen with { Observed = found }, record, memory, step, stop);
+        record = step.Action.RecordIntent(record, observed.Now);
+        return await ActAsync(layout, observation with { Observed = observed }, record, state, step, cancellationToken);
     }
 
     /// <summary>Earlier versions of the operator put the finalizer on every cluster.</summary>
-    private async Task<V1KvCluster> DropFinalizerAsync(V1KvCluster cluster, CancellationToken stop)
+    private async Task<V1KvCluster> DropFinalizerAsync(V1KvCluster cluster, CancellationToken cancellationToken)
     {
         V1KvCluster changed = KubernetesJson.Clone(cluster);
         changed.Metadata.Finalizers!.Remove(Names.Finalizer);
         try
         {
-            return await client.PatchAsync(cluster, changed, stop);
+            return await client.PatchAsync(cluster, changed, cancellationToken);
         }
         catch (KubernetesException refused) when (IsRefusal(refused))
         {
@@ -127,68 +131,68 @@ public sealed class ClusterReconciler(
 
     /// <summary>A status that was restored with its object describes the original. It is rebuilt from the claims.
     /// </summary>
-    private Task<V1KvCluster> DiscardStatusAsync(V1KvCluster cluster, CancellationToken stop)
+    private Task<V1KvCluster> DiscardStatusAsync(V1KvCluster cluster, CancellationToken cancellationToken)
     {
         V1KvCluster changed = KubernetesJson.Clone(cluster);
         changed.Status = new KvClusterStatus { ObservedUid = cluster.Uid() };
-        return client.PatchStatusAsync(cluster, changed, stop);
+        return client.PatchStatusAsync(cluster, changed, cancellationToken);
     }
 
     /// <summary>Saves the intent in the status, then carries out the action.</summary>
     private async Task<ClusterAction> ActAsync(
         ClusterLayout layout,
-        Observation seen,
+        Observation observation,
         ClusterRecord record,
-        ReconcileState memory,
+        ReconcileState state,
         Step step,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         // If the API server rejected this action last time, retry it before reporting it. Otherwise the status would
         // alternate between in progress and blocked.
         bool isOfObject = step.Action is ClusterAction.CreatePod or ClusterAction.CreateVolume
             or ClusterAction.TakeSnapshot or ClusterAction.RestartPod or ClusterAction.InspectVolume;
-        bool wasRefused = (isOfObject && memory.Refused == step.Action) ||
-            (step.Action is ClusterAction.GrowVolume grow && memory.RefusedResize?.Bytes == grow.Bytes);
+        bool wasRefused = (isOfObject && state.Refused == step.Action) ||
+            (step.Action is ClusterAction.GrowVolume grow && state.RefusedResize?.Bytes == grow.Bytes);
         if (!wasRefused)
         {
-            layout = await ReportAsync(layout, seen, record, step, stop);
-            PublishEvent(layout.Cluster, memory, step);
+            layout = await ReportAsync(layout, observation, record, step, cancellationToken);
+            PublishEvent(layout.Cluster, state, step);
         }
 
         try
         {
             if (!step.Action.IsPassive)
             {
-                await _hands.DoAsync(layout, seen, memory, step.Action, stop);
-                memory.Adoption.Refusal = null;
+                await _executor.DoAsync(layout, observation, state, step.Action, cancellationToken);
+                state.Adoption.Refusal = null;
                 ReconcileSpan.AddEvent(EventReasons.Of(step.Action), EventText.Of(step.Action));
-                ClusterRecord concluded = step.Action.RecordResult(record, seen.Observed.Now);
+                ClusterRecord concluded = step.Action.RecordResult(record, observation.Observed.Now);
                 if (!ReferenceEquals(concluded, record))
-                    await ReportAsync(layout, seen, concluded, step, stop);
+                    await ReportAsync(layout, observation, concluded, step, cancellationToken);
             }
 
-            memory.Refused = null;
+            state.Refused = null;
             if (step.Action is ClusterAction.GrowVolume)
-                memory.RefusedResize = null;
+                state.RefusedResize = null;
             return step.Action;
         }
         catch (MemberCallException refused)
         {
-            memory.Adoption.Refusal = refused.Message;
+            state.Adoption.Refusal = refused.Message;
             throw;
         }
         catch (KubernetesException refused) when (IsRefusal(refused) && step.Action is ClusterAction.GrowVolume resize)
         {
             // The plan reports this error once it has nothing else to do.
-            memory.RefusedResize = (resize.Bytes, refused.Status.Message ?? "", clock.GetTimestamp());
+            state.RefusedResize = (resize.Bytes, refused.Status.Message ?? "", clock.GetTimestamp());
             return step.Action;
         }
         catch (KubernetesException refused) when (IsRefusal(refused))
         {
-            memory.Refused = step.Action;
+            state.Refused = step.Action;
             step = BlockedBy(step.Desired, BlockOf(refused));
-            layout = await ReportAsync(layout, seen, record, step, stop);
-            PublishEvent(layout.Cluster, memory, step);
+            layout = await ReportAsync(layout, observation, record, step, cancellationToken);
+            PublishEvent(layout.Cluster, state, step);
             return step.Action;
         }
     }
@@ -203,35 +207,36 @@ public sealed class ClusterReconciler(
         refused.IsForbidden || refused.IsServerFault ? Obstacle.NotAllowed : Obstacle.InvalidSpec,
         $"The API server rejected an object of this cluster: {refused.Status.Message}");
 
-    private static Step BlockedBy(DesiredCluster wanted, ClusterAction obstacle) => obstacle switch
+    private static Step BlockedBy(DesiredCluster desired, ClusterAction obstacle) => obstacle switch
     {
         ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec } =>
-            new Step(wanted with { Problem = obstacle.Why }, ProgressReason.InvalidSpec, obstacle),
-        ClusterAction.Wait => new Step(wanted, ProgressReason.Forming, obstacle),
-        _ => new Step(wanted, ProgressReason.ForeignObject, obstacle),
+            new Step(desired with { Problem = obstacle.Why }, ProgressReason.InvalidSpec, obstacle),
+        ClusterAction.Wait => new Step(desired, ProgressReason.Forming, obstacle),
+        _ => new Step(desired, ProgressReason.ForeignObject, obstacle),
     };
 
     /// <summary>Plans the next step. A problem with a Service or certificate blocks a new cluster. An existing cluster
     /// is still maintained, and the problem is reported when there is nothing else to do.</summary>
     /// <param name="isBlind">Whether missing certificates prevented querying the members. If so, that problem is
     /// reported instead of a wait.</param>
-    private static Step PlanStep(DesiredCluster wanted, ObservedCluster found, ClusterAction? obstacle, bool isBlind)
+    private static Step PlanStep(
+        DesiredCluster desired, ObservedCluster observed, ClusterAction? obstacle, bool isBlind)
     {
-        if (obstacle is not null && found.Record.ClusterId == 0)
-            return BlockedBy(wanted, obstacle);
-        (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(wanted, found);
+        if (obstacle is not null && observed.Record.ClusterId == 0)
+            return BlockedBy(desired, obstacle);
+        (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(desired, observed);
         if (obstacle is null)
-            return new Step(wanted, rule.Reason, action);
+            return new Step(desired, rule.Reason, action);
 
-        Step blocked = BlockedBy(wanted, obstacle);
+        Step blocked = BlockedBy(desired, obstacle);
         bool isIdle = action is ClusterAction.Nothing || (isBlind && action.IsPassive);
         return isIdle
             ? blocked
             : new Step(blocked.Desired, rule.Reason, action) { Beside = obstacle as ClusterAction.Blocked };
     }
 
-    private static bool IsTouched(DesiredCluster wanted) =>
-        wanted is { IsDeleting: false, IsPaused: false, Problem: null };
+    private static bool IsTouched(DesiredCluster desired) =>
+        desired is { IsDeleting: false, IsPaused: false, Problem: null };
 
     /// <summary>Reconciles Services and certificates before anything that needs them.</summary>
     /// <returns>The problem that blocks them, if any, and the certificates, or null if none are available for querying
@@ -239,22 +244,24 @@ public sealed class ClusterReconciler(
     private async Task<(ClusterAction? Obstacle, ClusterCertificates? Certificates)> PrepareAsync(
         IClusterObjects objects,
         ClusterLayout layout,
-        DesiredCluster wanted,
-        ReconcileState memory,
-        CancellationToken stop)
+        DesiredCluster desired,
+        ReconcileState state,
+        CancellationToken cancellationToken)
     {
-        if (wanted.IsDeleting)
+        if (desired.IsDeleting)
             return (null, ClusterCertificates.None); // members are not queried during deletion
 
         ClusterCertificates? certificates = null;
         async Task ReadTrustAsync(bool mayChange) =>
-            certificates = await trust.PrepareAsync(layout, mayChange, stop);
-        bool isTouched = IsTouched(wanted);
-        await _claims.KeepAsync(objects, layout, memory, stop);
+            certificates = await trust.PrepareAsync(layout, mayChange, cancellationToken);
+        bool isTouched = IsTouched(desired);
+        await _claims.KeepAsync(objects, layout, state, cancellationToken);
         if (isTouched)
-            await _authority.KeepAsync(layout, memory, stop);
+            await _authority.KeepAsync(layout, state, cancellationToken);
         ClusterAction? ofTrust = await ObstacleOfAsync(
-            layout, () => isTouched ? AdoptingAsync(layout, () => ReadTrustAsync(true), stop) : ReadTrustAsync(false));
+            layout, () => isTouched
+                ? AdoptingAsync(layout, () => ReadTrustAsync(true), cancellationToken)
+                : ReadTrustAsync(false));
         if (!isTouched)
             return (null, certificates);
 
@@ -262,21 +269,22 @@ public sealed class ClusterReconciler(
         if (ofTrust is not null)
             await ObstacleOfAsync(layout, () => ReadTrustAsync(mayChange: false));
         int voters = layout.Cluster.Status?.Members?.Count(member => member.Role is "Leader" or "Voter") ?? 0;
-        Task KeepObjectsAsync() => _keeper.KeepAsync(objects, layout, memory, voters, stop);
-        ClusterAction? ofObjects = await ObstacleOfAsync(layout, () => AdoptingAsync(layout, KeepObjectsAsync, stop));
+        Task KeepObjectsAsync() => _sharedObjects.KeepAsync(objects, layout, state, voters, cancellationToken);
+        ClusterAction? ofObjects =
+            await ObstacleOfAsync(layout, () => AdoptingAsync(layout, KeepObjectsAsync, cancellationToken));
         return (ofTrust ?? ofObjects, certificates);
     }
 
     /// <summary>Runs a preparation step. If restored objects are in its way, adopts them and runs it again.</summary>
-    private async Task AdoptingAsync(ClusterLayout layout, Func<Task> prepare, CancellationToken stop)
+    private async Task AdoptingAsync(ClusterLayout layout, Func<Task> prepare, CancellationToken cancellationToken)
     {
         try
         {
             await prepare();
         }
-        catch (ObstacleException found) when (found.Obstacle == Obstacle.ForeignObject)
+        catch (ObstacleException obstacle) when (obstacle.Obstacle == Obstacle.ForeignObject)
         {
-            IReadOnlyList<string> adopted = await new RestoredObjects(client).AdoptAsync(layout, stop);
+            IReadOnlyList<string> adopted = await new RestoredObjects(client).AdoptAsync(layout, cancellationToken);
             if (adopted.Count == 0)
                 throw;
             string text = $"Adopted restored objects: {string.Join(", ", adopted)}.";
@@ -293,9 +301,9 @@ public sealed class ClusterReconciler(
             await prepare();
             return null;
         }
-        catch (ObstacleException found)
+        catch (ObstacleException obstacle)
         {
-            return new ClusterAction.Blocked(found.Obstacle, found.Message);
+            return new ClusterAction.Blocked(obstacle.Obstacle, obstacle.Message);
         }
         catch (CertificatePendingException pending)
         {
@@ -311,15 +319,19 @@ public sealed class ClusterReconciler(
     /// <summary>Writes the status if it changed. It contains the intent, so it must be written before the action. A
     /// write conflict ends this reconcile.</summary>
     private async Task<ClusterLayout> ReportAsync(
-        ClusterLayout layout, Observation seen, ClusterRecord record, Step step, CancellationToken stop)
+        ClusterLayout layout,
+        Observation observation,
+        ClusterRecord record,
+        Step step,
+        CancellationToken cancellationToken)
     {
-        KvClusterStatus status = StatusReport.Make(layout, seen, record, step);
+        KvClusterStatus status = StatusReport.Make(layout, observation, record, step);
         if (StatusReport.AreEqual(layout.Cluster.Status, status))
             return layout;
 
         V1KvCluster changed = KubernetesJson.Clone(layout.Cluster);
         changed.Status = status;
-        V1KvCluster written = await client.PatchStatusAsync(layout.Cluster, changed, stop);
+        V1KvCluster written = await client.PatchStatusAsync(layout.Cluster, changed, cancellationToken);
         if (status.AuthorityRotation != layout.Cluster.Status?.AuthorityRotation)
         {
             string text = status.AuthorityRotation ?? "The CA rotation is complete. The old CA is no longer trusted.";
@@ -335,15 +347,15 @@ public sealed class ClusterReconciler(
     private static string? OpenMessageOf(KvClusterStatus? status) =>
         status?.Conditions?.FirstOrDefault(each => each is { Type: "Open", Status: "True" })?.Message;
 
-    private void PublishEvent(V1KvCluster cluster, ReconcileState memory, Step step)
+    private void PublishEvent(V1KvCluster cluster, ReconcileState state, Step step)
     {
         bool isSilent = step.Action is ClusterAction.Nothing or ClusterAction.Wait;
         string reason = EventReasons.Of(step.Action);
         string text = EventText.Of(step.Action);
-        if (isSilent || memory.LastEvent == (reason, text))
+        if (isSilent || state.LastEvent == (reason, text))
             return;
 
-        memory.LastEvent = (reason, text);
+        state.LastEvent = (reason, text);
         if (EventReasons.IsRoutine(step.Action))
             events.LogStep(cluster, reason, text);
         else
@@ -351,15 +363,15 @@ public sealed class ClusterReconciler(
     }
 
     private TimeSpan PauseBeforeNext(string key, ClusterAction.Wait wait) =>
-        _memories.TryGetValue(key, out ReconcileState? memory)
-            ? memory.PauseBeforeNext(wait.Why, wait.Recheck)
+        _states.TryGetValue(key, out ReconcileState? state)
+            ? state.PauseBeforeNext(wait.Why, wait.Recheck)
             : wait.Recheck;
 
     /// <summary>A KvCluster that is recreated under the same name starts with fresh state.</summary>
     private ReconcileState MemoryOf(V1KvCluster cluster)
     {
         string key = $"{cluster.Namespace()}/{cluster.Name()}";
-        return _memories.AddOrUpdate(
+        return _states.AddOrUpdate(
             key,
             _ => new ReconcileState { Uid = cluster.Uid() },
             (_, known) => known.Uid == cluster.Uid() ? known : new ReconcileState { Uid = cluster.Uid() });

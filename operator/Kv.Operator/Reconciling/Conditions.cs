@@ -17,37 +17,38 @@ public static class Conditions
     ];
 
     public static void Write(
-        ClusterLayout layout, PlanContext scene, Step step, Exposure exposure, KvClusterStatus status)
+        ClusterLayout layout, PlanContext context, Step step, Exposure exposure, KvClusterStatus status)
     {
-        var writer = new Writer(layout.Cluster.Generation() ?? 0, scene.Now, status.Conditions ?? []);
+        var writer = new Writer(layout.Cluster.Generation() ?? 0, context.Now, status.Conditions ?? []);
         var blocked = step.Action as ClusterAction.Blocked;
-        bool isDone = step.Action is ClusterAction.Nothing && !scene.Desired.IsPaused;
+        bool isDone = step.Action is ClusterAction.Nothing && !context.Desired.IsPaused;
 
-        writer.Set("SpecValid", scene.Desired.Problem is null, scene.Desired.Problem is null ? "Valid" : "InvalidSpec",
-            scene.Desired.Problem ?? "");
-        writer.Set("Paused", scene.Desired.IsPaused, scene.Desired.IsPaused ? "Paused" : "NotPaused", "");
-        Available(writer, scene, step);
+        writer.Set(
+            "SpecValid", context.Desired.Problem is null, context.Desired.Problem is null ? "Valid" : "InvalidSpec",
+            context.Desired.Problem ?? "");
+        writer.Set("Paused", context.Desired.IsPaused, context.Desired.IsPaused ? "Paused" : "NotPaused", "");
+        Available(writer, context, step);
         string reason = blocked?.Obstacle.ToString() ?? step.Reason.ToString();
         writer.Set("Ready", isDone, isDone ? nameof(ProgressReason.AllAsWanted) : reason, isDone ? "" : step.Message);
-        bool isMoving = !isDone && blocked is null && !scene.Desired.IsPaused;
+        bool isMoving = !isDone && blocked is null && !context.Desired.IsPaused;
         writer.Set("Progressing", isMoving, reason, step.Message);
-        Degraded(writer, scene, blocked ?? step.Beside, step.AdoptionDelay);
-        Updated(writer, scene);
-        Storage(writer, scene);
-        Adoption(writer, scene);
-        if (FaultTolerance.Of(scene, status) is { } tolerance)
+        Degraded(writer, context, blocked ?? step.Beside, step.AdoptionDelay);
+        Updated(writer, context);
+        Storage(writer, context);
+        Adoption(writer, context);
+        if (FaultTolerance.Of(context, status) is { } tolerance)
             writer.Set(FaultTolerance.ConditionType, tolerance.IsTolerant, tolerance.Reason, tolerance.Message);
         writer.Set(Exposure.ConditionType, exposure.IsOpen, exposure.Reason, exposure.Message);
         status.Conditions = ConditionList.Replace(
             status.Conditions,
             condition => OwnTypes.Contains(condition.Type),
-            DeploymentTools.Adapt(writer.Written, step, status.Conditions, scene.Now));
+            DeploymentTools.Adapt(writer.Written, step, status.Conditions, context.Now));
     }
 
-    private static void Available(Writer writer, PlanContext scene, Step step)
+    private static void Available(Writer writer, PlanContext context, Step step)
     {
-        Quorum quorum = scene.Quorum;
-        if (quorum.Holds || (step.IsLockedOut && scene.HasFormed))
+        Quorum quorum = context.Quorum;
+        if (quorum.Holds || (step.IsLockedOut && context.HasFormed))
         {
             // The message has no counts, so that membership changes do not rewrite a condition that stays true.
             writer.Set("Available", true, "QuorumServes", "A quorum of voters is healthy.");
@@ -55,14 +56,14 @@ public static class Conditions
         }
 
         // A cluster being recovered from a snapshot was available before, so report an outage rather than Forming.
-        string reason = !scene.HasFormed && scene.Observed.Record.Recovery is null
+        string reason = !context.HasFormed && context.Observed.Record.Recovery is null
             ? "Forming"
             : step.Action is ClusterAction.Blocked { Obstacle: Obstacle.DataLost } ? "DataLost" : "QuorumLost";
         writer.Set("Available", false, reason, step.Message);
     }
 
     private static void Degraded(
-        Writer writer, PlanContext scene, ClusterAction.Blocked? blocked, string? adoptionDelay)
+        Writer writer, PlanContext context, ClusterAction.Blocked? blocked, string? adoptionDelay)
     {
         if (blocked is not null && blocked.Obstacle != Obstacle.InvalidSpec)
         {
@@ -71,13 +72,13 @@ public static class Conditions
         }
 
         MemberContext? troubled =
-            scene.Members.FirstOrDefault(member => member.Pod is { Trouble: not PodProblem.None });
-        MemberContext? silent = scene.Ready.FirstOrDefault(member => !member.IsHealthy);
+            context.Members.FirstOrDefault(member => member.Pod is { Trouble: not PodProblem.None });
+        MemberContext? silent = context.Ready.FirstOrDefault(member => !member.IsHealthy);
         if (troubled is not null)
             writer.Set("Degraded", true, $"Pod{troubled.Pod!.Trouble}", NotRunning(troubled.Pod));
         else if (silent is not null)
             writer.Set("Degraded", true, "MemberDown", $"{silent.Name} is unhealthy. Check its pod and its log.");
-        else if (scene.IsReplacing)
+        else if (context.IsReplacing)
             writer.Set("Degraded", true, "MemberReplacing", "A member has failed. Its replacement does not vote yet.");
         else if (adoptionDelay is not null)
             writer.Set("Degraded", true, "AdoptionDelayed", adoptionDelay);
@@ -87,43 +88,43 @@ public static class Conditions
 
     private static string NotRunning(ObservedPod pod) => $"Pod {pod.Member} is not running: {pod.ProblemText}";
 
-    private static void Updated(Writer writer, PlanContext scene)
+    private static void Updated(Writer writer, PlanContext context)
     {
-        string[] outdated = [.. scene.Members.Where(member => member.IsOutdated).Select(member => member.Name)];
+        string[] outdated = [.. context.Members.Where(member => member.IsOutdated).Select(member => member.Name)];
         writer.Set("MembersUpdated", outdated.Length == 0, outdated.Length == 0 ? "AllUpdated" : "Outdated",
             outdated.Length == 0 ? "" : $"These members still have outdated settings: {string.Join(", ", outdated)}.");
     }
 
-    private static void Storage(Writer writer, PlanContext scene)
+    private static void Storage(Writer writer, PlanContext context)
     {
-        MemberContext? small = scene.Ready.FirstOrDefault(member =>
-            member.Volume is { } volume && volume.RequestedBytes < scene.Desired.VolumeBytes);
-        MemberContext? growing = scene.Ready.FirstOrDefault(member =>
-            member.Volume is { } volume && VolumeRules.IsGrowing(scene, volume));
-        string? oversized = VolumeRules.DescribeOversized(scene);
-        MemberContext? lost = scene.Ready.FirstOrDefault(member => !member.HasData);
+        MemberContext? small = context.Ready.FirstOrDefault(member =>
+            member.Volume is { } volume && volume.RequestedBytes < context.Desired.VolumeBytes);
+        MemberContext? growing = context.Ready.FirstOrDefault(member =>
+            member.Volume is { } volume && VolumeRules.IsGrowing(context, volume));
+        string? oversized = VolumeRules.DescribeOversized(context);
+        MemberContext? lost = context.Ready.FirstOrDefault(member => !member.HasData);
         if (lost is not null)
             writer.Set("StorageReady", false, "VolumeLost", $"The volume of {lost.Name} is lost or being deleted.");
-        else if (small is not null && !scene.Observed.CanVolumesGrow)
+        else if (small is not null && !context.Observed.CanVolumesGrow)
             writer.Set("StorageReady", false, "CannotGrow", "The storage class does not allow volume expansion.");
         else if (small is not null || growing is not null)
             writer.Set("StorageReady", false, "Growing", (growing?.Volume!.ProblemText ?? "").Trim());
-        else if (oversized is not null && scene.Desired.Problem is null)
+        else if (oversized is not null && context.Desired.Problem is null)
             writer.Set("StorageReady", false, "CannotShrink", oversized);
         else
             writer.Set("StorageReady", true, "AllBound", "");
     }
 
-    private static void Adoption(Writer writer, PlanContext scene)
+    private static void Adoption(Writer writer, PlanContext context)
     {
-        if (!scene.Desired.Adopts)
+        if (!context.Desired.Adopts)
             return;
-        string phase = AdoptionReport.PhaseOf(scene);
+        string phase = AdoptionReport.PhaseOf(context);
         string text = phase == "AwaitingFinalize"
             ? "All new members have joined. " +
                 "To remove the original etcd members, set spec.bootstrap.fromEtcd.finalize to true."
             : "";
-        writer.Set("Adopted", !scene.IsAdopting, phase, text);
+        writer.Set("Adopted", !context.IsAdopting, phase, text);
     }
 
     private sealed class Writer(long generation, DateTimeOffset now, IList<V1Condition> before)

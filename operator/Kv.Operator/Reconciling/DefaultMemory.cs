@@ -26,24 +26,24 @@ internal sealed class DefaultMemory(IKubernetesClient client)
     private const long QuotaFactor = 2;
 
     /// <summary>Whether to mark a new claim: it is the first of a new cluster, or the others are marked.</summary>
-    public static bool AppliesTo(ClusterLayout layout, ObservedCluster found) =>
-        found.Volumes.Any(volume => volume is { IsOurs: true, HasDefaultMemory: true }) ||
-        (found.Record is { ClusterId: 0, Recovery: null } && layout.Spec.Bootstrap?.FromEtcd is null);
+    public static bool AppliesTo(ClusterLayout layout, ObservedCluster observed) =>
+        observed.Volumes.Any(volume => volume is { IsOurs: true, HasDefaultMemory: true }) ||
+        (observed.Record is { ClusterId: 0, Recovery: null } && layout.Spec.Bootstrap?.FromEtcd is null);
 
     /// <summary>Returns the pod to create. Dry runs show the namespace's defaults and restrictions.</summary>
     public async Task<V1Pod> AddAsync(
-        V1Pod pod, ClusterLayout layout, IEnumerable<ObservedVolume> volumes, CancellationToken stop)
+        V1Pod pod, ClusterLayout layout, IEnumerable<ObservedVolume> volumes, CancellationToken cancellationToken)
     {
         string member = pod.GetLabel(Names.Member);
         if (HasMemory(pod) || !volumes.Any(volume => volume.Member == member && volume.HasDefaultMemory))
             return pod;
 
-        (V1Pod? plain, bool isOverQuota) = await DryRunAsync(pod, stop);
+        (V1Pod? plain, bool isOverQuota) = await DryRunAsync(pod, cancellationToken);
         if (isOverQuota || (plain is not null && HasMemory(plain)))
             return pod;
 
         V1Pod limited = WithMemory(pod, BaseMebibytes + (QuotaFactor * (layout.QuotaBytes >> 20)));
-        (V1Pod? admitted, isOverQuota) = await DryRunAsync(limited, stop);
+        (V1Pod? admitted, isOverQuota) = await DryRunAsync(limited, cancellationToken);
 
         // If a quota requires a limit, the pod may fit once the pod that it replaces is deleted.
         return admitted is not null || (plain is null && isOverQuota) ? limited : pod;
@@ -66,12 +66,12 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         return copy;
     }
 
-    private async Task<(V1Pod? Admitted, bool IsOverQuota)> DryRunAsync(V1Pod pod, CancellationToken stop)
+    private async Task<(V1Pod? Admitted, bool IsOverQuota)> DryRunAsync(V1Pod pod, CancellationToken cancellationToken)
     {
         try
         {
             var options = new WriteOptions { DryRun = true, FieldManager = Names.FieldManager };
-            return (await client.CreateAsync(pod, options, stop), false);
+            return (await client.CreateAsync(pod, options, cancellationToken), false);
         }
         catch (KubernetesException refused) when (
             refused.IsForbidden || refused.IsInvalid || refused.IsAlreadyExists ||

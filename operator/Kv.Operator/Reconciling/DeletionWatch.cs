@@ -38,14 +38,14 @@ public sealed class DeletionWatch(
     /// <summary>An operator that may not read CRDs and namespaces cannot verify a deletion afterwards, so it needs
     /// finalizers. The answer never changes back to true, because an uninstall revokes the permissions one by one.
     /// </summary>
-    public async Task<bool> NeedsFinalizersAsync(string @namespace, CancellationToken stop)
+    public async Task<bool> NeedsFinalizersAsync(string @namespace, CancellationToken cancellationToken)
     {
         if (_canVerify || clock.GetUtcNow().UtcTicks < Volatile.Read(ref _nextAccessCheckTicks))
             return !_canVerify;
         try
         {
-            await client.GetAsync<V1CustomResourceDefinition>(SnapshotDefinition, cancellationToken: stop);
-            await client.GetAsync<V1Namespace>(@namespace, cancellationToken: stop);
+            await client.GetAsync<V1CustomResourceDefinition>(SnapshotDefinition, cancellationToken: cancellationToken);
+            await client.GetAsync<V1Namespace>(@namespace, cancellationToken: cancellationToken);
             _canVerify = true;
         }
         catch (KubernetesException refused) when (refused.IsForbidden)
@@ -78,7 +78,7 @@ public sealed class DeletionWatch(
         _pending.Any(each => each.Value.Entity is TEntity old && ObjectKey.Of(old) == ObjectKey.Of(successor));
 
     /// <summary>Makes one attempt at each cleanup that is due. Calls must not overlap.</summary>
-    public async Task AdvanceAsync(CancellationToken stop)
+    public async Task AdvanceAsync(CancellationToken cancellationToken)
     {
         foreach ((string uid, Deletion deletion) in _pending.ToArray().OrderBy(each => each.Key))
         {
@@ -90,7 +90,7 @@ public sealed class DeletionWatch(
             bool isDone = false;
             try
             {
-                isDone = await CleanAsync(deletion, stop);
+                isDone = await CleanAsync(deletion, cancellationToken);
                 deletion.DueAt = now + Recheck;
             }
             catch (KubernetesException refused)
@@ -106,34 +106,39 @@ public sealed class DeletionWatch(
         }
     }
 
-    private async Task<bool> CleanAsync(Deletion deletion, CancellationToken stop)
+    private async Task<bool> CleanAsync(Deletion deletion, CancellationToken cancellationToken)
     {
         if (deletion.Entity is V1KvSnapshot snapshot)
-            return await Snapshots.StartAsync(snapshot, await FindDoubtAsync(deletion, SnapshotDefinition, stop), stop);
+        {
+            return await Snapshots.StartAsync(
+                snapshot, await FindDoubtAsync(deletion, SnapshotDefinition, cancellationToken), cancellationToken);
+        }
 
         var cluster = (V1KvCluster)deletion.Entity;
         string? reasonToKeep = cluster.Spec.Storage.Retention.WhenDeleted == VolumeRetention.Retain
             ? "spec.storage.retention.whenDeleted is Retain"
-            : await FindDoubtAsync(deletion, ClusterDefinition, stop);
-        return await _clusters.AdvanceAsync(new ClusterLayout(cluster, defaults), reasonToKeep, stop);
+            : await FindDoubtAsync(deletion, ClusterDefinition, cancellationToken);
+        return await _clusters.AdvanceAsync(new ClusterLayout(cluster, defaults), reasonToKeep, cancellationToken);
     }
 
     /// <returns>Null if the deletion was certainly aimed at the object itself.</returns>
-    private async Task<string?> FindDoubtAsync(Deletion deletion, string definition, CancellationToken stop)
+    private async Task<string?> FindDoubtAsync(
+        Deletion deletion, string definition, CancellationToken cancellationToken)
     {
         if (deletion.WasMissed)
             return "the operator did not see the deletion, so the policy may have changed before it";
-        if (!await HasOutlivedAsync<V1CustomResourceDefinition>(definition, deletion, stop))
+        if (!await HasOutlivedAsync<V1CustomResourceDefinition>(definition, deletion, cancellationToken))
             return $"the CRD {definition} was deleted";
-        return await HasOutlivedAsync<V1Namespace>(deletion.Entity.Namespace() ?? "", deletion, stop)
+        return await HasOutlivedAsync<V1Namespace>(deletion.Entity.Namespace() ?? "", deletion, cancellationToken)
             ? null
             : "the namespace was deleted";
     }
 
     // A CRD or namespace that is younger than the object was deleted and created again.
-    private async Task<bool> HasOutlivedAsync<TParent>(string name, Deletion deletion, CancellationToken stop)
+    private async Task<bool> HasOutlivedAsync<TParent>(
+        string name, Deletion deletion, CancellationToken cancellationToken)
         where TParent : class, k8s.IKubernetesObject<V1ObjectMeta> =>
-        await client.GetAsync<TParent>(name, cancellationToken: stop) is { } parent &&
+        await client.GetAsync<TParent>(name, cancellationToken: cancellationToken) is { } parent &&
         parent.DeletionTimestamp() is null && parent.CreationTimestamp() <= deletion.Entity.CreationTimestamp();
 
     private sealed record Deletion(k8s.IKubernetesObject<V1ObjectMeta> Entity, bool WasMissed)

@@ -30,22 +30,22 @@ public sealed record Exposure(bool IsOpen, string Reason, string Message)
     private static readonly Exposure CredentialsRequired = new(
         false, nameof(CredentialsRequired), "The client port and the peer port require credentials.");
 
-    public static Exposure Of(ClusterLayout layout, Observation seen)
+    public static Exposure Of(ClusterLayout layout, Observation observation)
     {
-        V1Pod[] pods = [.. seen.Pods.Where(pod => pod.GetAnnotation(Names.ClusterUid) == layout.Uid)];
+        V1Pod[] pods = [.. observation.Pods.Where(pod => pod.GetAnnotation(Names.ClusterUid) == layout.Uid)];
         NetworkPolicySpec? policy = layout.Spec.NetworkPolicy is { Enabled: true } enabled ? enabled : null;
         bool checksCertificates = layout.Spec.Tls?.Client is { RequireClientCertificate: true } &&
             pods.All(pod => MemberPod.HasFlag(pod, NodeFlags.RequireClientCertificate));
 
         // An outage says nothing about authentication, and must not cause a warning.
         V1Condition? before = layout.Cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == ConditionType);
-        if (!checksCertificates && seen.IsAuthEnabled is null && before is not null &&
+        if (!checksCertificates && observation.IsAuthEnabled is null && before is not null &&
             before.ObservedGeneration == layout.Cluster.Generation())
         {
             return new Exposure(before.Status == "True", before.Reason ?? "", before.Message ?? "");
         }
 
-        bool checksClients = checksCertificates || seen.IsAuthEnabled == true;
+        bool checksClients = checksCertificates || observation.IsAuthEnabled == true;
         if (!checksClients && policy?.ClientsFrom is null)
             return ClientPortOpen;
         if (!layout.HasPeerTls)

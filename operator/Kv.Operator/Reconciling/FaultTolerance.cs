@@ -17,21 +17,21 @@ public sealed record FaultTolerance(bool IsTolerant, string Reason, string Messa
     internal bool IsCrowded => !IsTolerant && Reason != TooFewMembers;
 
     /// <returns>Null if the placement is not known.</returns>
-    public static FaultTolerance? Of(PlanContext scene, KvClusterStatus? before)
+    public static FaultTolerance? Of(PlanContext context, KvClusterStatus? before)
     {
-        if (!scene.HasFormed || scene.IsAdopting)
+        if (!context.HasFormed || context.IsAdopting)
             return null;
         MemberContext[] voters =
-            [.. scene.Members.Where(member => member.IsVoter || member.Record.Phase == MemberPhase.Ready)];
+            [.. context.Members.Where(member => member.IsVoter || member.Record.Phase == MemberPhase.Ready)];
         if (voters.Length < 3)
-            return new FaultTolerance(false, TooFewMembers, DescribeTooFew(scene));
+            return new FaultTolerance(false, TooFewMembers, DescribeTooFew(context));
 
         if (FindCrowd(voters, place => place.Node) is { } node)
-            return Crowded(scene, "SharedNode", $"the node {node.Key}", node);
+            return Crowded(context, "SharedNode", $"the node {node.Key}", node);
         if (FindCrowd(voters, place => place.Zone) is { } zone)
         {
             bool isOnly = voters.All(member => member.Place is not { } place || place.Zone == zone.Key);
-            return Crowded(scene, isOnly ? "SingleZone" : "SharedZone", $"the zone {zone.Key}", zone);
+            return Crowded(context, isOnly ? "SingleZone" : "SharedZone", $"the zone {zone.Key}", zone);
         }
 
         if (voters.All(member => member.Place is not null))
@@ -52,28 +52,28 @@ public sealed record FaultTolerance(bool IsTolerant, string Reason, string Messa
         .FirstOrDefault(domain => domain.Key.Length > 0 && domain.Count() > Placement.ToleratedOf(voters.Length));
 
     private static FaultTolerance Crowded(
-        PlanContext scene, string reason, string domain, IEnumerable<string> members) => new(
+        PlanContext context, string reason, string domain, IEnumerable<string> members) => new(
             false,
             reason,
             $"The loss of {domain} would cost the quorum, because it runs {string.Join(", ", members)}. " +
-            DescribeNextStep(scene));
+            DescribeNextStep(context));
 
-    private static string DescribeNextStep(PlanContext scene)
+    private static string DescribeNextStep(PlanContext context)
     {
-        if (scene.Members.FirstOrDefault(member => member.IsMoving) is { } moving)
+        if (context.Members.FirstOrDefault(member => member.IsMoving) is { } moving)
             return $"The operator is moving {moving.Name}.";
-        if (scene.Desired is { SpreadsOverNodes: false, SpreadsOverZones: false })
+        if (context.Desired is { SpreadsOverNodes: false, SpreadsOverZones: false })
             return "The operator moves no member, because spec.scheduling sets an affinity or turns spreading off.";
-        if (scene.Observed.UsableNodes is null)
+        if (context.Observed.UsableNodes is null)
             return "The operator moves no member, because it cannot list the nodes.";
-        if (Placement.Of(scene)?.BestToMove() is null)
+        if (Placement.Of(context)?.BestToMove() is null)
             return "No available node that spec.scheduling allows would end this risk.";
-        return PlacementRules.NextMoveAt(scene) is { } time
+        return PlacementRules.NextMoveAt(context) is { } time
             ? $"The operator moves a member after {time:u}, once all members are healthy."
             : "The operator will move a member.";
     }
 
-    private static string DescribeTooFew(PlanContext scene) => scene.Observed.IsLastMemberPinned
+    private static string DescribeTooFew(PlanContext context) => context.Observed.IsLastMemberPinned
         ? "The only member's data would be lost with its node, so the PodDisruptionBudget blocks its eviction. " +
             "To drain the node, set spec.replicas to 3."
         : "A cluster with fewer than three voters needs all of them for a quorum.";

@@ -7,12 +7,12 @@ namespace Kv.Operator.Reconciling;
 /// </summary>
 public interface IClusterObjects
 {
-    Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken stop);
+    Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken);
 
-    Task<IReadOnlyList<V1Pod>> PodsOfAsync(string @namespace, string cluster, CancellationToken stop);
+    Task<IReadOnlyList<V1Pod>> PodsOfAsync(string @namespace, string cluster, CancellationToken cancellationToken);
 
     Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
-        string @namespace, string cluster, CancellationToken stop);
+        string @namespace, string cluster, CancellationToken cancellationToken);
 
     /// <summary>Whether the operator's Service with this name is known to be missing.</summary>
     bool IsServiceGone(string @namespace, string name);
@@ -22,5 +22,5 @@ public interface IClusterObjects
 
     /// <summary>Whether a storage class allows volume expansion; null if it does not exist or reading it is forbidden.
     /// </summary>
-    Task<bool?> CanGrowAsync(string? storageClass, CancellationToken stop);
+    Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken);
 }

@@ -15,15 +15,23 @@ public sealed class LastMemberGuard
     public bool IsPinned { get; private set; }
 
     public async Task RefreshAsync(
-        IClusterObjects objects, IKubernetesClient client, ClusterLayout layout, int voters, CancellationToken stop)
+        IClusterObjects objects,
+        IKubernetesClient client,
+        ClusterLayout layout,
+        int voters,
+        CancellationToken cancellationToken)
     {
         bool isPinned = false;
         if (Math.Max(voters, layout.Spec.Replicas) == 1 && layout.Spec.Disruption is not { Enabled: false })
         {
-            foreach (V1PersistentVolumeClaim claim in await objects.VolumesOfAsync(layout.Namespace, layout.Name, stop))
+            foreach (V1PersistentVolumeClaim claim in await objects.VolumesOfAsync(
+                layout.Namespace, layout.Name, cancellationToken))
             {
                 if (claim.GetAnnotation(Names.ClusterUid) == layout.Uid && claim.GetLabel(Names.Retained) is null)
-                    isPinned |= claim.DeletionTimestamp() is not null || await IsLocalAsync(client, claim, stop);
+                {
+                    isPinned |= claim.DeletionTimestamp() is not null
+                        || await IsLocalAsync(client, claim, cancellationToken);
+                }
             }
         }
 
@@ -31,7 +39,7 @@ public sealed class LastMemberGuard
     }
 
     private async Task<bool> IsLocalAsync(
-        IKubernetesClient client, V1PersistentVolumeClaim claim, CancellationToken stop)
+        IKubernetesClient client, V1PersistentVolumeClaim claim, CancellationToken cancellationToken)
     {
         if (claim.Spec.VolumeName is not { Length: > 0 } name)
             return false;
@@ -39,7 +47,8 @@ public sealed class LastMemberGuard
             return isLocal;
         try
         {
-            V1PersistentVolume? volume = await client.GetAsync<V1PersistentVolume>(name, cancellationToken: stop);
+            V1PersistentVolume? volume =
+                await client.GetAsync<V1PersistentVolume>(name, cancellationToken: cancellationToken);
             return _isLocal[name] = StrandedVolumes.IsLocal(volume, claim);
         }
         catch (KubernetesException refused) when (refused.IsForbidden)

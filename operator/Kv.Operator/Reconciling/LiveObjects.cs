@@ -9,30 +9,31 @@ public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
 {
     private const string DefaultClass = "storageclass.kubernetes.io/is-default-class";
 
-    public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken stop) =>
-        client.GetAsync<V1KvCluster>(name, @namespace, stop);
+    public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken) =>
+        client.GetAsync<V1KvCluster>(name, @namespace, cancellationToken);
 
-    public async Task<IReadOnlyList<V1Pod>> PodsOfAsync(string @namespace, string cluster, CancellationToken stop) =>
-        [.. await client.ListAsync<V1Pod>(@namespace, SelectorOf(cluster), stop)];
+    public async Task<IReadOnlyList<V1Pod>> PodsOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+        [.. await client.ListAsync<V1Pod>(@namespace, SelectorOf(cluster), cancellationToken)];
 
     public async Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
-        string @namespace, string cluster, CancellationToken stop) =>
-        [.. await client.ListAsync<V1PersistentVolumeClaim>(@namespace, SelectorOf(cluster), stop)];
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+        [.. await client.ListAsync<V1PersistentVolumeClaim>(@namespace, SelectorOf(cluster), cancellationToken)];
 
     /// <summary>Always false here; the cached implementation detects deletions through its watch.</summary>
     public bool IsServiceGone(string @namespace, string name) => false;
 
     public bool IsBudgetGone(string @namespace, string name) => false;
 
-    public async Task<bool?> CanGrowAsync(string? storageClass, CancellationToken stop)
+    public async Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken)
     {
         try
         {
-            V1StorageClass? found = storageClass is null
-                ? (await client.ListAsync<V1StorageClass>(cancellationToken: stop))
+            V1StorageClass? existing = storageClass is null
+                ? (await client.ListAsync<V1StorageClass>(cancellationToken: cancellationToken))
                     .FirstOrDefault(each => each.GetAnnotation(DefaultClass) == "true")
-                : await client.GetAsync<V1StorageClass>(storageClass, cancellationToken: stop);
-            return found is null ? null : found.AllowVolumeExpansion == true;
+                : await client.GetAsync<V1StorageClass>(storageClass, cancellationToken: cancellationToken);
+            return existing is null ? null : existing.AllowVolumeExpansion == true;
         }
         catch (KubernetesException refused) when (refused.IsForbidden)
         {

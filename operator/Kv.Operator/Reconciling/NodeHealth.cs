@@ -14,23 +14,24 @@ internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
             ? ObservedStateReader.TimeOf(down.LastTransitionTime)
             : null;
 
-    public async Task<DateTimeOffset?> DownSinceAsync(ObservedPod found, V1Pod pod, CancellationToken stop)
+    public async Task<DateTimeOffset?> DownSinceAsync(
+        ObservedPod observed, V1Pod pod, CancellationToken cancellationToken)
     {
-        if (found is { Node: "" } or { IsTerminating: false, ReadySince: not null })
+        if (observed is { Node: "" } or { IsTerminating: false, ReadySince: not null })
             return null;
-        if (await FindAsync(found.Node, stop) is { } node)
+        if (await FindAsync(observed.Node, cancellationToken) is { } node)
             return DownSince(node);
 
         // Without a Node to read, the only sign is a pod that outlives its grace period.
         DateTimeOffset due = ObservedStateReader.TimeOf(pod.DeletionTimestamp());
-        return found.IsTerminating && clock.GetUtcNow() - due >= TerminationSlack ? due : null;
+        return observed.IsTerminating && clock.GetUtcNow() - due >= TerminationSlack ? due : null;
     }
 
-    private async Task<V1Node?> FindAsync(string name, CancellationToken stop)
+    private async Task<V1Node?> FindAsync(string name, CancellationToken cancellationToken)
     {
         try
         {
-            return await client.GetAsync<V1Node>(name, cancellationToken: stop);
+            return await client.GetAsync<V1Node>(name, cancellationToken: cancellationToken);
         }
         catch (KubernetesException refused) when (refused.IsForbidden)
         {

@@ -19,27 +19,27 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
     internal SchedulableNodes Schedulable { get; } = new(client, clock);
 
     /// <summary>Empty if the zone is unknown or the pod is not scheduled yet.</summary>
-    public async Task<string> OfAsync(V1Pod pod, CancellationToken stop)
+    public async Task<string> OfAsync(V1Pod pod, CancellationToken cancellationToken)
     {
-        if (pod.GetLabel(ZoneLabel) is { } told)
-            return told;
+        if (pod.GetLabel(ZoneLabel) is { } reported)
+            return reported;
         if (string.IsNullOrEmpty(pod.Spec.NodeName))
             return "";
         if (_known.TryGetValue(pod.Spec.NodeName, out Known? known) && clock.GetElapsedTime(known.At) < KeptFor)
             return known.Zone;
 
-        string zone = await AskAsync(pod.Spec.NodeName, stop);
+        string zone = await AskAsync(pod.Spec.NodeName, cancellationToken);
         if (_known.Count >= NodesMax)
             _known.Clear();
         _known[pod.Spec.NodeName] = new Known(zone, clock.GetTimestamp());
         return zone;
     }
 
-    private async Task<string> AskAsync(string node, CancellationToken stop)
+    private async Task<string> AskAsync(string node, CancellationToken cancellationToken)
     {
         try
         {
-            V1Node? found = await client.GetAsync<V1Node>(node, cancellationToken: stop);
+            V1Node? found = await client.GetAsync<V1Node>(node, cancellationToken: cancellationToken);
             return found?.GetLabel(ZoneLabel) ?? "";
         }
         catch (KubernetesException refused) when (refused.IsForbidden)

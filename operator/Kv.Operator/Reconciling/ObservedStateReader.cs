@@ -24,7 +24,7 @@ public static class ObservedStateReader
 
     public static ObservedPod Read(V1Pod pod, string member, string clusterUid)
     {
-        (PodProblem trouble, string text) = TroubleOf(pod);
+        (PodProblem problem, string text) = TroubleOf(pod);
         return new ObservedPod(member, pod.Uid(), pod.ResourceVersion() ?? "")
         {
             IsOurs = pod.GetAnnotation(Names.ClusterUid) == clusterUid,
@@ -39,11 +39,11 @@ public static class ObservedStateReader
             IsOpenToClients = pod.GetLabel(Names.Serving) == "true",
             Crashes = NodeOf(pod)?.RestartCount ?? 0,
             HasExternalFault = ReadySince(pod) is null &&
-                (trouble is PodProblem.InitFailing or PodProblem.ImageMissing || HasExternalFault(pod)),
+                (problem is PodProblem.InitFailing or PodProblem.ImageMissing || HasExternalFault(pod)),
             AwaitsStart = ReadySince(pod) is null && AwaitsStart(NodeOf(pod)),
             StartedAt = NodeOf(pod) is { RestartCount: 0, State.Running.StartedAt: { } at } ? TimeOf(at) : null,
             ReportsBadData = ReportsBadData(NodeOf(pod)),
-            Trouble = trouble,
+            Trouble = problem,
             ProblemText = text,
         };
     }

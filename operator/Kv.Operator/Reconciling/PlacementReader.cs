@@ -14,33 +14,33 @@ internal static class PlacementReader
 
     public static async Task<ObservedCluster> AddAsync(
         ClusterLayout layout,
-        PlanContext scene,
+        PlanContext context,
         IEnumerable<V1Pod> pods,
         SchedulableNodes nodes,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
-        ObservedCluster found = scene.Observed;
-        bool isInQuestion = scene.Desired is { SpreadsOverNodes: true } or { SpreadsOverZones: true } &&
-            FaultTolerance.Of(scene, layout.Cluster.Status) is { IsCrowded: true };
+        ObservedCluster observed = context.Observed;
+        bool isInQuestion = context.Desired is { SpreadsOverNodes: true } or { SpreadsOverZones: true } &&
+            FaultTolerance.Of(context, layout.Cluster.Status) is { IsCrowded: true };
 
         // A running pod also has the selectors and tolerations that admission adds.
         V1Pod? sample = pods.FirstOrDefault(pod =>
-            scene.Ready.Any(member => member.Name == pod.Name() && member.IsUpdated));
+            context.Ready.Any(member => member.Name == pod.Name() && member.IsUpdated));
         if (!isInQuestion || sample is null)
-            return found;
+            return observed;
 
         V1Condition? reported = FaultTolerance.ConditionOf(layout.Cluster.Status);
-        TimeSpan ageMax = scene.Desired.Times.MoveAfter < Stale ? scene.Desired.Times.MoveAfter + Fresh : Stale;
-        found = found with
+        TimeSpan ageMax = context.Desired.Times.MoveAfter < Stale ? context.Desired.Times.MoveAfter + Fresh : Stale;
+        observed = observed with
         {
             AtRiskSince = reported?.Status == "False" ? ObservedStateReader.TimeOf(reported.LastTransitionTime) : null,
-            UsableNodes = await nodes.ForAsync(sample.Spec, ageMax, stop),
+            UsableNodes = await nodes.ForAsync(sample.Spec, ageMax, cancellationToken),
         };
 
         // An old list is good enough to do nothing, but a move that fails is not retried for hours.
-        (_, ClusterAction next) = ClusterPlan.Explain(scene.Desired, found);
+        (_, ClusterAction next) = ClusterPlan.Explain(context.Desired, observed);
         return next is ClusterAction.EnterPhase { Cause: ReplacementCause.Placement }
-            ? found with { UsableNodes = await nodes.ForAsync(sample.Spec, Fresh, stop) }
-            : found;
+            ? observed with { UsableNodes = await nodes.ForAsync(sample.Spec, Fresh, cancellationToken) }
+            : observed;
     }
 }

@@ -12,7 +12,7 @@ namespace Kv.Operator.Reconciling;
 internal sealed class RestoredObjects(IKubernetesClient client)
 {
     /// <returns>The kinds and names of the adopted objects.</returns>
-    public async Task<IReadOnlyList<string>> AdoptAsync(ClusterLayout layout, CancellationToken stop)
+    public async Task<IReadOnlyList<string>> AdoptAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         string[] leaves =
         [
@@ -30,11 +30,11 @@ internal sealed class RestoredObjects(IKubernetesClient client)
         // The Services come last. While one is not adopted, the next pass repeats all of this.
         return
         [
-            .. await AdoptAsync<V1Secret>(layout, layout.Spec.Tls is null ? [] : secrets, stop),
-            .. await AdoptAsync<V1Certificate>(layout, hasCertificates ? leaves : [], stop),
-            .. await AdoptAsync<V1PodDisruptionBudget>(layout, [layout.Name], stop),
-            .. await AdoptAsync<V1NetworkPolicy>(layout, [layout.Name], stop),
-            .. await AdoptAsync<V1Service>(layout, [layout.PeerService, layout.ClientService], stop),
+            .. await AdoptAsync<V1Secret>(layout, layout.Spec.Tls is null ? [] : secrets, cancellationToken),
+            .. await AdoptAsync<V1Certificate>(layout, hasCertificates ? leaves : [], cancellationToken),
+            .. await AdoptAsync<V1PodDisruptionBudget>(layout, [layout.Name], cancellationToken),
+            .. await AdoptAsync<V1NetworkPolicy>(layout, [layout.Name], cancellationToken),
+            .. await AdoptAsync<V1Service>(layout, [layout.PeerService, layout.ClientService], cancellationToken),
         ];
     }
 
@@ -45,7 +45,8 @@ internal sealed class RestoredObjects(IKubernetesClient client)
         entity.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference()];
     }
 
-    private async Task<List<string>> AdoptAsync<TEntity>(ClusterLayout layout, string[] names, CancellationToken stop)
+    private async Task<List<string>> AdoptAsync<TEntity>(
+        ClusterLayout layout, string[] names, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         var adopted = new List<string>();
@@ -53,7 +54,7 @@ internal sealed class RestoredObjects(IKubernetesClient client)
         {
             bool isAdopted = false;
             await client.ModifyAsync<TEntity>(
-                name, layout.Namespace, entity => isAdopted = TryAdopt(layout, entity), stop);
+                name, layout.Namespace, entity => isAdopted = TryAdopt(layout, entity), cancellationToken);
             if (isAdopted)
                 adopted.Add($"{EntityKind.Of<TEntity>().Kind} {name}");
         }

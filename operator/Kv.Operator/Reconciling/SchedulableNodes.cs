@@ -14,11 +14,12 @@ internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider cl
     private volatile Listing? _last;
 
     /// <returns>Null if the nodes cannot be listed.</returns>
-    public async Task<IReadOnlyList<Place>?> ForAsync(V1PodSpec pod, TimeSpan ageMax, CancellationToken stop)
+    public async Task<IReadOnlyList<Place>?> ForAsync(
+        V1PodSpec pod, TimeSpan ageMax, CancellationToken cancellationToken)
     {
         Listing? listing = _last;
         if (listing is null || clock.GetElapsedTime(listing.At) >= ageMax)
-            _last = listing = new Listing(await ListAsync(stop), clock.GetTimestamp());
+            _last = listing = new Listing(await ListAsync(cancellationToken), clock.GetTimestamp());
         return listing.Nodes?.Where(node => Accepts(node, pod)).Select(node => node.Place).ToArray();
     }
 
@@ -33,7 +34,7 @@ internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider cl
         (string.IsNullOrEmpty(toleration.Key) || toleration.Key == taint.Key) &&
         (toleration.OperatorProperty == "Exists" || (toleration.Value ?? "") == (taint.Value ?? ""));
 
-    private async Task<List<Node>?> ListAsync(CancellationToken stop)
+    private async Task<List<Node>?> ListAsync(CancellationToken cancellationToken)
     {
         var nodes = new List<Node>();
         var options = new ListOptions { Limit = PageSize };
@@ -41,7 +42,7 @@ internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider cl
         {
             do
             {
-                KubernetesList<V1Node> page = await client.ListPageAsync<V1Node>(options, stop);
+                KubernetesList<V1Node> page = await client.ListPageAsync<V1Node>(options, cancellationToken);
                 nodes.AddRange(page.Items
                     .Where(node => node.Spec?.Unschedulable != true && NodeHealth.DownSince(node) is null)
                     .Select(Summarize));

@@ -15,29 +15,38 @@ namespace Kv.Operator.Reconciling;
 public sealed class SharedObjectsReconciler(IKubernetesClient client)
 {
     public async Task KeepAsync(
-        IClusterObjects objects, ClusterLayout layout, ReconcileState memory, int voters, CancellationToken stop)
+        IClusterObjects objects,
+        ClusterLayout layout,
+        ReconcileState state,
+        int voters,
+        CancellationToken cancellationToken)
     {
-        ForgetGone(objects, layout, memory);
+        ForgetGone(objects, layout, state);
         bool hasPolicy = layout.Spec.NetworkPolicy?.Enabled == true;
 
         // Apply the remaining objects even if one is rejected.
         ExceptionDispatchInfo?[] failures =
         [
-            await TryAsync(ApplyAsync(SharedObjects.PeerService(layout), memory, stop)),
-            await TryAsync(ApplyAsync(SharedObjects.ClientService(layout), memory, stop)),
-            await TryAsync(KeepBudgetAsync(objects, layout, memory, voters, stop)),
-            await TryAsync(ApplyOrDeleteAsync(SharedObjects.NetworkPolicy(layout), hasPolicy, memory, stop)),
+            await TryAsync(ApplyAsync(SharedObjects.PeerService(layout), state, cancellationToken)),
+            await TryAsync(ApplyAsync(SharedObjects.ClientService(layout), state, cancellationToken)),
+            await TryAsync(KeepBudgetAsync(objects, layout, state, voters, cancellationToken)),
+            await TryAsync(
+                ApplyOrDeleteAsync(SharedObjects.NetworkPolicy(layout), hasPolicy, state, cancellationToken)),
         ];
         Array.Find(failures, failure => failure is not null)?.Throw();
     }
 
     private async Task KeepBudgetAsync(
-        IClusterObjects objects, ClusterLayout layout, ReconcileState memory, int voters, CancellationToken stop)
+        IClusterObjects objects,
+        ClusterLayout layout,
+        ReconcileState state,
+        int voters,
+        CancellationToken cancellationToken)
     {
         bool hasBudget = (layout.Spec.Disruption ?? new DisruptionSpec()).Enabled;
-        await memory.LastMember.RefreshAsync(objects, client, layout, voters, stop);
+        await state.LastMember.RefreshAsync(objects, client, layout, voters, cancellationToken);
         await ApplyOrDeleteAsync(
-            SharedObjects.Budget(layout, voters, memory.LastMember.IsPinned), hasBudget, memory, stop);
+            SharedObjects.Budget(layout, voters, state.LastMember.IsPinned), hasBudget, state, cancellationToken);
     }
 
     private static async Task<ExceptionDispatchInfo?> TryAsync(Task keeping)
@@ -53,64 +62,64 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
         }
     }
 
-    private static void ForgetGone(IClusterObjects objects, ClusterLayout layout, ReconcileState memory)
+    private static void ForgetGone(IClusterObjects objects, ClusterLayout layout, ReconcileState state)
     {
         foreach (string service in new[] { layout.PeerService, layout.ClientService })
         {
             if (objects.IsServiceGone(layout.Namespace, service))
-                memory.Applied.TryRemove(KeyOf<V1Service>(service), out _);
+                state.Applied.TryRemove(KeyOf<V1Service>(service), out _);
         }
 
         string budget = KeyOf<V1PodDisruptionBudget>(layout.Name);
-        bool isGone = memory.Applied.TryGetValue(budget, out string? last) && last.Length > 0 &&
+        bool isGone = state.Applied.TryGetValue(budget, out string? last) && last.Length > 0 &&
             objects.IsBudgetGone(layout.Namespace, layout.Name);
         if (isGone)
-            memory.Applied.TryRemove(budget, out _);
+            state.Applied.TryRemove(budget, out _);
     }
 
     private async Task ApplyOrDeleteAsync<TEntity>(
-        TEntity wanted, bool isWanted, ReconcileState memory, CancellationToken stop)
+        TEntity desired, bool isWanted, ReconcileState state, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         if (isWanted)
         {
-            await ApplyAsync(wanted, memory, stop);
+            await ApplyAsync(desired, state, cancellationToken);
             return;
         }
 
-        string key = KeyOf<TEntity>(wanted.Name());
-        if (memory.Applied.TryGetValue(key, out string? last) && last.Length == 0)
+        string key = KeyOf<TEntity>(desired.Name());
+        if (state.Applied.TryGetValue(key, out string? last) && last.Length == 0)
             return;
-        TEntity? there = await client.GetAsync<TEntity>(wanted.Name(), wanted.Namespace(), stop);
-        if (there is not null && IsOurs(there, wanted))
-            await client.DeleteAsync(there, stop);
-        memory.Applied[key] = "";
+        TEntity? existing = await client.GetAsync<TEntity>(desired.Name(), desired.Namespace(), cancellationToken);
+        if (existing is not null && IsOurs(existing, desired))
+            await client.DeleteAsync(existing, cancellationToken);
+        state.Applied[key] = "";
     }
 
-    private async Task ApplyAsync<TEntity>(TEntity wanted, ReconcileState memory, CancellationToken stop)
+    private async Task ApplyAsync<TEntity>(TEntity desired, ReconcileState state, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        string key = KeyOf<TEntity>(wanted.Name());
-        string hash = Convert.ToHexString(SHA256.HashData(KubernetesJson.SerializeToUtf8Bytes(wanted)));
-        if (memory.Applied.TryGetValue(key, out string? last) && last == hash)
+        string key = KeyOf<TEntity>(desired.Name());
+        string hash = Convert.ToHexString(SHA256.HashData(KubernetesJson.SerializeToUtf8Bytes(desired)));
+        if (state.Applied.TryGetValue(key, out string? last) && last == hash)
             return;
 
-        TEntity? there = await client.GetAsync<TEntity>(wanted.Name(), wanted.Namespace(), stop);
-        if (there is not null && !IsOurs(there, wanted))
+        TEntity? existing = await client.GetAsync<TEntity>(desired.Name(), desired.Namespace(), cancellationToken);
+        if (existing is not null && !IsOurs(existing, desired))
         {
             throw new ObstacleException(
                 Obstacle.ForeignObject,
-                $"The {EntityKind.Of<TEntity>().Kind} {wanted.Name()} already exists and does not belong to this " +
+                $"The {EntityKind.Of<TEntity>().Kind} {desired.Name()} already exists and does not belong to this " +
                 "cluster. Delete it, or give the KvCluster another name.");
         }
 
-        await client.ApplyAsync(wanted, Names.FieldManager, stop);
-        memory.Applied[key] = hash;
+        await client.ApplyAsync(desired, Names.FieldManager, cancellationToken);
+        state.Applied[key] = hash;
     }
 
-    private static bool IsOurs<TEntity>(TEntity there, TEntity wanted)
+    private static bool IsOurs<TEntity>(TEntity existing, TEntity desired)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
-        there.GetAnnotation(Names.ClusterUid) == wanted.GetAnnotation(Names.ClusterUid);
+        existing.GetAnnotation(Names.ClusterUid) == desired.GetAnnotation(Names.ClusterUid);
 
     private static string KeyOf<TEntity>(string name) => $"{typeof(TEntity).Name}/{name}";
 }

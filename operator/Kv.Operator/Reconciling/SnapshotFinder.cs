@@ -13,7 +13,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
 {
     /// <returns>The source or a problem; both are null if no snapshot is needed.</returns>
     public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
-        ClusterLayout layout, ClusterRecord record, RecoveryRequest? request, CancellationToken stop)
+        ClusterLayout layout, ClusterRecord record, RecoveryRequest? request, CancellationToken cancellationToken)
     {
         string asked = request is { Problem: null } ? request.Snapshot : "";
         string recovering = record.Recovery is { Step: RecoveryStep.Clearing or RecoveryStep.Seeding } under
@@ -21,23 +21,23 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             : "";
         bool isToForm = record.ClusterId == 0;
         if (recovering.Length > 0 && isToForm)
-            return await FindAsync(layout, recovering, SnapshotSource.DefaultBump, stop);
+            return await FindAsync(layout, recovering, SnapshotSource.DefaultBump, cancellationToken);
         if (asked.Length > 0 && !isToForm)
-            return await FindAsync(layout, asked, SnapshotSource.DefaultBump, stop);
-        if (!isToForm || layout.Spec.Bootstrap?.FromSnapshot is not { } wanted)
+            return await FindAsync(layout, asked, SnapshotSource.DefaultBump, cancellationToken);
+        if (!isToForm || layout.Spec.Bootstrap?.FromSnapshot is not { } desired)
             return (null, null);
 
-        if (wanted.Name is { } name)
-            return await FindAsync(layout, name, wanted.BumpRevision, stop);
-        return wanted.Location is { } location
-            ? await CheckAsync(layout, SourceOf(location, wanted.BumpRevision), stop)
+        if (desired.Name is { } name)
+            return await FindAsync(layout, name, desired.BumpRevision, cancellationToken);
+        return desired.Location is { } location
+            ? await CheckAsync(layout, SourceOf(location, desired.BumpRevision), cancellationToken)
             : (null, "spec.bootstrap.fromSnapshot must set name or location.");
     }
 
     private async Task<(RestoreSource? Source, string? Problem)> FindAsync(
-        ClusterLayout layout, string name, long bump, CancellationToken stop)
+        ClusterLayout layout, string name, long bump, CancellationToken cancellationToken)
     {
-        V1KvSnapshot? snapshot = await client.GetAsync<V1KvSnapshot>(name, layout.Namespace, stop);
+        V1KvSnapshot? snapshot = await client.GetAsync<V1KvSnapshot>(name, layout.Namespace, cancellationToken);
         if (snapshot is null)
             return (null, $"The KvSnapshot {name} does not exist in this namespace.");
         if (snapshot.Status is not { Phase: SnapshotReport.Done, Location.Length: > 0 })
@@ -47,22 +47,22 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         }
 
         return SourceOf(snapshot, bump) is { } source
-            ? await CheckAsync(layout, source, stop)
+            ? await CheckAsync(layout, source, cancellationToken)
             : (null, $"The KvSnapshot {name} has an invalid location, {snapshot.Status.Location}.");
     }
 
     private async Task<(RestoreSource? Source, string? Problem)> CheckAsync(
-        ClusterLayout layout, RestoreSource source, CancellationToken stop)
+        ClusterLayout layout, RestoreSource source, CancellationToken cancellationToken)
     {
         if (source.ClaimName is { } claim &&
-            await client.GetAsync<V1PersistentVolumeClaim>(claim, layout.Namespace, stop) is null)
+            await client.GetAsync<V1PersistentVolumeClaim>(claim, layout.Namespace, cancellationToken) is null)
         {
             return (null, $"The snapshot's PersistentVolumeClaim {claim} does not exist.");
         }
 
         if (source.CredentialsSecret is not { } secretName)
             return (source, null);
-        V1Secret? secret = await client.GetAsync<V1Secret>(secretName, layout.Namespace, stop);
+        V1Secret? secret = await client.GetAsync<V1Secret>(secretName, layout.Namespace, cancellationToken);
         string[] missing =
         [
             .. S3Access.RequiredKeys(secret).Where(key => secret?.Data?.ContainsKey(key) != true),

@@ -20,28 +20,34 @@ public sealed class StartDelays
     private readonly List<(string Pod, string? Text, DateTimeOffset At)> _warnings = [];
 
     public async Task<ObservedPod> ExplainAsync(
-        ObservedPod found, V1Pod pod, IKubernetesClient client, DateTimeOffset now, CancellationToken stop)
+        ObservedPod observed,
+        V1Pod pod,
+        IKubernetesClient client,
+        DateTimeOffset now,
+        CancellationToken cancellationToken)
     {
         _warnings.RemoveAll(each => now - each.At >= Usual);
-        if (found is not { AwaitsStart: true, IsTerminating: false, Trouble: PodProblem.None })
-            return found;
-        if (now - found.CreatedAt < Usual)
-            return found with { ProblemText = "" };
+        if (observed is not { AwaitsStart: true, IsTerminating: false, Trouble: PodProblem.None })
+            return observed;
+        if (now - observed.CreatedAt < Usual)
+            return observed with { ProblemText = "" };
 
-        if (!_warnings.Exists(each => each.Pod == found.Uid))
-            _warnings.Add((found.Uid, await LastWarningAsync(pod, client, stop), now));
-        string? warning = _warnings.Find(each => each.Pod == found.Uid).Text;
+        if (!_warnings.Exists(each => each.Pod == observed.Uid))
+            _warnings.Add((observed.Uid, await LastWarningAsync(pod, client, cancellationToken), now));
+        string? warning = _warnings.Find(each => each.Pod == observed.Uid).Text;
 
         // A restore may take hours, and earlier warnings are outdated once it runs.
         V1ContainerStatus? step = pod.Status.InitContainerStatuses?.FirstOrDefault(each =>
             ObservedStateReader.IsNativeSidecar(pod, each) ? each.Started != true : each.State?.Terminated is null);
         if (step is { State.Running: not null } && !ObservedStateReader.IsNativeSidecar(pod, step))
-            return found with { ProblemText = $"its init container {step.Name} has not finished" };
+            return observed with { ProblemText = $"its init container {step.Name} has not finished" };
 
         string state = StateOf(pod, step);
-        return found with
+        return observed with
         {
-            Trouble = warning is not null || now - found.CreatedAt >= Stuck ? PodProblem.NotStarting : PodProblem.None,
+            Trouble = warning is not null || now - observed.CreatedAt >= Stuck
+                ? PodProblem.NotStarting
+                : PodProblem.None,
             ProblemText = warning is null ? state : $"{state}; the kubelet reports {warning}",
         };
     }
@@ -60,7 +66,8 @@ public sealed class StartDelays
         };
     }
 
-    private static async Task<string?> LastWarningAsync(V1Pod pod, IKubernetesClient client, CancellationToken stop)
+    private static async Task<string?> LastWarningAsync(
+        V1Pod pod, IKubernetesClient client, CancellationToken cancellationToken)
     {
         try
         {
@@ -69,7 +76,7 @@ public sealed class StartDelays
                 Namespace = pod.Namespace(),
                 FieldSelector = $"type=Warning,involvedObject.uid={pod.Uid()}",
             };
-            Corev1Event? last = (await client.ListPageAsync<Corev1Event>(options, stop)).Items
+            Corev1Event? last = (await client.ListPageAsync<Corev1Event>(options, cancellationToken)).Items
                 .Where(each => each.InvolvedObject.Uid == pod.Uid() && each.Reason != "FailedScheduling")
                 .MaxBy(each => each.LastTimestamp ?? each.EventTime);
             return last is null ? null : Shorten($"{last.Reason}: {last.Message}");

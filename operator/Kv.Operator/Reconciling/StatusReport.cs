@@ -10,56 +10,57 @@ namespace Kv.Operator.Reconciling;
 /// action. An unchanged status is not written.</summary>
 public static class StatusReport
 {
-    public static KvClusterStatus Make(ClusterLayout layout, Observation seen, ClusterRecord record, Step step)
+    public static KvClusterStatus Make(ClusterLayout layout, Observation observation, ClusterRecord record, Step step)
     {
         KvClusterStatus status = KubernetesJson.Clone(layout.Cluster.Status ?? new KvClusterStatus());
-        var scene = new PlanContext(step.Desired, seen.Observed with { Record = record });
+        var context = new PlanContext(step.Desired, observation.Observed with { Record = record });
         StatusRecord.Write(record, status);
         foreach (KvMemberStatus line in status.Members!)
         {
             if (step.IsLockedOut)
-                line.Healthy = AccessReport.IsReady(scene.Members.First(member => member.Name == line.Name));
+                line.Healthy = AccessReport.IsReady(context.Members.First(member => member.Name == line.Name));
             else
-                Describe(line, scene, seen);
+                Describe(line, context, observation);
         }
 
         status.ObservedGeneration = layout.Cluster.Generation();
         status.ObservedUid = layout.Uid;
-        status.ObservedAt ??= seen.Observed.Now.UtcDateTime;
-        if (seen.Observed.Volumes.Any(volume => volume.IsChosenCopy))
-            status.CopiedAt ??= seen.Observed.Now.UtcDateTime;
-        status.Replicas = scene.StayingCount;
-        status.ReadyReplicas = scene.Members.Count(
+        status.ObservedAt ??= observation.Observed.Now.UtcDateTime;
+        if (observation.Observed.Volumes.Any(volume => volume.IsChosenCopy))
+            status.CopiedAt ??= observation.Observed.Now.UtcDateTime;
+        status.Replicas = context.StayingCount;
+        status.ReadyReplicas = context.Members.Count(
             member => (member.IsHealthy || step.IsLockedOut) && member.Pod?.ReadySince is not null);
         status.Selector = string.Join(',', layout.Selector().Select(label => $"{label.Key}={label.Value}"));
-        status.Image = layout.Images.Settle(scene);
+        status.Image = layout.Images.Settle(context);
         status.Version = OldestOf(status.Members.Select(line => line.Version)) ?? status.Version;
         status.Release = ReleaseOf(status.Members);
-        status.DataVersion = OldestOf(scene.Members.Select(member => member.Answer?.DataVersion)) ?? status.DataVersion;
-        status.Upgrade = ReleaseUpgradeOf(layout, status.Image) ?? UpgradeOf(layout, scene, status.Version);
+        status.DataVersion =
+            OldestOf(context.Members.Select(member => member.Answer?.DataVersion)) ?? status.DataVersion;
+        status.Upgrade = ReleaseUpgradeOf(layout, status.Image) ?? UpgradeOf(layout, context, status.Version);
         status.DefaultQuota = step.Desired.Problem is null
-            ? QuotaOf(layout, seen, status.DefaultQuota)
+            ? QuotaOf(layout, observation, status.DefaultQuota)
             : status.DefaultQuota;
-        status.CertificatesExpireAt = seen.CertificatesEndAt?.UtcDateTime ?? status.CertificatesExpireAt;
-        if (seen.AuthorityRotation is { } rotation)
+        status.CertificatesExpireAt = observation.CertificatesEndAt?.UtcDateTime ?? status.CertificatesExpireAt;
+        if (observation.AuthorityRotation is { } rotation)
             status.AuthorityRotation = rotation.Length > 0 ? rotation : null;
-        status.Adoption = AdoptionReport.Make(scene, status.Adoption);
-        status.Leader = scene.Members.FirstOrDefault(member => member.IsLeader)?.Name;
-        status.Phase = PhaseOf(scene, step);
+        status.Adoption = AdoptionReport.Make(context, status.Adoption);
+        status.Leader = context.Members.FirstOrDefault(member => member.IsLeader)?.Name;
+        status.Phase = PhaseOf(context, step);
         status.Message = step.Message;
-        status.Operation = OperationOf(step, status.Operation, seen.Observed.Now);
-        Conditions.Write(layout, scene, step, Exposure.Of(layout, seen), status);
-        AccessConditions.Write(layout, seen, step, status);
+        status.Operation = OperationOf(step, status.Operation, observation.Observed.Now);
+        Conditions.Write(layout, context, step, Exposure.Of(layout, observation), status);
+        AccessConditions.Write(layout, observation, step, status);
         return status;
     }
 
     public static bool AreEqual(KvClusterStatus? left, KvClusterStatus right) =>
         left is not null && KubernetesJson.Serialize(left) == KubernetesJson.Serialize(right);
 
-    private static void Describe(KvMemberStatus line, PlanContext scene, Observation seen)
+    private static void Describe(KvMemberStatus line, PlanContext context, Observation observation)
     {
-        MemberContext member = scene.Members.First(member => member.Name == line.Name);
-        V1Pod? pod = seen.Pods.FirstOrDefault(pod => pod.Name() == line.Name);
+        MemberContext member = context.Members.First(member => member.Name == line.Name);
+        V1Pod? pod = observation.Pods.FirstOrDefault(pod => pod.Name() == line.Name);
         line.Id = member.Entry is { } entry ? StatusRecord.FormatId(entry.Id) : line.Id;
         line.Healthy = member.IsHealthy;
         line.Role = member switch
@@ -69,7 +70,7 @@ public static class StatusReport
             { IsLearner: true } => "Learner",
             _ => "None",
         };
-        string[] alarms = [.. AlarmsOf(member, seen)];
+        string[] alarms = [.. AlarmsOf(member, observation)];
         line.Alarms = alarms.Length > 0 ? alarms : null;
         line.Node = pod?.Spec.NodeName;
         line.Zone = member.Pod is { Zone.Length: > 0 } placed ? placed.Zone : null;
@@ -81,8 +82,8 @@ public static class StatusReport
         line.DbSizeInUse = Roughly(line.DbSizeInUse, answer.StoreInUseBytes);
     }
 
-    private static IEnumerable<string> AlarmsOf(MemberContext member, Observation seen) =>
-        seen.Observed.Alarms.Where(alarm => alarm.MemberId == member.Entry?.Id)
+    private static IEnumerable<string> AlarmsOf(MemberContext member, Observation observation) =>
+        observation.Observed.Alarms.Where(alarm => alarm.MemberId == member.Entry?.Id)
             .Select(alarm => alarm.Kind.ToString()).Distinct().Order(StringComparer.Ordinal);
 
     /// <summary>Ignores small changes, so that client writes do not cause constant status updates.</summary>
@@ -108,32 +109,32 @@ public static class StatusReport
             ? new KvUpgradeStatus { From = VersionSteps.NameOf(upgrade.From), To = upgrade.To }
             : null;
 
-    private static KvUpgradeStatus? UpgradeOf(ClusterLayout layout, PlanContext scene, string? from)
+    private static KvUpgradeStatus? UpgradeOf(ClusterLayout layout, PlanContext context, string? from)
     {
         if (layout.Images.AwaitsSnapshot)
             return new KvUpgradeStatus { From = from, To = layout.Images.Upgrade!.To };
-        bool isUnderWay = scene.Desired.Version is { } to && !Releases.IsRelease(to) &&
+        bool isUnderWay = context.Desired.Version is { } to && !Releases.IsRelease(to) &&
             VersionSteps.Parse(from) is { } oldest && oldest != to &&
-            scene.Members.Any(member => member.IsOutdated || member.Answer is null);
-        return isUnderWay ? new KvUpgradeStatus { From = from, To = scene.Desired.Version!.ToString() } : null;
+            context.Members.Any(member => member.IsOutdated || member.Answer is null);
+        return isUnderWay ? new KvUpgradeStatus { From = from, To = context.Desired.Version!.ToString() } : null;
     }
 
-    private static long? QuotaOf(ClusterLayout layout, Observation seen, long? before)
+    private static long? QuotaOf(ClusterLayout layout, Observation observation, long? before)
     {
         if (layout.Spec.Storage.Quota is not null)
             return null;
         ObservedVolume[] volumes =
-            [.. seen.Observed.Volumes.Where(volume => volume is { IsOurs: true, IsRetained: false })];
+            [.. observation.Observed.Volumes.Where(volume => volume is { IsOurs: true, IsRetained: false })];
         bool haveGrown = volumes.All(volume => volume.CapacityBytes >= layout.VolumeBytes);
         return before is null || (haveGrown && volumes.Length > 0)
             ? Math.Max(before ?? 0, ClusterLayout.DefaultQuotaOf(layout.VolumeBytes)) // volumes do not shrink
             : before;
     }
 
-    private static string PhaseOf(PlanContext scene, Step step) => (step.Action, scene) switch
+    private static string PhaseOf(PlanContext context, Step step) => (step.Action, context) switch
     {
-        _ when scene.Desired.IsDeleting => "Deleting",
-        _ when scene.Desired.IsPaused => "Paused",
+        _ when context.Desired.IsDeleting => "Deleting",
+        _ when context.Desired.IsPaused => "Paused",
         (ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec }, _) => "Invalid",
         (_, { HasFormed: false }) => "Forming",
         (_, { Quorum.Holds: false }) when !step.IsLockedOut => "Unavailable",

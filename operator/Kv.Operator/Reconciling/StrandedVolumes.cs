@@ -12,29 +12,30 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
     private const string SelectedNode = "volume.kubernetes.io/selected-node";
 
     /// <summary>A rebooting machine's Node object may disappear for a while and then return with its disk.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>Whether a pending pod's volume is permanently unreachable from all nodes; null if the operator lacks
     /// permission to check. If its nodes exist but are all down, also returns since when.</summary>
     public async Task<(bool? IsStranded, DateTimeOffset? DownSince)> FindAsync(
-        ObservedPod found, V1Pod pod, V1PersistentVolumeClaim? claim, CancellationToken stop)
+        ObservedPod observed, V1Pod pod, V1PersistentVolumeClaim? claim, CancellationToken cancellationToken)
     {
         V1PodCondition? scheduled = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
-        bool isInDoubt = found.Trouble == PodProblem.Unschedulable && claim?.Spec.VolumeName is { Length: > 0 } &&
-            scheduled?.LastTransitionTime is { } since && clock.GetUtcNow().UtcDateTime - since >= Patience;
+        bool isInDoubt = observed.Trouble == PodProblem.Unschedulable && claim?.Spec.VolumeName is { Length: > 0 } &&
+            scheduled?.LastTransitionTime is { } since && clock.GetUtcNow().UtcDateTime - since >= WaitTimeout;
         if (!isInDoubt)
             return (false, null);
 
         try
         {
             V1PersistentVolume? volume =
-                await client.GetAsync<V1PersistentVolume>(claim!.Spec.VolumeName!, cancellationToken: stop);
+                await client.GetAsync<V1PersistentVolume>(
+                    claim!.Spec.VolumeName!, cancellationToken: cancellationToken);
             V1NodeSelectorRequirement[] hosts = HostsOf(volume, claim.GetAnnotation(SelectedNode));
             var nodes = new List<V1Node>();
             foreach (V1NodeSelectorRequirement host in hosts)
             {
                 foreach (string value in host.Values ?? [])
-                    nodes.AddRange(await NodesAsync(host.Key, value, stop));
+                    nodes.AddRange(await NodesAsync(host.Key, value, cancellationToken));
             }
 
             DateTimeOffset?[] down = [.. nodes.Select(NodeHealth.DownSince)];
@@ -69,12 +70,13 @@ internal sealed class StrandedVolumes(IKubernetesClient client, TimeProvider clo
         (requirement.Values is [{ } only] && only == selectedNode);
 
     /// <summary>A node that has just registered again lacks the driver's label, so its name counts too.</summary>
-    private async Task<IList<V1Node>> NodesAsync(string key, string value, CancellationToken stop)
+    private async Task<IList<V1Node>> NodesAsync(string key, string value, CancellationToken cancellationToken)
     {
         IList<V1Node> labelled = key == NameField
             ? []
-            : await client.ListAsync<V1Node>(labelSelector: $"{key}={value}", cancellationToken: stop);
-        return labelled.Count == 0 && await client.GetAsync<V1Node>(value, cancellationToken: stop) is { } named
+            : await client.ListAsync<V1Node>(labelSelector: $"{key}={value}", cancellationToken: cancellationToken);
+        return labelled.Count == 0
+            && await client.GetAsync<V1Node>(value, cancellationToken: cancellationToken) is { } named
             ? [named]
             : labelled;
     }

@@ -7,22 +7,23 @@ namespace Kv.Operator.Snapshots;
 /// a KvSnapshot would be the right to copy all data to any server.</summary>
 internal static class AllowedDestinations
 {
-    public static bool Contain(KvClusterSpec cluster, SnapshotDestination wanted)
+    public static bool Contain(KvClusterSpec cluster, SnapshotDestination destination)
     {
         IList<SnapshotDestination> listed = cluster.AllowedSnapshotDestinations ?? [];
-        if (wanted.PersistentVolumeClaim is not null && listed.All(each => each.PersistentVolumeClaim is null))
+        if (destination.PersistentVolumeClaim is not null && listed.All(each => each.PersistentVolumeClaim is null))
             return true;
-        return IsSameStore(cluster.Snapshots?.Destination, wanted) ||
-            IsSameStore(cluster.Upgrade?.Destination, wanted) ||
+        return IsSameStore(cluster.Snapshots?.Destination, destination) ||
+            IsSameStore(cluster.Upgrade?.Destination, destination) ||
             listed.Any(each =>
-                IsSameStore(each, wanted) && FolderOf(wanted).StartsWith(FolderOf(each), StringComparison.Ordinal));
+                IsSameStore(each, destination)
+                    && FolderOf(destination).StartsWith(FolderOf(each), StringComparison.Ordinal));
     }
 
     /// <summary>Whether an existing snapshot shows that the cluster was allowed to use the bucket. A restored one does
     /// not, because its status comes from an annotation, which the creator of a KvSnapshot can write.</summary>
-    public static bool IsProvenBy(V1KvSnapshot existing, ClusterLayout layout, SnapshotDestination wanted) =>
+    public static bool IsProvenBy(V1KvSnapshot existing, ClusterLayout layout, SnapshotDestination destination) =>
         SnapshotReport.IsGood(existing) && existing.Status.Restored != true &&
-        IsSameStore(existing.Spec.Destination, wanted) && SnapshotLineage.IsOf(existing, layout);
+        IsSameStore(existing.Spec.Destination, destination) && SnapshotLineage.IsOf(existing, layout);
 
     public static string Describe(SnapshotDestination destination) => destination.S3 is { } s3
         ? $"s3://{s3.Bucket}/{FolderOf(destination)} at {ServiceOf(s3)}"
@@ -34,8 +35,8 @@ internal static class AllowedDestinations
             ? folder + "/"
             : "";
 
-    private static bool IsSameStore(SnapshotDestination? allowed, SnapshotDestination wanted) =>
-        (allowed, wanted) switch
+    private static bool IsSameStore(SnapshotDestination? allowed, SnapshotDestination destination) =>
+        (allowed, destination) switch
         {
             ({ S3: { } one }, { S3: { } other }) => one.Bucket == other.Bucket &&
                 ServiceOf(one).Equals(ServiceOf(other), StringComparison.OrdinalIgnoreCase),

@@ -23,7 +23,7 @@ internal static class DeletionProbe
 
     /// <exception cref="KubernetesException">The answer does not show the scope.</exception>
     public static async Task<DeletionScope> AskAsync<TEntity>(
-        IKubernetesClient client, TEntity entity, CancellationToken stop)
+        IKubernetesClient client, TEntity entity, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         TEntity copy = KubernetesJson.Clone(entity);
@@ -36,7 +36,8 @@ internal static class DeletionProbe
         };
         try
         {
-            await client.CreateAsync(copy, new WriteOptions { FieldManager = Names.FieldManager, DryRun = true }, stop);
+            await client.CreateAsync(
+                copy, new WriteOptions { FieldManager = Names.FieldManager, DryRun = true }, cancellationToken);
             return DeletionScope.Itself;
         }
         catch (KubernetesException refused) when (ScopeOf(refused) is { } scope)

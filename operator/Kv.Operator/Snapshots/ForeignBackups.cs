@@ -41,7 +41,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
                 (layout.Spec.Bootstrap is null && SnapshotLineage.WasFormedBy(layout, layout.Uid)));
     }
 
-    public async Task<DestinationCheck> CheckAsync(ClusterLayout layout, CancellationToken stop)
+    public async Task<DestinationCheck> CheckAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         V1KvCluster cluster = layout.Cluster;
         V1Condition? known = ConditionOf(cluster);
@@ -57,22 +57,28 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             Spec = new KvSnapshotSpec { Cluster = layout.Name, Destination = layout.Spec.Snapshots!.Destination },
         };
         var waiting = new DestinationCheck(known, checkedAt) { Recheck = ForJob };
-        if (await client.GetAsync<V1Job>(SnapshotNames.ListJobOf(folder), layout.Namespace, stop) is { } running)
-            return await ReadAsync(cluster, folder, running, stop) ?? waiting;
-        if (await FindObjectsAsync(cluster, folder, stop) is { } found)
+        if (await client.GetAsync<V1Job>(
+            SnapshotNames.ListJobOf(folder), layout.Namespace, cancellationToken) is { } running)
+        {
+            return await ReadAsync(cluster, folder, running, cancellationToken) ?? waiting;
+        }
+
+        if (await FindObjectsAsync(cluster, folder, cancellationToken) is { } found)
             return Found(cluster, found);
-        if (await _obstacles.FindForReadingAsync(folder, stop) is not null)
+        if (await _obstacles.FindForReadingAsync(folder, cancellationToken) is not null)
             return waiting with { Recheck = ForPrerequisites }; // The first snapshot reports the same problem.
 
         V1Job job = SnapshotJob.Latest(folder, layout);
         job.Metadata.OwnerReferences = [cluster.MakeOwnerReference()];
-        return await _jobs.TryStartAsync(job, folder, layout, stop) is { } refusal ? Failed(cluster, refusal) : waiting;
+        return await _jobs.TryStartAsync(job, folder, layout, cancellationToken) is { } refusal
+            ? Failed(cluster, refusal)
+            : waiting;
     }
 
     private async Task<DestinationCheck?> ReadAsync(
-        V1KvCluster cluster, V1KvSnapshot folder, V1Job job, CancellationToken stop)
+        V1KvCluster cluster, V1KvSnapshot folder, V1Job job, CancellationToken cancellationToken)
     {
-        JobResult answer = await _jobs.ReadAsync(job, stop);
+        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
         if (Parse(answer.Output) is { } listing)
         {
             string url = SnapshotStorage.FolderUrlOf(folder);
@@ -92,15 +98,18 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         return Failed(cluster, cause) with { Finished = job };
     }
 
-    private async Task<Listing?> FindObjectsAsync(V1KvCluster cluster, V1KvSnapshot folder, CancellationToken stop)
+    private async Task<Listing?> FindObjectsAsync(
+        V1KvCluster cluster, V1KvSnapshot folder, CancellationToken cancellationToken)
     {
         string place = AllowedDestinations.Describe(folder.Spec.Destination);
         V1KvSnapshot[] earlier =
         [
-            .. (await client.ListAsync<V1KvSnapshot>(cluster.Namespace(), cancellationToken: stop)).Where(each =>
-                each.Spec.Cluster == cluster.Name() && AllowedDestinations.Describe(each.Spec.Destination) == place &&
-                SnapshotReport.IsGood(each) && each.Status.CompletedAt < cluster.CreationTimestamp() &&
-                SnapshotLineage.OtherNamespaceOf(each) is null),
+            .. (await client.ListAsync<V1KvSnapshot>(cluster.Namespace(), cancellationToken: cancellationToken))
+                .Where(each =>
+                    each.Spec.Cluster == cluster.Name() &&
+                        AllowedDestinations.Describe(each.Spec.Destination) == place &&
+                    SnapshotReport.IsGood(each) && each.Status.CompletedAt < cluster.CreationTimestamp() &&
+                    SnapshotLineage.OtherNamespaceOf(each) is null),
         ];
         return earlier.MaxBy(Retention.TimeOf) is { } newest
             ? new Listing(earlier.Length, newest.Status.Location, newest.Status.CompletedAt)

@@ -8,7 +8,7 @@ public interface IDeletionWatch
     SnapshotCleanup Snapshots { get; }
 
     /// <summary>Whether the operator lacks the permissions to verify a deletion afterwards.</summary>
-    Task<bool> NeedsFinalizersAsync(string @namespace, CancellationToken stop);
+    Task<bool> NeedsFinalizersAsync(string @namespace, CancellationToken cancellationToken);
 
     /// <summary>Whether the cleanup after an earlier object of the same kind and name is unfinished.</summary>
     bool IsPending<TEntity>(TEntity successor)

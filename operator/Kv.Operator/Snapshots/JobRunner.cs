@@ -12,7 +12,8 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     /// <summary>Warnings are common while a pod starts, and most resolve themselves within this time.</summary>
     private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(20);
 
-    public async Task StartAsync(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    public async Task StartAsync(
+        V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         V1Container container = job.Spec.Template.Spec!.Containers![0];
         V1ResourceRequirements[] choices = (snapshot.Spec.Resources ?? layout.Spec.Snapshots?.Resources) is { } given
@@ -28,10 +29,12 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             ];
         }
 
-        container.Resources = choices is [var only] ? only : await ChooseResourcesAsync(job, choices, stop);
+        container.Resources = choices is [var only]
+            ? only
+            : await ChooseResourcesAsync(job, choices, cancellationToken);
         try
         {
-            await client.CreateAsync(job, new WriteOptions { FieldManager = Names.FieldManager }, stop);
+            await client.CreateAsync(job, new WriteOptions { FieldManager = Names.FieldManager }, cancellationToken);
         }
         catch (KubernetesException there) when (there.IsAlreadyExists)
         {
@@ -41,11 +44,11 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
 
     /// <returns>Why the API server rejected the Job; null if it exists now.</returns>
     public async Task<string?> TryStartAsync(
-        V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+        V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         try
         {
-            await StartAsync(job, snapshot, layout, stop);
+            await StartAsync(job, snapshot, layout, cancellationToken);
             return null;
         }
         catch (KubernetesException refused) when (
@@ -55,25 +58,25 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         }
     }
 
-    public async Task<JobResult> ReadAsync(V1Job job, CancellationToken stop)
+    public async Task<JobResult> ReadAsync(V1Job job, CancellationToken cancellationToken)
     {
         IList<V1Pod> pods =
-            await client.ListAsync<V1Pod>(job.Namespace(), $"{SnapshotNames.JobLabel}={job.Name()}", stop);
-        IList<Corev1Event> warnings = await ListWarningsAsync(job, stop);
+            await client.ListAsync<V1Pod>(job.Namespace(), $"{SnapshotNames.JobLabel}={job.Name()}", cancellationToken);
+        IList<Corev1Event> warnings = await ListWarningsAsync(job, cancellationToken);
         bool isStarting = clock.GetUtcNow().UtcDateTime - job.CreationTimestamp() < StartGrace;
         return JobResult.Of(pods, job, isStarting ? [] : warnings);
     }
 
     /// <summary>Deletes a failed pod that a sidecar keeps running, so that the Job makes its next attempt.</summary>
-    public async Task RetryAsync(JobResult answer, CancellationToken stop)
+    public async Task RetryAsync(JobResult answer, CancellationToken cancellationToken)
     {
         if (answer.LingeringPod is { } pod)
-            await client.DeleteAsync(pod, stop);
+            await client.DeleteAsync(pod, cancellationToken);
     }
 
     /// <summary>The first choice that the namespace's quotas and LimitRanges admit.</summary>
     private async Task<V1ResourceRequirements> ChooseResourcesAsync(
-        V1Job job, V1ResourceRequirements[] choices, CancellationToken stop)
+        V1Job job, V1ResourceRequirements[] choices, CancellationToken cancellationToken)
     {
         var pod = new V1Pod
         {
@@ -92,7 +95,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             pod.Spec.Containers![0].Resources = choice;
             try
             {
-                await client.CreateAsync(pod, trial, stop);
+                await client.CreateAsync(pod, trial, cancellationToken);
                 return choice;
             }
             catch (KubernetesException refused) when (!refused.IsServerFault)
@@ -104,12 +107,12 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         return choices[0];
     }
 
-    private async Task<IList<Corev1Event>> ListWarningsAsync(V1Job job, CancellationToken stop)
+    private async Task<IList<Corev1Event>> ListWarningsAsync(V1Job job, CancellationToken cancellationToken)
     {
         try
         {
             var options = new ListOptions { Namespace = job.Namespace(), FieldSelector = "type=Warning" };
-            return (await client.ListPageAsync<Corev1Event>(options, stop)).Items;
+            return (await client.ListPageAsync<Corev1Event>(options, cancellationToken)).Items;
         }
         catch (KubernetesException)
         {

@@ -26,9 +26,9 @@ internal static class RestoreCorrection
 
         if (source is null)
             return observed.Trouble == PodProblem.InitFailing ? observed with { Template = "" } : observed;
-        V1Pod wanted = MemberPod.Build(layout, observed.Member, PodStart.FormCluster, "", isServing: false);
-        VolumePreparation.Restore(wanted, layout, observed.Member, source);
-        return SourceOf(wanted) == current ? observed : observed with { Template = "" };
+        V1Pod desired = MemberPod.Build(layout, observed.Member, PodStart.FormCluster, "", isServing: false);
+        VolumePreparation.Restore(desired, layout, observed.Member, source);
+        return SourceOf(desired) == current ? observed : observed with { Template = "" };
     }
 
     private static bool HasRestored(V1Pod pod) => pod.Status.InitContainerStatuses?

@@ -20,36 +20,36 @@ public sealed class ScheduleReconciler(
 
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
-    public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken stop)
+    public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
     {
-        V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(name, @namespace, stop);
+        V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(name, @namespace, cancellationToken);
         if (cluster is null || cluster.DeletionTimestamp() is not null)
             return null;
         if (cluster.Spec.Snapshots is null)
         {
-            await WriteAsync(cluster, status: null, [], stop);
+            await WriteAsync(cluster, status: null, [], cancellationToken);
             return null;
         }
 
         var layout = new ClusterLayout(cluster, defaults);
-        V1KvSnapshot[] snapshots = await FindAsync(layout, SnapshotNames.ScheduleLabel, stop);
-        V1KvSnapshot[] upgrades = await FindAsync(layout, SnapshotNames.UpgradeLabel, stop);
+        V1KvSnapshot[] snapshots = await FindAsync(layout, SnapshotNames.ScheduleLabel, cancellationToken);
+        V1KvSnapshot[] upgrades = await FindAsync(layout, SnapshotNames.UpgradeLabel, cancellationToken);
         var plan = SchedulePlan.Make(cluster, snapshots, upgrades, clock.GetUtcNow());
-        DestinationCheck check = await _foreign.CheckAsync(layout, stop);
+        DestinationCheck check = await _foreign.CheckAsync(layout, cancellationToken);
         plan.Status.DestinationCheckedAt = check.CheckedAt;
-        await WriteAsync(cluster, plan.Status, [plan.Condition, check.Condition], stop);
+        await WriteAsync(cluster, plan.Status, [plan.Condition, check.Condition], cancellationToken);
         if (check.Condition is { Status: "True" } found && ForeignBackups.ConditionOf(cluster)?.Status != "True")
             events.Publish(cluster, isWarning: true, ForeignBackups.ConditionType, found.Message ?? "");
         if (check.Finished is { } job)
-            await client.DeleteAsync(job, "Background", stop);
+            await client.DeleteAsync(job, "Background", cancellationToken);
 
         bool isToBeMade = plan.Status.Current is { } current && snapshots.All(each => each.Name() != current);
         if (isToBeMade)
-            await MakeAsync(cluster, plan.Status, stop);
+            await MakeAsync(cluster, plan.Status, cancellationToken);
         foreach (V1KvSnapshot misplaced in plan.Misplaced)
         {
             string text = $"Recreating the pending snapshot {misplaced.Name()} because its destination changed.";
-            await DeleteAsync(cluster, misplaced, "SnapshotReplaced", text, stop);
+            await DeleteAsync(cluster, misplaced, "SnapshotReplaced", text, cancellationToken);
         }
 
         // A restored snapshot expires only once its file can be deleted with it.
@@ -58,10 +58,10 @@ public sealed class ScheduleReconciler(
             .. plan.Expired.Where(each =>
                 !SnapshotReport.IsGood(each) || SnapshotLineage.FindDoubt(each, layout) is null),
         ];
-        foreach (V1KvSnapshot expired in await UnreadAsync(cluster, due, stop))
+        foreach (V1KvSnapshot expired in await UnreadAsync(cluster, due, cancellationToken))
         {
             string text = $"Deleting the snapshot {expired.Name()} according to the retention policy.";
-            await DeleteAsync(cluster, expired, "SnapshotExpired", text, stop);
+            await DeleteAsync(cluster, expired, "SnapshotExpired", text, cancellationToken);
         }
 
         bool mustCheckAgain = isToBeMade && check.Condition?.Status == "Unknown";
@@ -71,28 +71,29 @@ public sealed class ScheduleReconciler(
     /// <summary>Filters out snapshots in use by a restore. Checks all clusters in the namespace, because any of them
     /// may restore from one.</summary>
     private async Task<IReadOnlyList<V1KvSnapshot>> UnreadAsync(
-        V1KvCluster cluster, V1KvSnapshot[] snapshots, CancellationToken stop)
+        V1KvCluster cluster, V1KvSnapshot[] snapshots, CancellationToken cancellationToken)
     {
         if (snapshots.Length == 0)
             return [];
         IList<V1KvCluster> clusters =
-            await client.ListAsync<V1KvCluster>(cluster.Namespace(), cancellationToken: stop);
+            await client.ListAsync<V1KvCluster>(cluster.Namespace(), cancellationToken: cancellationToken);
         return [.. snapshots.Where(each => !clusters.Any(reader => SnapshotUsage.IsReadBy(reader, each)))];
     }
 
     private async Task DeleteAsync(
-        V1KvCluster cluster, V1KvSnapshot snapshot, string reason, string text, CancellationToken stop)
+        V1KvCluster cluster, V1KvSnapshot snapshot, string reason, string text, CancellationToken cancellationToken)
     {
         events.Publish(cluster, isWarning: false, reason, text);
-        await client.DeleteAsync(snapshot, stop);
+        await client.DeleteAsync(snapshot, cancellationToken);
     }
 
     /// <summary>Lists this cluster's snapshots, excluding those of another cluster with the same name. A restored
     /// snapshot counts once it has its status back: until then it would look like a run in progress.</summary>
-    private async Task<V1KvSnapshot[]> FindAsync(ClusterLayout layout, string label, CancellationToken stop)
+    private async Task<V1KvSnapshot[]> FindAsync(
+        ClusterLayout layout, string label, CancellationToken cancellationToken)
     {
         IList<V1KvSnapshot> found =
-            await client.ListAsync<V1KvSnapshot>(layout.Namespace, $"{label}={layout.Name}", stop);
+            await client.ListAsync<V1KvSnapshot>(layout.Namespace, $"{label}={layout.Name}", cancellationToken);
         bool IsBeingRestored(V1KvSnapshot each) => SnapshotAdoption.IsDue(each) || (!SnapshotReport.IsOver(each) &&
             (each.Status?.Restored == true || each.GetAnnotation(Names.ClusterUid) != layout.Uid));
         return
@@ -102,7 +103,7 @@ public sealed class ScheduleReconciler(
         ];
     }
 
-    private async Task MakeAsync(V1KvCluster cluster, KvScheduleStatus status, CancellationToken stop)
+    private async Task MakeAsync(V1KvCluster cluster, KvScheduleStatus status, CancellationToken cancellationToken)
     {
         SnapshotScheduleSpec spec = cluster.Spec.Snapshots!;
         var snapshot = new V1KvSnapshot
@@ -132,7 +133,8 @@ public sealed class ScheduleReconciler(
         };
         try
         {
-            await client.CreateAsync(snapshot, new WriteOptions { FieldManager = Names.FieldManager }, stop);
+            await client.CreateAsync(
+                snapshot, new WriteOptions { FieldManager = Names.FieldManager }, cancellationToken);
             events.Publish(
                 cluster, isWarning: false, "SnapshotScheduled", $"Created the KvSnapshot {snapshot.Name()}.");
         }
@@ -144,7 +146,7 @@ public sealed class ScheduleReconciler(
 
     /// <summary>Writes the schedule's part of the status if it changed, and preserves the rest.</summary>
     private async Task WriteAsync(
-        V1KvCluster cluster, KvScheduleStatus? status, V1Condition?[] own, CancellationToken stop)
+        V1KvCluster cluster, KvScheduleStatus? status, V1Condition?[] own, CancellationToken cancellationToken)
     {
         V1KvCluster changed = KubernetesJson.Clone(cluster);
         changed.Status ??= new KvClusterStatus();
@@ -156,6 +158,6 @@ public sealed class ScheduleReconciler(
         bool isSame = KubernetesJson.Serialize(changed.Status) ==
             KubernetesJson.Serialize(cluster.Status ?? new KvClusterStatus());
         if (!isSame)
-            await client.PatchStatusAsync(cluster, changed, stop);
+            await client.PatchStatusAsync(cluster, changed, cancellationToken);
     }
 }

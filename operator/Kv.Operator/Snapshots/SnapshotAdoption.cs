@@ -49,7 +49,7 @@ internal sealed partial class SnapshotAdoption(IKubernetesClient client, Snapsho
         ForeignOwner().Match(error ?? "") is { Success: true } match ? match.Groups[1].Value : null;
 
     /// <param name="owner">The owner of the file, if a Job has already reported it.</param>
-    public async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, string? owner, CancellationToken stop)
+    public async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, string? owner, CancellationToken cancellationToken)
     {
         SnapshotRecord? record = RecordToRestore(snapshot);
         KvSnapshotStatus status = record?.Status ?? new KvSnapshotStatus
@@ -68,57 +68,65 @@ internal sealed partial class SnapshotAdoption(IKubernetesClient client, Snapsho
             _ when isRestored => (SnapshotReport.Verifying, "Verifying", "Looking for the existing file."),
             _ => (SnapshotReport.Running, "Running", "Looking for the snapshot's Job."),
         };
-        await writer.ReplaceAsync(snapshot, status, phase, reason, message, stop);
+        await writer.ReplaceAsync(snapshot, status, phase, reason, message, cancellationToken);
         return AtOnce;
     }
 
     /// <summary>Waits for its prerequisites without a deadline, because a restore brings them back in any order.
     /// </summary>
-    public async Task<TimeSpan?> CheckFileAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    public async Task<TimeSpan?> CheckFileAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
-        V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.CheckJobOf(snapshot), snapshot.Namespace(), stop);
+        V1Job? job =
+            await client.GetAsync<V1Job>(SnapshotNames.CheckJobOf(snapshot), snapshot.Namespace(), cancellationToken);
         if (job is not null)
-            return await FollowAsync(snapshot, job, stop);
-        if (await _obstacles.FindForReadingAsync(snapshot, stop) is { } obstacle)
+            return await FollowAsync(snapshot, job, cancellationToken);
+        if (await _obstacles.FindForReadingAsync(snapshot, cancellationToken) is { } obstacle)
         {
-            await writer.ReportAsync(snapshot, SnapshotReport.Pending, obstacle.Reason, obstacle.Message, stop);
+            await writer.ReportAsync(
+                snapshot, SnapshotReport.Pending, obstacle.Reason, obstacle.Message, cancellationToken);
             return Recheck;
         }
 
-        if (await _jobs.TryStartAsync(SnapshotJob.Check(snapshot, layout), snapshot, layout, stop) is { } refusal)
-            await writer.ReportAsync(snapshot, SnapshotReport.Pending, "NotAllowed", refusal, stop);
+        if (await _jobs.TryStartAsync(
+            SnapshotJob.Check(snapshot, layout), snapshot, layout, cancellationToken) is { } refusal)
+        {
+            await writer.ReportAsync(snapshot, SnapshotReport.Pending, "NotAllowed", refusal, cancellationToken);
+        }
+
         return Recheck;
     }
 
-    private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken stop)
+    private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken cancellationToken)
     {
-        JobResult answer = await _jobs.ReadAsync(job, stop);
+        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
         if (answer.Revision is not null)
         {
             string message = $"The existing snapshot of revision {answer.Revision} is verified.";
-            await writer.FinishAsync(snapshot, answer, message, stop);
+            await writer.FinishAsync(snapshot, answer, message, cancellationToken);
         }
         else if (OwnerIn(answer.Trouble) is { } owner && snapshot.Status.Owner is null)
         {
             await writer.ReportAsync(
-                snapshot, SnapshotReport.Verifying, "Verifying", "Verifying the existing file.", stop,
+                snapshot, SnapshotReport.Verifying, "Verifying", "Verifying the existing file.", cancellationToken,
                 status => status.Owner = owner);
         }
         else if (FailureOf(snapshot, job, answer) is { } failure)
         {
-            await writer.ReportAsync(snapshot, SnapshotReport.Failed, failure.Reason, failure.Message, stop);
+            await writer.ReportAsync(
+                snapshot, SnapshotReport.Failed, failure.Reason, failure.Message, cancellationToken);
         }
         else if (answer.HasPods || !SnapshotJob.IsComplete(job))
         {
             string message = answer.Trouble is { } trouble
                 ? SnapshotReport.Troubled(job, trouble)
                 : $"The Job {job.Name()} is reading the existing file.";
-            await writer.ReportAsync(snapshot, SnapshotReport.Verifying, "Verifying", message, stop);
-            await _jobs.RetryAsync(answer, stop);
+            await writer.ReportAsync(snapshot, SnapshotReport.Verifying, "Verifying", message, cancellationToken);
+            await _jobs.RetryAsync(answer, cancellationToken);
             return Recheck;
         }
 
-        await client.DeleteAsync(job, "Background", stop);
+        await client.DeleteAsync(job, "Background", cancellationToken);
         return AtOnce;
     }
 

@@ -23,13 +23,13 @@ public sealed class SnapshotCleanup(
     private readonly JobRunner _jobs = new(client, clock);
 
     /// <returns>When to check the Job again; null if it is finished or is of another kind.</returns>
-    public async Task<TimeSpan?> FollowAsync(V1Job job, CancellationToken stop)
+    public async Task<TimeSpan?> FollowAsync(V1Job job, CancellationToken cancellationToken)
     {
         if (job.DeletionTimestamp() is not null)
             return null;
         if (IsRestored(job))
         {
-            await client.DeleteAsync(job, "Background", stop);
+            await client.DeleteAsync(job, "Background", cancellationToken);
             return null;
         }
 
@@ -37,7 +37,7 @@ public sealed class SnapshotCleanup(
             return null;
         string location = SnapshotStorage.Of(snapshot).Location;
         string advice = $"To keep the file {location}, delete the Job {job.Name()}.";
-        JobResult answer = await _jobs.ReadAsync(job, stop);
+        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
         if (answer.HasSucceeded || SnapshotJob.IsComplete(job))
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted", $"The snapshot was deleted: {location}");
@@ -53,11 +53,11 @@ public sealed class SnapshotCleanup(
 
             // The names alternate, so that the next Job exists before this one is deleted.
             string first = SnapshotNames.DeleteJobOf(snapshot);
-            await CreateJobAsync(snapshot, job.Name() == first ? $"{first}-2" : first, stop);
+            await CreateJobAsync(snapshot, job.Name() == first ? $"{first}-2" : first, cancellationToken);
         }
         else
         {
-            await _jobs.RetryAsync(answer, stop);
+            await _jobs.RetryAsync(answer, cancellationToken);
             if (answer.Trouble is { } trouble)
             {
                 events.Publish(snapshot, isWarning: true, "DeletionBlocked",
@@ -67,18 +67,19 @@ public sealed class SnapshotCleanup(
             return Recheck;
         }
 
-        await client.DeleteAsync(job, "Background", stop);
+        await client.DeleteAsync(job, "Background", cancellationToken);
         return null;
     }
 
     /// <param name="reasonToKeep">Null if the deletion was aimed at this KvSnapshot itself.</param>
     /// <returns>False while the Job that takes the snapshot may still write the file.</returns>
-    internal async Task<bool> StartAsync(V1KvSnapshot snapshot, string? reasonToKeep, CancellationToken stop)
+    internal async Task<bool> StartAsync(
+        V1KvSnapshot snapshot, string? reasonToKeep, CancellationToken cancellationToken)
     {
-        V1KvCluster? cluster = await ClusterOfAsync(snapshot, stop);
+        V1KvCluster? cluster = await ClusterOfAsync(snapshot, cancellationToken);
         reasonToKeep ??= SnapshotRemoval.FindOtherDeleter(snapshot, cluster) ??
             SnapshotLineage.FindDoubt(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults)) ??
-            await FindSuccessorAsync(snapshot, stop);
+            await FindSuccessorAsync(snapshot, cancellationToken);
         if (reasonToKeep is not null)
         {
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",
@@ -90,24 +91,26 @@ public sealed class SnapshotCleanup(
         {
             string taking = SnapshotNames.TakeJobOf(snapshot);
             var withPods = new V1DeleteOptions { PropagationPolicy = "Background" };
-            await client.DeleteAsync<V1Job>(taking, snapshot.Namespace(), withPods, stop);
-            if (await client.ListAsync<V1Pod>(snapshot.Namespace(), $"{SnapshotNames.JobLabel}={taking}", stop) is
+            await client.DeleteAsync<V1Job>(taking, snapshot.Namespace(), withPods, cancellationToken);
+            if (await client.ListAsync<V1Pod>(
+                snapshot.Namespace(), $"{SnapshotNames.JobLabel}={taking}", cancellationToken) is
                 { Count: > 0 })
             {
                 return false;
             }
         }
 
-        await CreateJobAsync(snapshot, SnapshotNames.DeleteJobOf(snapshot), stop);
+        await CreateJobAsync(snapshot, SnapshotNames.DeleteJobOf(snapshot), cancellationToken);
         return true;
     }
 
     /// <summary>Finds a Job that is still deleting an earlier file at this snapshot's location.</summary>
-    internal async Task<V1Job?> FindJobAtAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    internal async Task<V1Job?> FindJobAtAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         static (string?, string?, string) PlaceOf(V1KvSnapshot each) =>
             (SnapshotStorage.Of(each).Claim, each.Spec.Destination.S3?.Endpoint, SnapshotStorage.Of(each).Url);
-        IList<V1Job> jobs = await client.ListAsync<V1Job>(snapshot.Namespace(), $"{DeletedSnapshot}=true", stop);
+        IList<V1Job> jobs =
+            await client.ListAsync<V1Job>(snapshot.Namespace(), $"{DeletedSnapshot}=true", cancellationToken);
         return jobs.FirstOrDefault(job => SnapshotOf(job) is { } old && PlaceOf(old) == PlaceOf(snapshot));
     }
 
@@ -118,18 +121,20 @@ public sealed class SnapshotCleanup(
         : job.GetLabel(SnapshotNames.JobLabel) == job.Name() && job.OwnerReferences() is null or [];
 
     /// <summary>A forced replace deletes a KvSnapshot and creates it again with the same record.</summary>
-    private async Task<string?> FindSuccessorAsync(V1KvSnapshot snapshot, CancellationToken stop) =>
-        await client.GetAsync<V1KvSnapshot>(snapshot.Name(), snapshot.Namespace(), stop) is { } successor &&
+    private async Task<string?> FindSuccessorAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
+        await client.GetAsync<V1KvSnapshot>(
+            snapshot.Name(), snapshot.Namespace(), cancellationToken) is { } successor &&
         SnapshotRecord.Read(successor)?.Status.Owner == (snapshot.Status.Owner ?? snapshot.Uid())
             ? "the KvSnapshot was created again"
             : null;
 
-    private async Task CreateJobAsync(V1KvSnapshot snapshot, string name, CancellationToken stop)
+    private async Task CreateJobAsync(V1KvSnapshot snapshot, string name, CancellationToken cancellationToken)
     {
-        if (await _obstacles.FindAtDestinationAsync(snapshot, stop) is { Reason: "ClaimMissing" })
+        if (await _obstacles.FindAtDestinationAsync(snapshot, cancellationToken) is { Reason: "ClaimMissing" })
             return; // The file was deleted with its volume.
 
-        var layout = new ClusterLayout(await ClusterOfAsync(snapshot, stop) ?? new V1KvCluster(), defaults);
+        var layout =
+            new ClusterLayout(await ClusterOfAsync(snapshot, cancellationToken) ?? new V1KvCluster(), defaults);
         V1Job job = SnapshotJob.Delete(snapshot, layout);
         job.Metadata.Name = name;
         job.Metadata.OwnerReferences = null;
@@ -143,11 +148,11 @@ public sealed class SnapshotCleanup(
         }));
         job.Spec.Template.Metadata!.Labels![SnapshotNames.JobLabel] = name;
         job.Spec.TtlSecondsAfterFinished = JobTtlSeconds;
-        await _jobs.StartAsync(job, snapshot, layout, stop);
+        await _jobs.StartAsync(job, snapshot, layout, cancellationToken);
     }
 
-    private Task<V1KvCluster?> ClusterOfAsync(V1KvSnapshot snapshot, CancellationToken stop) =>
-        client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), stop);
+    private Task<V1KvCluster?> ClusterOfAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
+        client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
 
     private static V1KvSnapshot? SnapshotOf(V1Job job)
     {

@@ -12,7 +12,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
 {
     /// <returns>Null if all prerequisites are met.</returns>
     public async Task<(string Reason, string Message)?> FindAsync(
-        V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken stop)
+        V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
             return ("InvalidSpec", problem);
@@ -20,48 +20,48 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} does not exist in this namespace.");
         if (cluster.DeletionTimestamp() is not null)
             return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} is being deleted.");
-        if (await FindForbiddenAsync(snapshot, layout, stop) is { } forbidden)
+        if (await FindForbiddenAsync(snapshot, layout, cancellationToken) is { } forbidden)
             return ("DestinationNotAllowed", forbidden);
         bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
         if (!hasFormed)
             return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no ready member yet.");
 
         if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
-            await MissingAsync(snapshot, tls, _ => ["ca.crt", "tls.crt", "tls.key"], stop) is { } noTls)
+            await MissingAsync(snapshot, tls, _ => ["ca.crt", "tls.crt", "tls.key"], cancellationToken) is { } noTls)
         {
             return noTls;
         }
 
-        return await FindAtDestinationAsync(snapshot, stop);
+        return await FindAtDestinationAsync(snapshot, cancellationToken);
     }
 
     /// <summary>Checks what a Job needs that reads the destination and does not contact the cluster.</summary>
     public async Task<(string Reason, string Message)?> FindForReadingAsync(
-        V1KvSnapshot snapshot, CancellationToken stop)
+        V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
             return ("InvalidSpec", problem);
-        return await FindMemberVolumeAsync(snapshot, stop) is { } forbidden
+        return await FindMemberVolumeAsync(snapshot, cancellationToken) is { } forbidden
             ? ("DestinationNotAllowed", forbidden)
-            : await FindAtDestinationAsync(snapshot, stop);
+            : await FindAtDestinationAsync(snapshot, cancellationToken);
     }
 
     /// <summary>Checks only the destination, which is all that a deletion needs.</summary>
     public async Task<(string Reason, string Message)?> FindAtDestinationAsync(
-        V1KvSnapshot snapshot, CancellationToken stop)
+        V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         var site = SnapshotStorage.Of(snapshot);
         if (site.Claim is { } claim)
         {
             V1PersistentVolumeClaim? found =
-                await client.GetAsync<V1PersistentVolumeClaim>(claim, snapshot.Namespace(), stop);
+                await client.GetAsync<V1PersistentVolumeClaim>(claim, snapshot.Namespace(), cancellationToken);
             return found is null || found.DeletionTimestamp() is not null
                 ? ("ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
                 : null;
         }
 
         return site.Secret is { } secret
-            ? await MissingAsync(snapshot, secret, S3Access.RequiredKeys, stop)
+            ? await MissingAsync(snapshot, secret, S3Access.RequiredKeys, cancellationToken)
             : null;
     }
 
@@ -79,40 +79,45 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
-    private async Task<string?> FindForbiddenAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    private async Task<string?> FindForbiddenAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         SnapshotDestination destination = snapshot.Spec.Destination;
-        if (!AllowedDestinations.Contain(layout.Spec, destination) && !await IsInUseAsync(destination, layout, stop))
+        if (!AllowedDestinations.Contain(layout.Spec, destination)
+            && !await IsInUseAsync(destination, layout, cancellationToken))
         {
             return $"The KvCluster {layout.Name} does not allow snapshots to " +
                 $"{AllowedDestinations.Describe(destination)}. Add it to spec.allowedSnapshotDestinations.";
         }
 
-        return await FindMemberVolumeAsync(snapshot, stop);
+        return await FindMemberVolumeAsync(snapshot, cancellationToken);
     }
 
     /// <summary>Scripts from before spec.allowedSnapshotDestinations keep their bucket until the list is set.</summary>
     private async Task<bool> IsInUseAsync(
-        SnapshotDestination destination, ClusterLayout layout, CancellationToken stop) =>
+        SnapshotDestination destination, ClusterLayout layout, CancellationToken cancellationToken) =>
         layout.Spec.AllowedSnapshotDestinations is null &&
-        (await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: stop))
+        (await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: cancellationToken))
             .Any(each => AllowedDestinations.IsProvenBy(each, layout, destination));
 
-    private async Task<string?> FindMemberVolumeAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    private async Task<string?> FindMemberVolumeAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         if (snapshot.Spec.Destination.PersistentVolumeClaim?.ClaimName is not { } name)
             return null;
         V1PersistentVolumeClaim? claim =
-            await client.GetAsync<V1PersistentVolumeClaim>(name, snapshot.Namespace(), stop);
+            await client.GetAsync<V1PersistentVolumeClaim>(name, snapshot.Namespace(), cancellationToken);
         return claim?.GetLabel(Names.Member) is { } member
             ? $"The claim {name} is the data volume of the member {member}. Use a separate claim for snapshots."
             : null;
     }
 
     private async Task<(string Reason, string Message)?> MissingAsync(
-        V1KvSnapshot snapshot, string name, Func<V1Secret, IReadOnlyList<string>> keysOf, CancellationToken stop)
+        V1KvSnapshot snapshot,
+        string name,
+        Func<V1Secret, IReadOnlyList<string>> keysOf,
+        CancellationToken cancellationToken)
     {
-        V1Secret? secret = await client.GetAsync<V1Secret>(name, snapshot.Namespace(), stop);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, snapshot.Namespace(), cancellationToken);
         if (secret is null)
             return ("SecretMissing", $"The Secret {name} does not exist in this namespace.");
         string[] missing = [.. keysOf(secret).Where(key => secret.Data?.ContainsKey(key) != true)];

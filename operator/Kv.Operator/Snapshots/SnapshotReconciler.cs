@@ -40,54 +40,54 @@ public sealed class SnapshotReconciler(
         SnapshotReport.IsOver(snapshot) && snapshot.Status.ObservedGeneration == snapshot.Generation() &&
         !SnapshotAdoption.IsDue(snapshot) && SnapshotRecord.UpdateOf(snapshot) is null;
 
-    public async Task<bool> NeedsFinalizerAsync(V1KvSnapshot snapshot, CancellationToken stop) =>
+    public async Task<bool> NeedsFinalizerAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
         snapshot.Spec.DeletionPolicy == SnapshotDeletion.Delete &&
-        (Deletions is null || await Deletions.NeedsFinalizersAsync(snapshot.Namespace() ?? "", stop));
+        (Deletions is null || await Deletions.NeedsFinalizersAsync(snapshot.Namespace() ?? "", cancellationToken));
 
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
-    public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken stop)
+    public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
     {
-        V1KvSnapshot? snapshot = await client.GetAsync<V1KvSnapshot>(name, @namespace, stop);
+        V1KvSnapshot? snapshot = await client.GetAsync<V1KvSnapshot>(name, @namespace, cancellationToken);
         if (snapshot is null)
             return null;
         if (snapshot.DeletionTimestamp() is not null)
-            return await _removal.AdvanceAsync(snapshot, stop);
-        if (await KeepFinalizerAsync(snapshot, stop))
+            return await _removal.AdvanceAsync(snapshot, cancellationToken);
+        if (await KeepFinalizerAsync(snapshot, cancellationToken))
             return AtOnce;
         if (IsSettled(snapshot))
             return null;
 
-        V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, @namespace, stop);
+        V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, @namespace, cancellationToken);
         var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
         if (SnapshotAdoption.IsDue(snapshot) || SnapshotAdoption.LooksRestored(snapshot, cluster))
-            return await Adoption.BeginAsync(snapshot, owner: null, stop);
+            return await Adoption.BeginAsync(snapshot, owner: null, cancellationToken);
         if (SnapshotReport.IsOver(snapshot))
         {
-            await RefreshAsync(snapshot, layout, stop);
+            await RefreshAsync(snapshot, layout, cancellationToken);
             return null;
         }
 
         if (snapshot.Status?.Restored == true)
-            return await Adoption.CheckFileAsync(snapshot, layout, stop);
-        V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), @namespace, stop);
+            return await Adoption.CheckFileAsync(snapshot, layout, cancellationToken);
+        V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), @namespace, cancellationToken);
         if (job is not null)
-            return await FollowAsync(snapshot, cluster, job, stop);
+            return await FollowAsync(snapshot, cluster, job, cancellationToken);
 
-        if (await _obstacles.FindAsync(snapshot, cluster, layout, stop) is not { } obstacle)
-            return await BeginAsync(snapshot, layout, stop);
-        return await AwaitAsync(snapshot, obstacle.Reason, obstacle.Message, stop);
+        if (await _obstacles.FindAsync(snapshot, cluster, layout, cancellationToken) is not { } obstacle)
+            return await BeginAsync(snapshot, layout, cancellationToken);
+        return await AwaitAsync(snapshot, obstacle.Reason, obstacle.Message, cancellationToken);
     }
 
     /// <summary>Reports why the snapshot is pending. Fails it at its deadline, because it blocks later snapshots.
     /// </summary>
     private async Task<TimeSpan?> AwaitAsync(
-        V1KvSnapshot snapshot, string reason, string message, CancellationToken stop)
+        V1KvSnapshot snapshot, string reason, string message, CancellationToken cancellationToken)
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
         if (now - (SnapshotReport.SinceOf(snapshot) ?? now) < SnapshotJob.DeadlineOf(snapshot))
         {
-            await _writer.ReportAsync(snapshot, SnapshotReport.Pending, reason, message, stop);
+            await _writer.ReportAsync(snapshot, SnapshotReport.Pending, reason, message, cancellationToken);
             return Recheck;
         }
 
@@ -96,15 +96,15 @@ public sealed class SnapshotReconciler(
             SnapshotReport.Failed,
             "DeadlineExceeded",
             $"The snapshot did not start in time. {message}",
-            stop);
+            cancellationToken);
         return null;
     }
 
     /// <summary>Adds or removes the finalizer. It is needed only if the file is to be deleted with the KvSnapshot.
     /// </summary>
-    private async Task<bool> KeepFinalizerAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    private async Task<bool> KeepFinalizerAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
-        bool isWanted = await NeedsFinalizerAsync(snapshot, stop);
+        bool isWanted = await NeedsFinalizerAsync(snapshot, cancellationToken);
         if (snapshot.HasFinalizer(SnapshotNames.Finalizer) == isWanted)
             return false;
         V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
@@ -113,64 +113,72 @@ public sealed class SnapshotReconciler(
             changed.Metadata.Finalizers.Add(SnapshotNames.Finalizer);
         else
             changed.Metadata.Finalizers.Remove(SnapshotNames.Finalizer);
-        await client.PatchAsync(snapshot, changed, stop);
+        await client.PatchAsync(snapshot, changed, cancellationToken);
         return true;
     }
 
-    private async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    private async Task<TimeSpan?> BeginAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (Deletions?.IsPending(snapshot) == true)
             return Soon;
-        if (Deletions is not null && await Deletions.Snapshots.FindJobAtAsync(snapshot, stop) is { } deleting)
+        if (Deletions is not null
+            && await Deletions.Snapshots.FindJobAtAsync(snapshot, cancellationToken) is { } deleting)
         {
             string message = $"Waiting for the Job {deleting.Name()} to delete an earlier snapshot of this name.";
-            return await AwaitAsync(snapshot, "ForeignObject", message, stop);
+            return await AwaitAsync(snapshot, "ForeignObject", message, cancellationToken);
         }
 
         if (snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null && ForeignBackups.IsUndecided(layout))
             return Soon;
 
-        string? location = await SeparateLocationAsync(snapshot, layout, stop);
+        string? location = await SeparateLocationAsync(snapshot, layout, cancellationToken);
         DateTime? begun = snapshot.Status?.StartedAt;
         string running = $"The Job {SnapshotNames.TakeJobOf(snapshot)} is taking the snapshot.";
-        snapshot = await _writer.ReportAsync(snapshot, SnapshotReport.Running, "Running", running, stop, status =>
+        snapshot = await _writer.ReportAsync(
+            snapshot, SnapshotReport.Running, "Running", running, cancellationToken, status =>
+            {
+                status.ClusterId = layout.Cluster.Status.ClusterId;
+                status.Location ??= location;
+            });
+        if (await _jobs.TryStartAsync(
+            SnapshotJob.Take(snapshot, layout), snapshot, layout, cancellationToken) is not { } refusal)
         {
-            status.ClusterId = layout.Cluster.Status.ClusterId;
-            status.Location ??= location;
-        });
-        if (await _jobs.TryStartAsync(SnapshotJob.Take(snapshot, layout), snapshot, layout, stop) is not { } refusal)
             return Recheck;
+        }
+
         snapshot.Status.StartedAt = begun; // there is no Job
-        return await AwaitAsync(snapshot, "NotAllowed", refusal, stop);
+        return await AwaitAsync(snapshot, "NotAllowed", refusal, cancellationToken);
     }
 
     private async Task<TimeSpan?> FollowAsync(
-        V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, CancellationToken stop)
+        V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, CancellationToken cancellationToken)
     {
         if (!job.IsOwnedBy(snapshot))
         {
             string message = $"The Job {job.Name()} already exists and does not belong to this snapshot. Delete it.";
-            return await AwaitAsync(snapshot, "ForeignObject", message, stop);
+            return await AwaitAsync(snapshot, "ForeignObject", message, cancellationToken);
         }
 
-        JobResult answer = await _jobs.ReadAsync(job, stop);
+        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
         if (answer.Revision is not null)
         {
             string done = $"The snapshot of revision {answer.Revision} is stored and verified.";
-            await _writer.FinishAsync(snapshot, answer, done, stop);
+            await _writer.FinishAsync(snapshot, answer, done, cancellationToken);
             if (answer.LingeringPod is not null)
-                await client.DeleteAsync(job, "Background", stop); // Its sidecar would hold the volume.
+                await client.DeleteAsync(job, "Background", cancellationToken); // Its sidecar would hold the volume.
             return null;
         }
 
         if (SnapshotAdoption.OwnerIn(answer.Trouble) is { } owner)
-            return await ResolveCollisionAsync(snapshot, cluster, job, owner, stop);
+            return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
         string? trouble = answer.Trouble ?? (answer.HasPods ? null : SnapshotReport.TroubleOf(snapshot));
         if (SnapshotJob.FailureOf(job) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
             string why = trouble ?? failed.Message ?? "its Job reported no reason";
-            await _writer.ReportAsync(snapshot, SnapshotReport.Failed, reason, $"The snapshot failed: {why}", stop);
+            await _writer.ReportAsync(
+                snapshot, SnapshotReport.Failed, reason, $"The snapshot failed: {why}", cancellationToken);
             return null;
         }
 
@@ -179,17 +187,18 @@ public sealed class SnapshotReconciler(
             string message = trouble is not null
                 ? SnapshotReport.Troubled(job, trouble)
                 : $"The Job {job.Name()} is taking the snapshot.";
-            await _writer.ReportAsync(snapshot, SnapshotReport.Running, "Running", message, stop);
-            await _jobs.RetryAsync(answer, stop);
+            await _writer.ReportAsync(snapshot, SnapshotReport.Running, "Running", message, cancellationToken);
+            await _jobs.RetryAsync(answer, cancellationToken);
             return Recheck;
         }
 
         await _writer.ReportAsync(
-            snapshot, SnapshotReport.Verifying, "Verifying", "The Job has finished. Waiting for its result.", stop);
+            snapshot, SnapshotReport.Verifying, "Verifying", "The Job has finished. Waiting for its result.",
+            cancellationToken);
         if (!answer.HasPods)
         {
             // The result was lost with the Job's pods. A new Job will find the existing snapshot.
-            await client.DeleteAsync(job, "Background", stop);
+            await client.DeleteAsync(job, "Background", cancellationToken);
         }
 
         return Soon;
@@ -197,27 +206,27 @@ public sealed class SnapshotReconciler(
 
     /// <summary>The Job has found another owner's file at the location, so retrying it would not help.</summary>
     private async Task<TimeSpan?> ResolveCollisionAsync(
-        V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, string owner, CancellationToken stop)
+        V1KvSnapshot snapshot, V1KvCluster? cluster, V1Job job, string owner, CancellationToken cancellationToken)
     {
         if (SnapshotAdoption.OwnsExistingFile(snapshot, cluster))
         {
-            await Adoption.BeginAsync(snapshot, owner, stop);
+            await Adoption.BeginAsync(snapshot, owner, cancellationToken);
         }
         else
         {
             string message = $"The snapshot failed: the file {SnapshotStorage.Of(snapshot).Location} already exists, " +
                 "and is kept. To take a new snapshot, use another name. To use the existing file, annotate this " +
                 $"KvSnapshot with {SnapshotNames.UseExistingFile}=true.";
-            await _writer.ReportAsync(snapshot, SnapshotReport.Failed, "JobFailed", message, stop);
+            await _writer.ReportAsync(snapshot, SnapshotReport.Failed, "JobFailed", message, cancellationToken);
         }
 
-        await client.DeleteAsync(job, "Background", stop);
+        await client.DeleteAsync(job, "Background", cancellationToken);
         return AtOnce;
     }
 
     /// <summary>Updates a finished snapshot after a change of its spec, and completes one of an earlier release.
     /// </summary>
-    private async Task RefreshAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    private async Task RefreshAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         KvSnapshotStatus status = SnapshotReport.Make(
             snapshot,
@@ -227,21 +236,22 @@ public sealed class SnapshotReconciler(
             clock.GetUtcNow());
         if (SnapshotLineage.IsOf(snapshot, layout))
             status.ClusterId ??= layout.Cluster.Status?.ClusterId;
-        await _writer.WriteAsync(snapshot, status, stop);
+        await _writer.WriteAsync(snapshot, status, cancellationToken);
     }
 
     /// <summary>Keeps an automatic snapshot out of a folder that holds another cluster's backups, where it would be the
     /// newest file. Earlier snapshots show the choice if the cluster's status was lost.</summary>
     /// <returns>Null for the usual location.</returns>
     private async Task<string?> SeparateLocationAsync(
-        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         string? name = snapshot.GetLabel(SnapshotNames.ScheduleLabel) ?? snapshot.GetLabel(SnapshotNames.UpgradeLabel);
         if (name is null || snapshot.Status?.StartedAt is not null)
             return null;
         string id = layout.Cluster.Status.ClusterId!;
         bool isSeparate = ForeignBackups.ConditionOf(layout.Cluster)?.Status == "True" ||
-            (await client.ListAsync<V1KvSnapshot>(layout.Namespace, $"{SnapshotNames.ScheduleLabel}={name}", stop))
+            (await client.ListAsync<V1KvSnapshot>(
+                layout.Namespace, $"{SnapshotNames.ScheduleLabel}={name}", cancellationToken))
             .Any(each => each.Status?.Location == SnapshotStorage.SeparateLocationOf(each, id));
         return isSeparate ? SnapshotStorage.SeparateLocationOf(snapshot, id) : null;
     }

@@ -24,29 +24,30 @@ internal sealed class SnapshotRemoval(
     private readonly JobRunner _jobs = new(client, clock);
 
     /// <returns>The requeue delay; null once the finalizer is removed.</returns>
-    public async Task<TimeSpan?> AdvanceAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    public async Task<TimeSpan?> AdvanceAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         if (!snapshot.HasFinalizer(SnapshotNames.Finalizer))
             return null;
-        if (await EndTakingAsync(snapshot, stop))
+        if (await EndTakingAsync(snapshot, cancellationToken))
             return Soon;
         if (!HasFileToDelete(snapshot))
-            return await RemoveFinalizerAsync(snapshot, stop);
+            return await RemoveFinalizerAsync(snapshot, cancellationToken);
         if (clock.GetUtcNow().UtcDateTime - snapshot.DeletionTimestamp() < CacheDelay)
             return Soon;
 
         try
         {
             V1KvCluster? cluster =
-                await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), stop);
+                await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
             var layout = new ClusterLayout(cluster ?? new V1KvCluster(), defaults);
             string? reason =
-                SnapshotLineage.FindDoubt(snapshot, layout) ?? await FindReasonToKeepAsync(snapshot, cluster, stop);
+                SnapshotLineage.FindDoubt(snapshot, layout)
+                    ?? await FindReasonToKeepAsync(snapshot, cluster, cancellationToken);
             if (reason is null)
-                return await DeleteAsync(snapshot, layout, stop);
+                return await DeleteAsync(snapshot, layout, cancellationToken);
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",
                 $"The file {SnapshotStorage.Of(snapshot).Location} is kept because {reason}.");
-            return await RemoveFinalizerAsync(snapshot, stop);
+            return await RemoveFinalizerAsync(snapshot, cancellationToken);
         }
         catch (KubernetesException refused) when (refused.IsForbidden || refused.Code == HttpStatusCode.BadRequest)
         {
@@ -71,61 +72,66 @@ internal sealed class SnapshotRemoval(
     }
 
     private async Task<string?> FindReasonToKeepAsync(
-        V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken stop)
+        V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken cancellationToken)
     {
-        return FindOtherDeleter(snapshot, cluster) ?? await DeletionProbe.AskAsync(client, snapshot, stop) switch
-        {
-            DeletionScope.Definition => "the KvSnapshot CRD is being deleted",
-            DeletionScope.Namespace => "the namespace is being deleted",
-            _ => null,
-        };
+        return FindOtherDeleter(snapshot, cluster)
+            ?? await DeletionProbe.AskAsync(client, snapshot, cancellationToken) switch
+            {
+                DeletionScope.Definition => "the KvSnapshot CRD is being deleted",
+                DeletionScope.Namespace => "the namespace is being deleted",
+                _ => null,
+            };
     }
 
     /// <returns>Whether the Job that takes the snapshot still exists.</returns>
-    private async Task<bool> EndTakingAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    private async Task<bool> EndTakingAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
-        V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), snapshot.Namespace(), stop);
+        V1Job? job =
+            await client.GetAsync<V1Job>(SnapshotNames.TakeJobOf(snapshot), snapshot.Namespace(), cancellationToken);
         if (job is null || !job.IsOwnedBy(snapshot))
             return false;
         if (job.DeletionTimestamp() is null)
         {
             // With foreground deletion, the Job disappears only after its pods.
-            await client.DeleteAsync(job, "Foreground", stop);
+            await client.DeleteAsync(job, "Foreground", cancellationToken);
         }
 
         return true;
     }
 
-    private async Task<TimeSpan?> DeleteAsync(V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken stop)
+    private async Task<TimeSpan?> DeleteAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
-        V1Job? job = await client.GetAsync<V1Job>(SnapshotNames.DeleteJobOf(snapshot), snapshot.Namespace(), stop);
+        V1Job? job =
+            await client.GetAsync<V1Job>(SnapshotNames.DeleteJobOf(snapshot), snapshot.Namespace(), cancellationToken);
         if (job is not null)
-            return await FollowAsync(snapshot, job, stop);
+            return await FollowAsync(snapshot, job, cancellationToken);
 
-        (string Reason, string Message)? obstacle = await _obstacles.FindAtDestinationAsync(snapshot, stop);
+        (string Reason, string Message)? obstacle =
+            await _obstacles.FindAtDestinationAsync(snapshot, cancellationToken);
         if (obstacle?.Reason == "ClaimMissing")
-            return await RemoveFinalizerAsync(snapshot, stop); // the file was deleted with the volume
+            return await RemoveFinalizerAsync(snapshot, cancellationToken); // the file was deleted with the volume
         if (obstacle is { } found)
             return Block(snapshot, found.Message);
-        await _jobs.StartAsync(SnapshotJob.Delete(snapshot, layout), snapshot, layout, stop);
+        await _jobs.StartAsync(SnapshotJob.Delete(snapshot, layout), snapshot, layout, cancellationToken);
         return Recheck;
     }
 
-    private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken stop)
+    private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken cancellationToken)
     {
         if (!job.IsOwnedBy(snapshot))
             return Recheck;
-        JobResult answer = await _jobs.ReadAsync(job, stop);
+        JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
         if (answer.HasSucceeded || SnapshotJob.IsComplete(job))
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted",
                 $"The snapshot was deleted: {SnapshotStorage.Of(snapshot).Location}");
-            return await RemoveFinalizerAsync(snapshot, stop);
+            return await RemoveFinalizerAsync(snapshot, cancellationToken);
         }
 
         if (SnapshotJob.FailureOf(job) is not { } failed)
         {
-            await _jobs.RetryAsync(answer, stop);
+            await _jobs.RetryAsync(answer, cancellationToken);
             return answer.Trouble is { } trouble
                 ? Block(snapshot, $"{SnapshotReport.Troubled(job, trouble)}.")
                 : Recheck;
@@ -144,13 +150,13 @@ internal sealed class SnapshotRemoval(
         return Recheck;
     }
 
-    private async Task<TimeSpan?> RemoveFinalizerAsync(V1KvSnapshot snapshot, CancellationToken stop)
+    private async Task<TimeSpan?> RemoveFinalizerAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
         changed.Metadata.Finalizers!.Remove(SnapshotNames.Finalizer);
         try
         {
-            await client.PatchAsync(snapshot, changed, stop);
+            await client.PatchAsync(snapshot, changed, cancellationToken);
         }
         catch (KubernetesException gone) when (gone.IsNotFound)
         {

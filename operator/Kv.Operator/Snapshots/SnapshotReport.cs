@@ -31,9 +31,9 @@ public static class SnapshotReport
 
     /// <summary>Whether the snapshot has not started and its destination, which is immutable, differs from the desired
     /// one.</summary>
-    public static bool HasOutdatedDestination(V1KvSnapshot snapshot, SnapshotDestination wanted) =>
+    public static bool HasOutdatedDestination(V1KvSnapshot snapshot, SnapshotDestination destination) =>
         snapshot.Status is not ({ StartedAt: not null } or { Restored: true }) && !IsOver(snapshot) &&
-        KubernetesJson.Serialize(snapshot.Spec.Destination) != KubernetesJson.Serialize(wanted);
+        KubernetesJson.Serialize(snapshot.Spec.Destination) != KubernetesJson.Serialize(destination);
 
     public static KvSnapshotStatus Make(
         V1KvSnapshot snapshot, string phase, string reason, string message, DateTimeOffset now)

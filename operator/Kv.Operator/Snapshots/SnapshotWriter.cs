@@ -13,12 +13,12 @@ internal sealed class SnapshotWriter(IKubernetesClient client, ISnapshotEvents e
         string phase,
         string reason,
         string message,
-        CancellationToken stop,
+        CancellationToken cancellationToken,
         Action<KvSnapshotStatus>? fill = null)
     {
         KvSnapshotStatus status = SnapshotReport.Make(snapshot, phase, reason, message, clock.GetUtcNow());
         fill?.Invoke(status);
-        return WriteAsync(snapshot, status, stop);
+        return WriteAsync(snapshot, status, cancellationToken);
     }
 
     /// <summary>Like <see cref="ReportAsync"/>, but starts from other facts than those in the status.</summary>
@@ -28,15 +28,16 @@ internal sealed class SnapshotWriter(IKubernetesClient client, ISnapshotEvents e
         string phase,
         string reason,
         string message,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         var source = new V1KvSnapshot { Metadata = snapshot.Metadata, Status = facts };
-        return WriteAsync(snapshot, SnapshotReport.Make(source, phase, reason, message, clock.GetUtcNow()), stop);
+        return WriteAsync(
+            snapshot, SnapshotReport.Make(source, phase, reason, message, clock.GetUtcNow()), cancellationToken);
     }
 
     public Task<V1KvSnapshot> FinishAsync(
-        V1KvSnapshot snapshot, JobResult answer, string message, CancellationToken stop) =>
-        ReportAsync(snapshot, SnapshotReport.Done, "Verified", message, stop, status =>
+        V1KvSnapshot snapshot, JobResult answer, string message, CancellationToken cancellationToken) =>
+        ReportAsync(snapshot, SnapshotReport.Done, "Verified", message, cancellationToken, status =>
         {
             status.Revision = answer.Revision;
             status.Size = answer.Size;
@@ -45,14 +46,15 @@ internal sealed class SnapshotWriter(IKubernetesClient client, ISnapshotEvents e
             status.Location = SnapshotStorage.Of(snapshot).Location;
         });
 
-    public async Task<V1KvSnapshot> WriteAsync(V1KvSnapshot snapshot, KvSnapshotStatus status, CancellationToken stop)
+    public async Task<V1KvSnapshot> WriteAsync(
+        V1KvSnapshot snapshot, KvSnapshotStatus status, CancellationToken cancellationToken)
     {
         if (!SnapshotReport.AreEqual(snapshot.Status, status))
         {
             string? before = SnapshotReport.ReasonOf(snapshot);
             V1KvSnapshot changed = KubernetesJson.Clone(snapshot);
             changed.Status = status;
-            snapshot = await client.PatchStatusAsync(snapshot, changed, stop);
+            snapshot = await client.PatchStatusAsync(snapshot, changed, cancellationToken);
             if (SnapshotReport.ReasonOf(snapshot) is { } reason && reason != before)
             {
                 bool isWarning = status.Phase is SnapshotReport.Pending or SnapshotReport.Failed;
@@ -66,7 +68,7 @@ internal sealed class SnapshotWriter(IKubernetesClient client, ISnapshotEvents e
         recorded.SetAnnotation(SnapshotNames.Record, record);
         try
         {
-            return await client.PatchAsync(snapshot, recorded, stop);
+            return await client.PatchAsync(snapshot, recorded, cancellationToken);
         }
         catch (KubernetesException refused) when (refused.IsForbidden || refused.IsInvalid)
         {

@@ -42,15 +42,15 @@ public static class UpgradeSnapshots
     public static async Task<ObservedUpgradeSnapshot?> FindAsync(
         IKubernetesClient client,
         ClusterLayout layout,
-        DesiredCluster wanted,
+        DesiredCluster desired,
         ClusterRecord record,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
-        bool isAwaited = wanted.Upgrade is { TakesSnapshot: true, HasDestination: true };
+        bool isAwaited = desired.Upgrade is { TakesSnapshot: true, HasDestination: true };
         if (!isAwaited || record.UpgradeSnapshot is not { Step: UpgradeSnapshotStep.Taking } asked)
             return null;
-        return await client.GetAsync<V1KvSnapshot>(asked.Name, layout.Namespace, stop) is { } found
-            ? Read(found, layout, asked)
+        return await client.GetAsync<V1KvSnapshot>(asked.Name, layout.Namespace, cancellationToken) is { } snapshot
+            ? Read(snapshot, layout, asked)
             : null;
     }
 

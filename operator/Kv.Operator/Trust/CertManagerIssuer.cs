@@ -27,9 +27,9 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         CommonName subject,
         IReadOnlyList<string> names,
         IssuerReference issuer,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
-        V1Certificate? there = await client.GetAsync<V1Certificate>(secret, layout.Namespace, stop);
+        V1Certificate? there = await client.GetAsync<V1Certificate>(secret, layout.Namespace, cancellationToken);
         if (there is not null && there.GetAnnotation(Names.ClusterUid) != layout.Uid)
         {
             throw new ObstacleException(
@@ -38,10 +38,10 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
                 "Delete it, or give the KvCluster another name.");
         }
 
-        string name = await ChooseNameAsync(layout, secret, subject, there, stop);
+        string name = await ChooseNameAsync(layout, secret, subject, there, cancellationToken);
         try
         {
-            await client.ApplyAsync(Build(layout, secret, name, names, issuer), Names.FieldManager, stop);
+            await client.ApplyAsync(Build(layout, secret, name, names, issuer), Names.FieldManager, cancellationToken);
         }
         catch (KubernetesException unknown) when (unknown.IsNotFound)
         {
@@ -52,9 +52,9 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
     }
 
     /// <summary>cert-manager's explanation of why the Secret does not exist yet.</summary>
-    public async Task<string> WhyNotAsync(ClusterLayout layout, string secret, CancellationToken stop)
+    public async Task<string> WhyNotAsync(ClusterLayout layout, string secret, CancellationToken cancellationToken)
     {
-        V1Certificate? asked = await client.GetAsync<V1Certificate>(secret, layout.Namespace, stop);
+        V1Certificate? asked = await client.GetAsync<V1Certificate>(secret, layout.Namespace, cancellationToken);
         string? said = asked?.Status.Conditions?.FirstOrDefault(
             each => each is { Type: "Ready", Status: "False" })?.Message;
         return string.IsNullOrEmpty(said) ? "" : $" ({said.TrimEnd('.')})";
@@ -63,7 +63,11 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
     /// <summary>Changes to the host name only if the issuer has refused the usual name and never issued it, because a
     /// common name may be an etcd user.</summary>
     private async Task<string> ChooseNameAsync(
-        ClusterLayout layout, string secret, CommonName subject, V1Certificate? there, CancellationToken stop)
+        ClusterLayout layout,
+        string secret,
+        CommonName subject,
+        V1Certificate? there,
+        CancellationToken cancellationToken)
     {
         if (subject.Usual == subject.AsHostName || there?.Spec.CommonName == subject.AsHostName)
             return subject.AsHostName;
@@ -73,7 +77,7 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
             return subject.Usual;
 
         // The Secret outlives a deleted cluster, whose volumes and users may be resumed.
-        string? issued = NameIn(await client.GetAsync<V1Secret>(secret, layout.Namespace, stop));
+        string? issued = NameIn(await client.GetAsync<V1Secret>(secret, layout.Namespace, cancellationToken));
         bool mayChange = isRefused && issued is null && !layout.Users.Contains(subject.AsHostName);
         return mayChange || issued == subject.AsHostName ? subject.AsHostName : subject.Usual;
     }

@@ -44,7 +44,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     // Recheck often enough that a rotation step is late by at most half its delay.
     private TimeSpan Recheck => Settling / 2 < RecheckAfter ? Settling / 2 : RecheckAfter;
 
-    public async Task<ClusterCertificates> PrepareAsync(ClusterLayout layout, bool mayChange, CancellationToken stop)
+    public async Task<ClusterCertificates> PrepareAsync(
+        ClusterLayout layout, bool mayChange, CancellationToken cancellationToken)
     {
         TlsSpec? tls = layout.Spec.Tls;
         if (tls is null)
@@ -59,7 +60,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             return known.Certificates;
         }
 
-        (ClusterCertificates kept, bool isSteady, string bundle) = await KeepAsync(layout, tls, mayChange, stop);
+        (ClusterCertificates kept, bool isSteady, string bundle) =
+            await KeepAsync(layout, tls, mayChange, cancellationToken);
         foreach ((string uid, Checked old) in _checked)
         {
             // An entry must outlast its next check, which needs the bundle if all Secrets were deleted.
@@ -76,31 +78,33 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     /// <returns>The certificates, whether the CA and the addresses are expected to stay unchanged, and the bundle
     /// of the operator's CA, if any.</returns>
     private async Task<(ClusterCertificates Kept, bool IsSteady, string Bundle)> KeepAsync(
-        ClusterLayout layout, TlsSpec tls, bool mayChange, CancellationToken stop)
+        ClusterLayout layout, TlsSpec tls, bool mayChange, CancellationToken cancellationToken)
     {
         bool isOurs = tls.Client is { Issuer: CertificateIssuer.Operator } ||
             tls.Peer is { Issuer: CertificateIssuer.Operator };
-        V1Secret? stored = isOurs ? await AuthorityAsync(layout, mayChange, stop) : null;
+        V1Secret? stored = isOurs ? await AuthorityAsync(layout, mayChange, cancellationToken) : null;
         AuthorityState? authority = stored is null ? null : Read(stored);
         if (mayChange)
-            await AskCertManagerAsync(layout, tls, stop);
+            await AskCertManagerAsync(layout, tls, cancellationToken);
         V1Secret? peer = tls.Peer switch
         {
             null => null,
-            { Issuer: CertificateIssuer.CertManager } => await ManagedAsync(layout, layout.PeerTlsSecret, stop),
+            { Issuer: CertificateIssuer.CertManager } =>
+                await ManagedAsync(layout, layout.PeerTlsSecret, cancellationToken),
             _ => await LeafAsync(
                 layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), [.. layout.ServerNames(), SidecarAddress],
-                tls.Peer.Issuer == CertificateIssuer.Operator ? authority : null, mayChange, stop),
+                tls.Peer.Issuer == CertificateIssuer.Operator ? authority : null, mayChange, cancellationToken),
         };
-        ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, stop);
-        (V1Secret? member, V1Secret? user) = await ForClientsAsync(layout, addresses, authority, mayChange, stop);
+        ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, cancellationToken);
+        (V1Secret? member, V1Secret? user) =
+            await ForClientsAsync(layout, addresses, authority, mayChange, cancellationToken);
         if (mayChange)
         {
-            await IssueForUsersAsync(layout, authority, stop);
-            await GeneratedLogins.CreateAsync(client, layout, stop);
+            await IssueForUsersAsync(layout, authority, cancellationToken);
+            await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
         }
 
-        V1Secret? own = await ReadOperatorUserAsync(layout, isRequired: mayChange, stop);
+        V1Secret? own = await ReadOperatorUserAsync(layout, isRequired: mayChange, cancellationToken);
         DateTimeOffset? end = new[] { peer, member, user, own }.Select(EndOf).Min();
         var kept = new ClusterCertificates(TrustOf(own ?? member), end)
         {
@@ -117,44 +121,53 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         ServiceAddresses addresses,
         AuthorityState? authority,
         bool mayChange,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         if (layout.Spec.Tls is not { Client: not null } tls)
             return (null, null);
         if (tls.Client.Issuer == CertificateIssuer.CertManager)
-            return (await ManagedAsync(layout, layout.ClientTlsSecret, stop), null);
+            return (await ManagedAsync(layout, layout.ClientTlsSecret, cancellationToken), null);
         AuthorityState? issuer = tls.Client.Issuer == CertificateIssuer.Operator ? authority : null;
         V1Secret? user = issuer is null
             ? null
-            : await LeafAsync(layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], issuer, mayChange, stop);
+            : await LeafAsync(
+                layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], issuer, mayChange, cancellationToken);
         V1Secret? member = await LeafAsync(
             layout, layout.ClientTlsSecret, CommonName.OfMembers(layout),
-            [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? [], .. addresses.All], issuer, mayChange, stop);
+            [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? [], .. addresses.All], issuer, mayChange,
+            cancellationToken);
         return (member, user);
     }
 
-    private async Task IssueForUsersAsync(ClusterLayout layout, AuthorityState? authority, CancellationToken stop)
+    private async Task IssueForUsersAsync(
+        ClusterLayout layout, AuthorityState? authority, CancellationToken cancellationToken)
     {
         foreach (string user in layout.Users)
         {
             var subject = CommonName.OfUser(user);
             if (layout.Spec.Tls!.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } issuer })
-                await _certManager.AskAsync(layout, layout.TlsSecretOf(user), subject, [], issuer, stop);
+            {
+                await _certManager.AskAsync(layout, layout.TlsSecretOf(user), subject, [], issuer, cancellationToken);
+            }
             else if (layout.Spec.Tls.Client is { Issuer: CertificateIssuer.Operator })
-                await LeafAsync(layout, layout.TlsSecretOf(user), subject, [], authority, mayChange: true, stop);
+            {
+                await LeafAsync(
+                    layout, layout.TlsSecretOf(user), subject, [], authority, mayChange: true, cancellationToken);
+            }
         }
     }
 
     /// <param name="isRequired">If false, a missing Secret is not an error, so that the operator can keep observing
     /// a running cluster with the server certificate.</param>
-    private async Task<V1Secret?> ReadOperatorUserAsync(ClusterLayout layout, bool isRequired, CancellationToken stop)
+    private async Task<V1Secret?> ReadOperatorUserAsync(
+        ClusterLayout layout, bool isRequired, CancellationToken cancellationToken)
     {
         if (layout.Spec.Tls?.Client is not { OperatorUser: { } user } tls)
             return null;
         string name = layout.TlsSecretOf(user);
         if (isRequired && tls.Issuer == CertificateIssuer.CertManager)
-            return await ManagedAsync(layout, name, stop);
-        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+            return await ManagedAsync(layout, name, cancellationToken);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
         return isRequired ? RequireKeys(secret, name) : secret;
     }
 
@@ -197,35 +210,37 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         ? null
         : new TlsCredentials(Text(leaf, AuthorityKey), Text(leaf, CertificateKey), Text(leaf, PrivateKey));
 
-    private async Task AskCertManagerAsync(ClusterLayout layout, TlsSpec tls, CancellationToken stop)
+    private async Task AskCertManagerAsync(ClusterLayout layout, TlsSpec tls, CancellationToken cancellationToken)
     {
         if (tls.Peer is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofPeers })
         {
             await _certManager.AskAsync(
-                layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), layout.ServerNames(), ofPeers, stop);
+                layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), layout.ServerNames(), ofPeers,
+                cancellationToken);
         }
 
         if (tls.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofClients })
         {
             IReadOnlyList<string> names = [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? []];
             await _certManager.AskAsync(
-                layout, layout.ClientTlsSecret, CommonName.OfMembers(layout), names, ofClients, stop);
+                layout, layout.ClientTlsSecret, CommonName.OfMembers(layout), names, ofClients, cancellationToken);
             await _certManager.AskAsync(
-                layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], ofClients, stop);
+                layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], ofClients, cancellationToken);
         }
     }
 
     /// <summary>The Secret that cert-manager makes.</summary>
-    private async Task<V1Secret> ManagedAsync(ClusterLayout layout, string name, CancellationToken stop) =>
-        await client.GetAsync<V1Secret>(name, layout.Namespace, stop) is { } secret
+    private async Task<V1Secret> ManagedAsync(ClusterLayout layout, string name, CancellationToken cancellationToken) =>
+        await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken) is { } secret
             ? RequireKeys(secret, name)
             : throw new CertificatePendingException(
-                $"cert-manager to issue {name}{await _certManager.WhyNotAsync(layout, name, stop)}");
+                $"cert-manager to issue {name}{await _certManager.WhyNotAsync(layout, name, cancellationToken)}");
 
     /// <summary>Creates or rotates the CA, and returns its Secret.</summary>
-    private async Task<V1Secret?> AuthorityAsync(ClusterLayout layout, bool mayChange, CancellationToken stop)
+    private async Task<V1Secret?> AuthorityAsync(
+        ClusterLayout layout, bool mayChange, CancellationToken cancellationToken)
     {
-        V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, stop);
+        V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
         RefuseForeign(secret, layout);
         if (!mayChange)
             return secret;
@@ -235,27 +250,27 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         // An annotation value that has not been handled yet requests a CA rotation.
         string asked = layout.Cluster.GetAnnotation(Names.RotateAuthority) ?? "";
         if (secret is null)
-            return await CreateAuthorityAsync(layout, Make(), asked, stop);
+            return await CreateAuthorityAsync(layout, Make(), asked, cancellationToken);
 
         string done = secret.GetAnnotation(Names.RotateAuthority) ?? "";
         AuthorityState state = Read(secret);
-        bool isKnown = state.IsSteady || await IsKnownAsync(layout, state, stop);
+        bool isKnown = state.IsSteady || await IsKnownAsync(layout, state, cancellationToken);
         AuthorityState next = AuthorityPlan.Step(state, isKnown, asked != done, clock.GetUtcNow(), Settling, Make);
         if (next == state)
             return secret;
 
         bool isBegun = state.Next is null && next.Next is not null;
-        return await RewriteAsync(secret, Write(layout, next, isBegun ? asked : done), stop);
+        return await RewriteAsync(secret, Write(layout, next, isBegun ? asked : done), cancellationToken);
     }
 
     /// <summary>Stores a cluster's first CA, or the successor of one whose Secret was deleted.</summary>
     private async Task<V1Secret> CreateAuthorityAsync(
-        ClusterLayout layout, IssuedCertificate made, string asked, CancellationToken stop)
+        ClusterLayout layout, IssuedCertificate made, string asked, CancellationToken cancellationToken)
     {
         List<string> bundles = [_checked.GetValueOrDefault(layout.Uid)?.Bundle ?? ""];
         foreach (string name in IssuedSecrets(layout))
         {
-            V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+            V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
             if (leaf is not null && leaf.GetAnnotation(Names.ClusterUid) == layout.Uid)
                 bundles.Add(Text(leaf, AuthorityKey));
         }
@@ -264,7 +279,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         V1Secret secret = Write(layout, state, asked);
         if (!state.IsSteady || layout.Cluster.Status?.CertificatesExpireAt is not null)
             AuthorityLoss.Mark(secret, clock.GetUtcNow());
-        return await client.CreateAsync(secret, stop);
+        return await client.CreateAsync(secret, cancellationToken);
     }
 
     /// <summary>The names of the Secrets whose certificates the operator's CA issues.</summary>
@@ -280,11 +295,12 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
     /// <summary>Whether all Secrets issued by the CA match its state. Secrets are written atomically, so comparing
     /// their CA bundle is enough.</summary>
-    private async Task<bool> IsKnownAsync(ClusterLayout layout, AuthorityState state, CancellationToken stop)
+    private async Task<bool> IsKnownAsync(
+        ClusterLayout layout, AuthorityState state, CancellationToken cancellationToken)
     {
         foreach (string name in IssuedSecrets(layout))
         {
-            V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+            V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
             if (leaf is null || Text(leaf, AuthorityKey) != state.Bundle())
                 return false;
         }
@@ -301,9 +317,9 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         IReadOnlyList<string> names,
         AuthorityState? authority,
         bool mayChange,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
-        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, stop);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
         if (authority is null)
             return RequireKeys(secret, name);
         RefuseForeign(secret, layout);
@@ -315,23 +331,25 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         bool isOnlyBundleNew = secret is not null && IsLeafGood(secret, names, authority);
         if (isOnlyBundleNew)
             leaf = new IssuedCertificate(Text(secret!, CertificateKey), Text(secret!, PrivateKey));
-        V1Secret wanted = Secret(layout, name, new Dictionary<string, string>
+        V1Secret desired = Secret(layout, name, new Dictionary<string, string>
         {
             [CertificateKey] = leaf.Certificate,
             [PrivateKey] = leaf.Key,
             [AuthorityKey] = authority.Bundle(),
         });
-        return secret is null ? await client.CreateAsync(wanted, stop) : await RewriteAsync(secret, wanted, stop);
+        return secret is null
+            ? await client.CreateAsync(desired, cancellationToken)
+            : await RewriteAsync(secret, desired, cancellationToken);
     }
 
     /// <summary>Replaces the data, and keeps the labels and annotations that other tools have added.</summary>
-    private Task<V1Secret> RewriteAsync(V1Secret read, V1Secret wanted, CancellationToken stop)
+    private Task<V1Secret> RewriteAsync(V1Secret read, V1Secret desired, CancellationToken cancellationToken)
     {
         V1Secret changed = KubernetesJson.Clone(read);
-        changed.Data = wanted.Data;
-        foreach ((string key, string value) in wanted.Annotations())
+        changed.Data = desired.Data;
+        foreach ((string key, string value) in desired.Annotations())
             changed.SetAnnotation(key, value);
-        return client.PatchAsync(read, changed, stop);
+        return client.PatchAsync(read, changed, cancellationToken);
     }
 
     private bool IsGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>

@@ -20,14 +20,15 @@ internal static class GeneratedLogins
 
     public static string SnapshotSecret(ClusterLayout layout) => $"{layout.Name}-snapshot-login";
 
-    public static async Task CreateAsync(IKubernetesClient client, ClusterLayout layout, CancellationToken stop)
+    public static async Task CreateAsync(
+        IKubernetesClient client, ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (!AreUsed(layout))
             return;
         try
         {
-            await CreateAsync(client, layout.OwnedMetadata(OperatorSecret(layout)), "kv-operator", stop);
-            await CreateAsync(client, layout.OwnedMetadata(SnapshotSecret(layout)), "kv-snapshot", stop);
+            await CreateAsync(client, layout.OwnedMetadata(OperatorSecret(layout)), "kv-operator", cancellationToken);
+            await CreateAsync(client, layout.OwnedMetadata(SnapshotSecret(layout)), "kv-snapshot", cancellationToken);
         }
         catch (KubernetesException refused) when (refused.IsForbidden)
         {
@@ -36,15 +37,15 @@ internal static class GeneratedLogins
     }
 
     private static async Task CreateAsync(
-        IKubernetesClient client, V1ObjectMeta metadata, string user, CancellationToken stop)
+        IKubernetesClient client, V1ObjectMeta metadata, string user, CancellationToken cancellationToken)
     {
-        if (await client.GetAsync<V1Secret>(metadata.Name!, metadata.NamespaceProperty, stop) is not null)
+        if (await client.GetAsync<V1Secret>(metadata.Name!, metadata.NamespaceProperty, cancellationToken) is not null)
             return;
         var data = new Dictionary<string, byte[]>
         {
             [AuthSpec.UserKey] = Encoding.UTF8.GetBytes(user),
             [AuthSpec.PasswordKey] = Encoding.UTF8.GetBytes(RandomNumberGenerator.GetHexString(PasswordLength)),
         };
-        await client.CreateAsync(new V1Secret { Metadata = metadata, Type = "Opaque", Data = data }, stop);
+        await client.CreateAsync(new V1Secret { Metadata = metadata, Type = "Opaque", Data = data }, cancellationToken);
     }
 }

@@ -10,7 +10,7 @@ public interface ICertificateManager
     /// <exception cref="ObstacleException">A conflicting Secret exists, or a Secret named in the spec is unusable.
     /// </exception>
     /// <exception cref="CertificatePendingException">An external issuer has not issued a certificate yet.</exception>
-    Task<ClusterCertificates> PrepareAsync(ClusterLayout layout, bool mayChange, CancellationToken stop);
+    Task<ClusterCertificates> PrepareAsync(ClusterLayout layout, bool mayChange, CancellationToken cancellationToken);
 }
 
 /// <summary>The state of a cluster's certificates.</summary>

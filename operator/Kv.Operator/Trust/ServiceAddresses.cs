@@ -13,11 +13,12 @@ internal sealed record ServiceAddresses(IReadOnlyList<string> All, bool AreFinal
     private static readonly string[] Loopback = ["127.0.0.1", "::1"];
 
     public static async Task<ServiceAddresses> ReadAsync(
-        IKubernetesClient client, ClusterLayout layout, CancellationToken stop)
+        IKubernetesClient client, ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (layout.Spec.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
             return new ServiceAddresses([], AreFinal: true);
-        V1Service? service = await client.GetAsync<V1Service>(layout.ClientService, layout.Namespace, stop);
+        V1Service? service =
+            await client.GetAsync<V1Service>(layout.ClientService, layout.Namespace, cancellationToken);
         if (service is null || service.GetAnnotation(Names.ClusterUid) != layout.Uid)
             return new ServiceAddresses(Loopback, AreFinal: false);
 

@@ -36,18 +36,18 @@ public sealed class LoadRun(LoadOptions options)
 
     private ServerUsage? Usage() => options.Process == 0 ? null : ServerUsage.Read(options.Process);
 
-    private async Task RunClientAsync(int client, Func<int, Random, Task> request, CancellationToken stop)
+    private async Task RunClientAsync(int client, Func<int, Random, Task> request, CancellationToken cancellationToken)
     {
         // Yield so that the clients start in parallel instead of one by one on the calling thread.
         await Task.Yield();
         var random = new Random(HashCode.Combine(options.Seed, client));
         ClientTally tally = _tallies[client];
-        while (!stop.IsCancellationRequested && options.Interruption is not { IsCompleted: true })
+        while (!cancellationToken.IsCancellationRequested && options.Interruption is not { IsCompleted: true })
         {
             long number = Interlocked.Increment(ref _started) - 1;
             if (number >= options.Total)
                 return;
-            if (!await IsDueAsync(number, stop))
+            if (!await IsDueAsync(number, cancellationToken))
                 return;
             await MeasureAsync(tally, request(client, random), DueAt(number));
         }
@@ -76,18 +76,18 @@ public sealed class LoadRun(LoadOptions options)
     }
 
     // Waits until the request's scheduled time. Returns false if the run ends first.
-    private async Task<bool> IsDueAsync(long number, CancellationToken stop)
+    private async Task<bool> IsDueAsync(long number, CancellationToken cancellationToken)
     {
         if (options.Rate == 0)
             return true;
         TimeSpan early = Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), DueAt(number));
         if (early < TimeSpan.FromMilliseconds(1))
-            return !stop.IsCancellationRequested;
+            return !cancellationToken.IsCancellationRequested;
 
         using var timer = new PeriodicTimer(early);
         try
         {
-            return await timer.WaitForNextTickAsync(stop);
+            return await timer.WaitForNextTickAsync(cancellationToken);
         }
         catch (OperationCanceledException)
         {

@@ -14,14 +14,14 @@ internal static class OtlpSink
     ];
 
     /// <summary>Serves until it is stopped.</summary>
-    public static async Task<int> RunAsync(IPEndPoint address, CancellationToken stop)
+    public static async Task<int> RunAsync(IPEndPoint address, CancellationToken cancellationToken)
     {
         await using var server = new GrpcServer(new GrpcServerOptions { ReceiveMaxBytes = 64 * 1024 * 1024 });
         foreach (string method in Methods)
             server.AddUnary(method, static (_, _, _) => new ValueTask<Status>(Status.DefaultSuccess));
-        await server.StartAsync([address], stop);
+        await server.StartAsync([address], cancellationToken);
         var stopped = new TaskCompletionSource();
-        await using CancellationTokenRegistration registered = stop.Register(stopped.SetResult);
+        await using CancellationTokenRegistration registered = cancellationToken.Register(stopped.SetResult);
         await stopped.Task;
         return 0;
     }

@@ -71,15 +71,16 @@ public sealed class WatchLoad(LoadOptions options, Connections connections)
 
         public long Count => Interlocked.Read(ref _count);
 
-        public async Task StartAsync(CancellationToken stop)
+        public async Task StartAsync(CancellationToken cancellationToken)
         {
             AsyncDuplexStreamingCall<byte[], byte[]> call = load.InvokerOf(index)
-                .AsyncDuplexStreamingCall(Watch, null, new CallOptions(cancellationToken: stop));
+                .AsyncDuplexStreamingCall(Watch, null, new CallOptions(cancellationToken: cancellationToken));
             (ByteString start, ByteString end) = KeySpace.All;
             var create = new WatchCreateRequest { Key = start, RangeEnd = end };
-            await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create }.ToByteArray(), stop);
-            await call.ResponseStream.MoveNext(stop);
-            _reading = ReadAsync(call, stop);
+            await call.RequestStream.WriteAsync(
+                new WatchRequest { CreateRequest = create }.ToByteArray(), cancellationToken);
+            await call.ResponseStream.MoveNext(cancellationToken);
+            _reading = ReadAsync(call, cancellationToken);
         }
 
         public async Task<LatencyHistogram> EndAsync()
@@ -88,11 +89,11 @@ public sealed class WatchLoad(LoadOptions options, Connections connections)
             return _delays;
         }
 
-        private async Task ReadAsync(AsyncDuplexStreamingCall<byte[], byte[]> call, CancellationToken stop)
+        private async Task ReadAsync(AsyncDuplexStreamingCall<byte[], byte[]> call, CancellationToken cancellationToken)
         {
             try
             {
-                while (await call.ResponseStream.MoveNext(stop))
+                while (await call.ResponseStream.MoveNext(cancellationToken))
                     Take(WatchResponse.Parser.ParseFrom(call.ResponseStream.Current));
             }
             catch (Exception ended) when (ended is RpcException or OperationCanceledException)

@@ -8,7 +8,7 @@ public sealed class CloneTests
 {
     private const string Refusal = "refused a process that claims a member's ID";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Theory]
     [InlineData("m3")]
@@ -34,7 +34,7 @@ public sealed class CloneTests
             foreach (NodeProcess clone in clones)
                 Assert.DoesNotContain("peer became active", clone.Output, StringComparison.Ordinal);
             NodeProcess member = chaos.Members.Nodes["m2"];
-            Assert.True(await member.WaitForOutputAsync(Refusal, Patience), member.Output);
+            Assert.True(await member.WaitForOutputAsync(Refusal, WaitTimeout), member.Output);
             string series = $"kv_node_peer_claims_refused_total{{From=\"{await chaos.Members.IdOfAsync("m3"):x}\"}}";
             await chaos.Members.UntilAsync(series, async () => await Metrics.ReadAsync(member.Url, series) > 0);
         }

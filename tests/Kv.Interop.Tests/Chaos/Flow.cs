@@ -4,7 +4,7 @@ namespace Kv.Interop.Tests.Chaos;
 /// them.</summary>
 public sealed class Flow
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private TaskCompletionSource _changed = NewSource();
     private bool _isStalled;
     private bool _isBroken;
@@ -21,7 +21,7 @@ public sealed class Flow
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _isBroken;
         }
     }
@@ -37,27 +37,27 @@ public sealed class Flow
     public void Heal() => Change(() => (_isStalled, _isBroken, Delay, Rate) = (false, false, TimeSpan.Zero, 0));
 
     /// <summary>Waits until the flow is no longer stalled, or <see cref="IsBroken"/> is true.</summary>
-    public async ValueTask UntilOpenAsync(CancellationToken stop)
+    public async ValueTask UntilOpenAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             Task changed;
-            lock (_gate)
+            lock (_lock)
             {
                 if (!_isStalled || _isBroken)
                     return;
                 changed = _changed.Task;
             }
 
-            await changed.WaitAsync(stop);
+            await changed.WaitAsync(cancellationToken);
         }
     }
 
     /// <summary>Waits until the rate limit allows this many bytes.</summary>
-    public async ValueTask PassAsync(int bytes, CancellationToken stop)
+    public async ValueTask PassAsync(int bytes, CancellationToken cancellationToken)
     {
         TimeSpan wait;
-        lock (_gate)
+        lock (_lock)
         {
             if (Rate == 0)
                 return;
@@ -66,13 +66,13 @@ public sealed class Flow
             wait = TimeProvider.System.GetElapsedTime(now, _freeAt);
         }
 
-        await Task.Delay(wait, stop);
+        await Task.Delay(wait, cancellationToken);
     }
 
     private void Change(Action change)
     {
         TaskCompletionSource before;
-        lock (_gate)
+        lock (_lock)
         {
             change();
             (before, _changed) = (_changed, NewSource());

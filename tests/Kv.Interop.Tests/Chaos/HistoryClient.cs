@@ -52,7 +52,7 @@ internal sealed class HistoryClient : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        using var pace = new PeriodicTimer(Pace);
+        using var timer = new PeriodicTimer(Pace);
         int member = _number;
         while (!_stop.IsCancellationRequested)
         {
@@ -60,7 +60,7 @@ internal sealed class HistoryClient : IAsyncDisposable
                 member++;
             else if (_random.Next(20) == 0)
                 member = _random.Next(_members.Count);
-            await pace.WaitForNextTickAsync();
+            await timer.WaitForNextTickAsync();
         }
     }
 

@@ -13,7 +13,7 @@ internal sealed class OutageMonitor
 
     private readonly IReadOnlyList<ApiClient> _members;
     private readonly Func<ApiClient, Task<bool>> _put;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Task _running;
     private volatile bool _isOver;
     private TimeSpan _longestPause;
@@ -31,7 +31,7 @@ internal sealed class OutageMonitor
     /// <summary>Returns the longest gap between acknowledgements since the last call.</summary>
     public TimeSpan TakeLongestPause()
     {
-        lock (_gate)
+        lock (_lock)
         {
             TimeSpan longest = _longestPause;
             _longestPause = TimeSpan.Zero;
@@ -61,7 +61,7 @@ internal sealed class OutageMonitor
 
     private long Latest()
     {
-        lock (_gate)
+        lock (_lock)
             return _latest;
     }
 
@@ -83,7 +83,7 @@ internal sealed class OutageMonitor
         long start = Stopwatch.GetTimestamp();
         if (!await _put(member))
             return;
-        lock (_gate)
+        lock (_lock)
         {
             TimeSpan pause = Stopwatch.GetElapsedTime(_acknowledged);
             if (pause > _longestPause)

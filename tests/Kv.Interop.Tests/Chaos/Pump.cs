@@ -5,7 +5,7 @@ namespace Kv.Interop.Tests.Chaos;
 
 /// <summary>Forwards one direction of a connection. Data is queued until it is due, so that added latency does not
 /// reduce throughput.</summary>
-internal sealed class Pump(Socket source, Socket target, Flow flow, CancellationToken stop)
+internal sealed class Pump(Socket source, Socket target, Flow flow, CancellationToken cancellationToken)
 {
     private const int PieceBytes = 16 * 1024;
     private const int PiecesMax = 64;
@@ -33,7 +33,7 @@ internal sealed class Pump(Socket source, Socket target, Flow flow, Cancellation
         byte[] buffer = new byte[PieceBytes];
         while (true)
         {
-            int read = await source.ReceiveAsync(buffer, stop);
+            int read = await source.ReceiveAsync(buffer, cancellationToken);
             if (read == 0)
             {
                 _onTheWay.Writer.Complete();
@@ -42,23 +42,23 @@ internal sealed class Pump(Socket source, Socket target, Flow flow, Cancellation
 
             long due = TimeProvider.System.GetTimestamp()
                 + (long)(flow.Delay.TotalSeconds * TimeProvider.System.TimestampFrequency);
-            await _onTheWay.Writer.WriteAsync((buffer[..read], due), stop);
+            await _onTheWay.Writer.WriteAsync((buffer[..read], due), cancellationToken);
         }
     }
 
     private async Task WriteAsync()
     {
-        await foreach ((byte[] piece, long due) in _onTheWay.Reader.ReadAllAsync(stop))
+        await foreach ((byte[] piece, long due) in _onTheWay.Reader.ReadAllAsync(cancellationToken))
         {
             TimeSpan wait = TimeProvider.System.GetElapsedTime(TimeProvider.System.GetTimestamp(), due);
             if (wait > TimeSpan.Zero)
-                await Task.Delay(wait, stop);
-            await flow.UntilOpenAsync(stop);
-            await flow.PassAsync(piece.Length, stop);
+                await Task.Delay(wait, cancellationToken);
+            await flow.UntilOpenAsync(cancellationToken);
+            await flow.PassAsync(piece.Length, cancellationToken);
             if (flow.IsBroken)
                 await BreakAsync();
             for (int sent = 0; sent < piece.Length;)
-                sent += await target.SendAsync(piece.AsMemory(sent), stop);
+                sent += await target.SendAsync(piece.AsMemory(sent), cancellationToken);
         }
     }
 
@@ -67,6 +67,6 @@ internal sealed class Pump(Socket source, Socket target, Flow flow, Cancellation
     {
         target.LingerState = new LingerOption(enable: true, seconds: 0);
         target.Close();
-        await Task.Delay(Timeout.InfiniteTimeSpan, stop);
+        await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
     }
 }

@@ -70,15 +70,15 @@ public sealed class CorruptionTests
             return alarms.Alarms.Count > 0;
         });
 
-        string told = cluster.Nodes[leader].Output;
+        string reported = cluster.Nodes[leader].Output;
         AlarmMember alarm = Assert.Single(alarms.Alarms);
 
         // etcd 3.5 does not identify the corrupt member. Later versions and kv-node identify it by majority.
         bool leadsOurs = cluster.Nodes[leader].Program.IsOurs;
         ulong named = leadsOurs ? wrong : 0;
-        Assert.True(alarm.MemberID == named && alarm.Alarm == AlarmType.Corrupt, $"{alarm} for {wrong:x}\n{told}");
+        Assert.True(alarm.MemberID == named && alarm.Alarm == AlarmType.Corrupt, $"{alarm} for {wrong:x}\n{reported}");
         string finding = leadsOurs ? "Detected compaction hash mismatch" : "failed compaction hash check";
-        Assert.Contains(finding, told, StringComparison.Ordinal);
+        Assert.Contains(finding, reported, StringComparison.Ordinal);
         using var client = new ApiClient(cluster.Nodes["m1"].Url);
         ApiException refused = await Assert.ThrowsAsync<ApiException>(
             () => client.CallAsync<PutResponse>("KV/Put", Put("b", "refused")));

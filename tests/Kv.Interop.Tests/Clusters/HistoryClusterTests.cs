@@ -81,9 +81,9 @@ public sealed class HistoryClusterTests
         };
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
         using var client = new ApiClient(node.Url);
-        RangeResponse found = await client.CallAsync<RangeResponse>(
+        RangeResponse response = await client.CallAsync<RangeResponse>(
             "KV/Range", new RangeRequest { Key = ByteString.CopyFromUtf8("k") });
-        Assert.Equal("v2", found.Kvs[0].Value.ToStringUtf8());
+        Assert.Equal("v2", response.Kvs[0].Value.ToStringUtf8());
         Assert.Single((await HistoryFixture.ListAsync(node)).Split('\n'));
         Assert.Contains("repaired", node.Output, StringComparison.Ordinal);
     }

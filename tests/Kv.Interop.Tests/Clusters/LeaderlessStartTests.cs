@@ -7,7 +7,7 @@ namespace Kv.Interop.Tests.Clusters;
 /// <summary>Starts a member while the others are down. Clients must wait, and monitoring must show why.</summary>
 public sealed class LeaderlessStartTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly TempDirectory _folder = new();
 
@@ -26,7 +26,7 @@ public sealed class LeaderlessStartTests : IDisposable
         };
         NodeProgram one = program == "ours" ? NodeProgram.Ours : NodeProgram.Etcd35;
         await using var node = NodeProcess.Launch(one, settings);
-        Assert.True(await node.WaitForOutputAsync("serving metrics", Patience), node.Output);
+        Assert.True(await node.WaitForOutputAsync("serving metrics", WaitTimeout), node.Output);
 
         await Metrics.WaitForAsync(metrics, "etcd_server_has_leader", 0);
         using var client = new HttpClient { BaseAddress = metrics };

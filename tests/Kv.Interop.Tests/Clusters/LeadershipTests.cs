@@ -100,10 +100,10 @@ public sealed class LeadershipTests(ITestOutputHelper output)
         NodeProgram one = program == "ours" ? NodeProgram.Ours : NodeProgram.Etcd35;
         await using TestCluster cluster = await TestCluster.StartAsync([one, one], Quick);
         using var client = new RawGrpc(cluster.Nodes["m1"].Url);
-        var wish = new Dictionary<string, string> { ["hasleader"] = "true" };
-        await using RawStream watch = await WatchAsync(client, wish);
+        var requested = new Dictionary<string, string> { ["hasleader"] = "true" };
+        await using RawStream watch = await WatchAsync(client, requested);
         await using RawStream patient = await WatchAsync(client);
-        await using RawStream keeping = client.Open("/etcdserverpb.Lease/LeaseKeepAlive", wish);
+        await using RawStream keeping = client.Open("/etcdserverpb.Lease/LeaseKeepAlive", requested);
         await keeping.SendAsync(new LeaseKeepAliveRequest { ID = 1 }.ToByteArray());
         Assert.NotNull(await keeping.NextAsync(LoadMax));
 
@@ -118,9 +118,10 @@ public sealed class LeadershipTests(ITestOutputHelper output)
         Assert.False(patient.Ended.IsCompleted);
     }
 
-    private static async Task<RawStream> WatchAsync(RawGrpc client, IReadOnlyDictionary<string, string>? wish = null)
+    private static async Task<RawStream> WatchAsync(
+        RawGrpc client, IReadOnlyDictionary<string, string>? requested = null)
     {
-        RawStream stream = client.Open("/etcdserverpb.Watch/Watch", wish);
+        RawStream stream = client.Open("/etcdserverpb.Watch/Watch", requested);
         var create = new WatchCreateRequest { Key = ByteString.CopyFromUtf8("a") };
         await stream.SendAsync(new WatchRequest { CreateRequest = create }.ToByteArray());
         Assert.NotNull(await stream.NextAsync(LoadMax));

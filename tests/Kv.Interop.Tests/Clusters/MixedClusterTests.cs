@@ -94,6 +94,6 @@ public sealed class MixedClusterTests(ITestOutputHelper output)
         });
 
     private void Tell(ClusterLoad load) => output.WriteLine(
-        $"{load.Answered} answers, {load.Book.Acknowledged} revisions, none for "
-        + $"{load.Book.LongestPause.TotalMilliseconds:f0} ms at worst; asked again:\n{load.Members.Refusals}");
+        $"{load.Answered} answers, {load.History.Acknowledged} revisions, none for "
+        + $"{load.History.LongestPause.TotalMilliseconds:f0} ms at worst; asked again:\n{load.Members.Refusals}");
 }

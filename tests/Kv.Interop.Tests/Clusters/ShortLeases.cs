@@ -39,13 +39,13 @@ public sealed class ShortLeases : IDisposable
             await timer.WaitForNextTickAsync();
         }
 
-        RangeResponse found = await _client.CallAsync<RangeResponse>("KV/Range", new RangeRequest
+        RangeResponse response = await _client.CallAsync<RangeResponse>("KV/Range", new RangeRequest
         {
             Key = ByteString.CopyFromUtf8("short/"),
             RangeEnd = ByteString.CopyFromUtf8("short0"),
             CountOnly = true,
         });
-        Assert.Equal(_ids.Length, found.Count);
+        Assert.Equal(_ids.Length, response.Count);
     }
 
     public void Dispose() => _client.Dispose();

@@ -10,7 +10,7 @@ namespace Kv.Interop.Tests.Clusters;
 /// writes and the longest wait.</summary>
 public sealed class SteadyWriter : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(2);
 
     // The retry delay when no member is available.
     private static readonly TimeSpan Lull = TimeSpan.FromMilliseconds(20);
@@ -19,16 +19,16 @@ public sealed class SteadyWriter : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
     private readonly string _prefix;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
     private int _acknowledged;
     private int _failures;
     private long _longestWait;
 
-    /// <param name="patience">The timeout of one attempt.</param>
-    public SteadyWriter(string prefix, Func<IReadOnlyList<NodeProcess>> nodes, TimeSpan? patience = null)
+    /// <param name="timeout">The timeout of one attempt.</param>
+    public SteadyWriter(string prefix, Func<IReadOnlyList<NodeProcess>> nodes, TimeSpan? timeout = null)
     {
         _prefix = prefix;
-        _patience = patience ?? Patience;
+        _timeout = timeout ?? WaitTimeout;
         _nodes = nodes;
         _running = Task.Run(RunAsync);
     }
@@ -68,8 +68,8 @@ public sealed class SteadyWriter : IAsyncDisposable
             RangeEnd = ByteString.CopyFromUtf8(_prefix + "~"),
             KeysOnly = true,
         };
-        RangeResponse found = await client.CallAsync<RangeResponse>("KV/Range", request);
-        var keys = found.Kvs.Select(each => each.Key.ToStringUtf8()).ToHashSet();
+        RangeResponse response = await client.CallAsync<RangeResponse>("KV/Range", request);
+        var keys = response.Kvs.Select(each => each.Key.ToStringUtf8()).ToHashSet();
         for (int number = 1; number <= Acknowledged; number++)
             Assert.Contains(KeyOf(number), keys);
     }
@@ -117,7 +117,7 @@ public sealed class SteadyWriter : IAsyncDisposable
         try
         {
             using var client = new ApiClient(node.Url);
-            await client.CallAsync<PutResponse>("KV/Put", put).WaitAsync(_patience);
+            await client.CallAsync<PutResponse>("KV/Put", put).WaitAsync(_timeout);
             return true;
         }
         catch (Exception refusal) when (refusal is ApiException or HttpRequestException or IOException

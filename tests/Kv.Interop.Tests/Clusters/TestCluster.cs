@@ -13,7 +13,7 @@ namespace Kv.Interop.Tests.Clusters;
 /// would do it.</summary>
 public sealed class TestCluster : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
     private static readonly Regex CompactIndex = new("\"compacted Raft logs\",\"compact-index\":([0-9]+)");
 
@@ -241,7 +241,7 @@ public sealed class TestCluster : IAsyncDisposable
             await _nodes[leader].WaitForOutputAsync(
                 line => CompactIndex.Match(line) is { Success: true } found
                     && ulong.Parse(found.Groups[1].ValueSpan, CultureInfo.InvariantCulture) > last,
-                Patience),
+                WaitTimeout),
             _nodes[leader].Output);
     }
 
@@ -364,13 +364,13 @@ public sealed class TestCluster : IAsyncDisposable
     public async Task UntilAsync(string what, Func<Task<bool>> condition, Func<string>? last = null)
     {
         using var timer = new PeriodicTimer(Pause);
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitTimeout);
         while (!await condition())
         {
             if (deadline.IsCancellationRequested)
             {
                 IEnumerable<string> said = _nodes.Values.Select(node => $"== {node.Settings.Name}\n{node.Output}");
-                Assert.Fail($"not within {Patience}: {what} {last?.Invoke()}\n{string.Join('\n', said)}");
+                Assert.Fail($"not within {WaitTimeout}: {what} {last?.Invoke()}\n{string.Join('\n', said)}");
             }
 
             await timer.WaitForNextTickAsync(CancellationToken.None);

@@ -10,7 +10,7 @@ namespace Kv.Interop.Tests.Coordination;
 /// <summary>A single node, with clients for its services.</summary>
 internal sealed class CoordinationNode : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(10);
 
     private readonly TempDirectory _folder = new();
@@ -46,26 +46,26 @@ internal sealed class CoordinationNode : IAsyncDisposable
     /// <summary>The keys of a lock or election, oldest first.</summary>
     public async Task<string[]> KeysAsync(string name)
     {
-        RangeResponse found = await Keys.RangeAsync(new RangeRequest
+        RangeResponse response = await Keys.RangeAsync(new RangeRequest
         {
             Key = ByteString.CopyFromUtf8(name + "/"),
             RangeEnd = ByteString.CopyFromUtf8(name + "0"),
             SortTarget = RangeRequest.Types.SortTarget.Create,
         });
-        return [.. found.Kvs.Select(kv => kv.Key.ToStringUtf8())];
+        return [.. response.Kvs.Select(kv => kv.Key.ToStringUtf8())];
     }
 
     /// <summary>Waits until the lock or election has exactly these keys.</summary>
     public async Task UntilKeysAsync(string name, params string[] keys)
     {
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitTimeout);
         using var timer = new PeriodicTimer(Look);
         while (!(await KeysAsync(name)).SequenceEqual(keys))
             await timer.WaitForNextTickAsync(deadline.Token);
     }
 
     /// <summary>Awaits a task with a timeout.</summary>
-    public static Task<T> SoonAsync<T>(Task<T> task) => task.WaitAsync(Patience);
+    public static Task<T> SoonAsync<T>(Task<T> task) => task.WaitAsync(WaitTimeout);
 
     public async ValueTask DisposeAsync()
     {

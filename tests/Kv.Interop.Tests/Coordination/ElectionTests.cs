@@ -41,12 +41,12 @@ public sealed class ElectionTests
         await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync(1, 2);
         await node.Elections.CampaignAsync(Candidacy("e", 1, "one"));
-        using var patience = new CancellationTokenSource();
+        using var timeout = new CancellationTokenSource();
         Task<CampaignResponse> second = node.Elections
-            .CampaignAsync(Candidacy("e", 2, "two"), cancellationToken: patience.Token).ResponseAsync;
+            .CampaignAsync(Candidacy("e", 2, "two"), cancellationToken: timeout.Token).ResponseAsync;
         await node.UntilKeysAsync("e", "e/1", "e/2");
 
-        await patience.CancelAsync();
+        await timeout.CancelAsync();
 
         await node.UntilKeysAsync("e", "e/1");
         await Assert.ThrowsAsync<RpcException>(() => second);

@@ -39,14 +39,14 @@ public sealed class LockTests
         await using CoordinationNode node = await CoordinationNode.StartAsync(program);
         await node.GrantAsync(1, 2, 3);
         LockResponse first = await node.Locks.LockAsync(Wish("a", 1));
-        using var patience = new CancellationTokenSource();
+        using var timeout = new CancellationTokenSource();
         Task<LockResponse> second =
-            node.Locks.LockAsync(Wish("a", 2), cancellationToken: patience.Token).ResponseAsync;
+            node.Locks.LockAsync(Wish("a", 2), cancellationToken: timeout.Token).ResponseAsync;
         await node.UntilKeysAsync("a", "a/1", "a/2");
         Task<LockResponse> third = node.Locks.LockAsync(Wish("a", 3)).ResponseAsync;
         await node.UntilKeysAsync("a", "a/1", "a/2", "a/3");
 
-        await patience.CancelAsync();
+        await timeout.CancelAsync();
         await node.UntilKeysAsync("a", "a/1", "a/3");
         Assert.Equal(StatusCode.Cancelled, (await Assert.ThrowsAsync<RpcException>(() => second)).StatusCode);
         Assert.False(third.IsCompleted);

@@ -16,12 +16,12 @@ public sealed class CrashWriter(Uri node, WrittenHistory history, string name, i
     private readonly HashSet<int> _living = [];
     private int _serial;
 
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var client = new ApiClient(node);
         try
         {
-            while (!stop.IsCancellationRequested)
+            while (!cancellationToken.IsCancellationRequested)
                 await WriteAsync(client);
         }
         catch (Exception gone) when (gone is HttpRequestException or IOException or ApiException { Code: < 0 or 14 })

@@ -121,8 +121,8 @@ public sealed class FullDiskTests
     {
         var zero = ByteString.CopyFrom(0);
         var request = new RangeRequest { Key = zero, RangeEnd = zero, KeysOnly = true };
-        RangeResponse found = await client.CallAsync<RangeResponse>("KV/Range", request);
-        return found.Kvs.Select(kv => kv.ModRevision);
+        RangeResponse response = await client.CallAsync<RangeResponse>("KV/Range", request);
+        return response.Kvs.Select(kv => kv.ModRevision);
     }
 
     private static async Task<IEnumerable<string>> AlarmsAsync(ApiClient client)

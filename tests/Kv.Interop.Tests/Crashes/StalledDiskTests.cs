@@ -13,7 +13,7 @@ public sealed class StalledDiskTests
 {
     private const int SnapshotEntries = 20;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private static readonly ByteString Key = ByteString.CopyFromUtf8("lock");
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class StalledDiskTests
             await RequireAsync(node, "/livez", HttpStatusCode.OK, "[!]disk stalled: open ");
         }
 
-        Assert.True(await node.WaitForOutputAsync("the disk is no longer stalled", Patience), node.Output);
+        Assert.True(await node.WaitForOutputAsync("the disk is no longer stalled", WaitTimeout), node.Output);
         await cluster.MustAgreeAsync();
         await cluster.UntilAsync(
             "the member is ready", async () => await GetAsync(node, "/readyz") == (HttpStatusCode.OK, "ok\n"));
@@ -58,7 +58,7 @@ public sealed class StalledDiskTests
         using (await BlockAsync(cluster, "m1"))
         {
             writes = PutUntilStalledAsync(cluster, "m1", node);
-            Assert.True(await node.WaitForOutputAsync("the disk is stalled", Patience), node.Output);
+            Assert.True(await node.WaitForOutputAsync("the disk is stalled", WaitTimeout), node.Output);
 
             await RequireAsync(node, "/readyz", HttpStatusCode.OK, "[!]disk stalled: open ");
             await RequireAsync(node, "/health", HttpStatusCode.OK, "DISK STALLED: open ");
@@ -107,7 +107,7 @@ public sealed class StalledDiskTests
 
     private static async Task<(HttpStatusCode, string)> GetAsync(NodeProcess node, string path)
     {
-        using var http = new HttpClient { Timeout = Patience };
+        using var http = new HttpClient { Timeout = WaitTimeout };
         using HttpResponseMessage response = await http.GetAsync(new Uri(node.Url, path));
         return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }

@@ -12,7 +12,7 @@ internal sealed class CtlRun() : Terminal(new CertificateReader(), NodeCommands.
 {
     private readonly CancellationTokenSource _interrupted = new();
     private readonly SemaphoreSlim _written = new(0);
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<byte> _output = [];
     private readonly List<byte> _errors = [];
     private ReadOnlyMemory<byte> _input;
@@ -76,7 +76,7 @@ internal sealed class CtlRun() : Terminal(new CertificateReader(), NodeCommands.
 
     public override void Write(ReadOnlySpan<byte> bytes)
     {
-        lock (_gate)
+        lock (_lock)
             _output.AddRange(bytes);
         _written.Release();
     }
@@ -85,7 +85,7 @@ internal sealed class CtlRun() : Terminal(new CertificateReader(), NodeCommands.
 
     protected override void WriteError(ReadOnlySpan<byte> bytes)
     {
-        lock (_gate)
+        lock (_lock)
             _errors.AddRange(bytes);
     }
 
@@ -103,7 +103,7 @@ internal sealed class CtlRun() : Terminal(new CertificateReader(), NodeCommands.
 
     private string TextOf(List<byte> bytes)
     {
-        lock (_gate)
+        lock (_lock)
             return Encoding.UTF8.GetString([.. bytes]);
     }
 

@@ -70,11 +70,11 @@ public sealed class DetachTests
             await NodeProcess.StartAsync(isOurs ? NodeProgram.Ours : NodeProgram.Etcd35, settings);
         using var client = new ApiClient(node.Url);
         await RecordedDirectory.LogInAsync(client, "root", "rootpw");
-        NodeStateDump found = await NodeStateDump.TakeAsync(client, recorded.Hashes, recorded.Dumps);
+        NodeStateDump dump = await NodeStateDump.TakeAsync(client, recorded.Hashes, recorded.Dumps);
         Assert.Equal(
             recorded.Picture().Lines.Where(line => !IsMember(line)).Order(StringComparer.Ordinal),
-            found.Lines.Where(line => !IsMember(line)).Order(StringComparer.Ordinal));
-        Assert.Contains(settings.PeerUrl, Assert.Single(found.Lines, IsMember));
+            dump.Lines.Where(line => !IsMember(line)).Order(StringComparer.Ordinal));
+        Assert.Contains(settings.PeerUrl, Assert.Single(dump.Lines, IsMember));
 
         static bool IsMember(string line) => line.StartsWith("member ", StringComparison.Ordinal);
     }

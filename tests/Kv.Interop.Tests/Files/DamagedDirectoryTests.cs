@@ -101,8 +101,8 @@ public sealed class DamagedDirectoryTests
         using var directory = new RecordedDirectory(archive);
         await using NodeProcess node = await NodeProcess.StartAsync(program, directory.Settings);
         using var client = new ApiClient(node.Url);
-        NodeStateDump found = await NodeStateDump.TakeAsync(client, recorded.Hashes, recorded.Dumps);
+        NodeStateDump dump = await NodeStateDump.TakeAsync(client, recorded.Hashes, recorded.Dumps);
 
-        found.MustContain(recorded.Picture(), $"{archive} in {program}");
+        dump.MustContain(recorded.Picture(), $"{archive} in {program}");
     }
 }

@@ -21,18 +21,18 @@ public sealed class NodeStateDump
         IEnumerable<long> hashes,
         IEnumerable<long> dumps)
     {
-        var picture = new NodeStateDump();
-        picture.AddRevision(await RevisionAsync(client));
+        var dump = new NodeStateDump();
+        dump.AddRevision(await RevisionAsync(client));
         foreach (long revision in hashes)
-            await picture.HashAsync(client, revision);
+            await dump.HashAsync(client, revision);
         foreach (long revision in dumps)
-            await picture.DumpAsync(client, revision);
-        await picture.LeasesAsync(client);
-        await picture.UsersAsync(client);
-        await picture.RolesAsync(client);
-        await picture.MembersAsync(client);
-        await picture.AlarmsAsync(client);
-        return picture;
+            await dump.DumpAsync(client, revision);
+        await dump.LeasesAsync(client);
+        await dump.UsersAsync(client);
+        await dump.RolesAsync(client);
+        await dump.MembersAsync(client);
+        await dump.AlarmsAsync(client);
+        return dump;
     }
 
     public static async Task<long> RevisionAsync(ApiClient client)

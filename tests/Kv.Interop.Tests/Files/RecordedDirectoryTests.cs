@@ -55,8 +55,8 @@ public sealed class RecordedDirectoryTests
         await using NodeProcess node = await NodeProcess.StartAsync(program, directory.Settings);
         using var client = new ApiClient(node.Url);
         await RecordedDirectory.LogInAsync(client, "root", "rootpw");
-        NodeStateDump found = await NodeStateDump.TakeAsync(client, recorded.Hashes, recorded.Dumps);
+        NodeStateDump dump = await NodeStateDump.TakeAsync(client, recorded.Hashes, recorded.Dumps);
 
-        found.MustEqual(recorded.Picture(), $"{archive} in {program}");
+        dump.MustEqual(recorded.Picture(), $"{archive} in {program}");
     }
 }

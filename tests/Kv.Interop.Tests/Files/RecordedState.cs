@@ -18,24 +18,24 @@ public sealed class RecordedState(JsonElement fields)
 
     public NodeStateDump Picture()
     {
-        var picture = new NodeStateDump();
-        picture.AddRevision(Revision);
-        AddHash(picture, fields.GetProperty("hashkv_rev0"));
+        var stateDump = new NodeStateDump();
+        stateDump.AddRevision(Revision);
+        AddHash(stateDump, fields.GetProperty("hashkv_rev0"));
         foreach (JsonElement hash in ComparedHashes())
-            AddHash(picture, hash);
+            AddHash(stateDump, hash);
         foreach (JsonElement dump in Items("dumps"))
-            AddDump(picture, dump);
+            AddDump(stateDump, dump);
         foreach (JsonElement lease in Items("leases"))
-            picture.AddLease(Number(lease, "id"), Number(lease, "granted_ttl"), Texts(lease, "keys"));
+            stateDump.AddLease(Number(lease, "id"), Number(lease, "granted_ttl"), Texts(lease, "keys"));
         foreach (JsonElement user in Items("users"))
-            picture.AddUser(Text(user, "name"), Texts(user, "roles"));
+            stateDump.AddUser(Text(user, "name"), Texts(user, "roles"));
         foreach (JsonElement role in Items("roles"))
-            AddRole(picture, role);
+            AddRole(stateDump, role);
         foreach (JsonElement member in Items("members"))
-            AddMember(picture, member);
+            AddMember(stateDump, member);
         foreach (JsonElement alarm in Items("alarms"))
-            picture.AddAlarm(Id(alarm, "member_id"), Text(alarm, "alarm"));
-        return picture;
+            stateDump.AddAlarm(Id(alarm, "member_id"), Text(alarm, "alarm"));
+        return stateDump;
     }
 
     // etcd 3.4 rejects HashKV at the compacted revision.
@@ -46,22 +46,22 @@ public sealed class RecordedState(JsonElement fields)
             hash => Number(hash, "revision") != compacted || !hash.TryGetProperty("error", out _));
     }
 
-    private static void AddHash(NodeStateDump picture, JsonElement hash)
+    private static void AddHash(NodeStateDump dump, JsonElement hash)
     {
         if (hash.TryGetProperty("error", out JsonElement error))
-            picture.AddHashError(Number(hash, "revision"), error.GetString()!);
+            dump.AddHashError(Number(hash, "revision"), error.GetString()!);
         else
-            picture.AddHash(Number(hash, "revision"), Number(hash, "hash"), Number(hash, "compact_revision"));
+            dump.AddHash(Number(hash, "revision"), Number(hash, "hash"), Number(hash, "compact_revision"));
     }
 
-    private static void AddDump(NodeStateDump picture, JsonElement dump)
+    private static void AddDump(NodeStateDump stateDump, JsonElement dump)
     {
         foreach (JsonElement kv in dump.GetProperty("kvs").EnumerateArray())
         {
             string value = kv.TryGetProperty("value", out JsonElement bytes)
                 ? NodeStateDump.ValueText(bytes.GetBytesFromBase64())
                 : NodeStateDump.LongValueText((int)Number(kv, "value_len"), Text(kv, "value_sha256"));
-            picture.AddKey(
+            stateDump.AddKey(
                 Number(dump, "revision"),
                 Text(kv, "key"),
                 value,
@@ -72,7 +72,7 @@ public sealed class RecordedState(JsonElement fields)
         }
     }
 
-    private static void AddRole(NodeStateDump picture, JsonElement role)
+    private static void AddRole(NodeStateDump dump, JsonElement role)
     {
         string name = Text(role, "name");
         IEnumerable<string> permissions = role.GetProperty("perms").EnumerateArray().Select(permission =>
@@ -80,10 +80,10 @@ public sealed class RecordedState(JsonElement fields)
                 Text(permission, "permType", "READ"),
                 Text(permission, "key", ""),
                 Text(permission, "range_end", "")));
-        picture.AddRole(name, name == "root" ? [] : permissions);
+        dump.AddRole(name, name == "root" ? [] : permissions);
     }
 
-    private static void AddMember(NodeStateDump picture, JsonElement member) => picture.AddMember(
+    private static void AddMember(NodeStateDump dump, JsonElement member) => dump.AddMember(
         Id(member, "ID"),
         Text(member, "name", ""),
         Texts(member, "peerURLs"),

@@ -55,11 +55,11 @@ public sealed class SnapshotTests
 
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
         using var client = new ApiClient(node.Url);
-        NodeStateDump found = await NodeStateDump.TakeAsync(client, [0], []);
+        NodeStateDump dump = await NodeStateDump.TakeAsync(client, [0], []);
 
         long revision = recorded.GetProperty("taken_at_revision").GetInt64();
         string wanted = $"hashkv 0: {hash.GetProperty("hash")}, compacted {hash.GetProperty("compact_revision")}";
-        Assert.Equal([$"revision {revision}", wanted], found.Lines.Take(2));
+        Assert.Equal([$"revision {revision}", wanted], dump.Lines.Take(2));
     }
 
     private static async Task SaveAndRestoreAsync(NodeProgram saved, SnapshotTool tool, NodeProgram restored)

@@ -15,7 +15,7 @@ public sealed class GatewayLoadTests
 {
     private const string Held = "kv_node_bytes_in_flight";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public async Task A_large_range_response_is_never_fully_buffered()
@@ -80,7 +80,7 @@ public sealed class GatewayLoadTests
             await socket.GetStream().WriteAsync(Encoding.ASCII.GetBytes(head + text));
             await Processes.Metrics.WaitForAsync(node.Url, Held, text.Length);
 
-            using var client = new HttpClient { Timeout = Patience };
+            using var client = new HttpClient { Timeout = WaitTimeout };
             using var content = new StringContent(text + "\"}");
             using HttpResponseMessage refused = await client.PostAsync(new Uri(node.Url, "/v3/kv/put"), content);
             Assert.Equal(429, (int)refused.StatusCode);

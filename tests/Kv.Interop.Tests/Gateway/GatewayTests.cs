@@ -15,7 +15,7 @@ public sealed class GatewayTests
 {
     private const string Put = """{"key":"YQ==","value":"MQ=="}""";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     public static TheoryData<NodeProgram> Programs => [NodeProgram.Ours, NodeProgram.Etcd35];
 
@@ -33,12 +33,12 @@ public sealed class GatewayTests
 
         Assert.Equal("true", (await NextAsync(lines))["created"]!.ToString());
         await SendAsync(client, node.Url, "/v3/kv/put", Put);
-        JsonNode told = await NextAsync(lines);
+        JsonNode message = await NextAsync(lines);
         await SendAsync(client, node.Url, "/v3/kv/deleterange", Put);
         JsonNode end = await NextAsync(lines);
 
-        Assert.Equal("MQ==", told["events"]![0]!["kv"]!["value"]!.ToString());
-        Assert.Null(told["events"]![0]!["type"]);
+        Assert.Equal("MQ==", message["events"]![0]!["kv"]!["value"]!.ToString());
+        Assert.Null(message["events"]![0]!["type"]);
         Assert.Equal("DELETE", end["events"]![0]!["type"]!.ToString());
         Assert.Equal("application/json", watch.Content.Headers.ContentType!.ToString());
     }
@@ -59,7 +59,7 @@ public sealed class GatewayTests
         Task<HttpResponseMessage> sending = client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         await content.WriteAsync("""{"createRequest":{"key":"YQ==","""u8.ToArray());
         await content.WriteAsync(""" "watch_id":"7"}}"""u8.ToArray());
-        using HttpResponseMessage watch = await sending.WaitAsync(Patience);
+        using HttpResponseMessage watch = await sending.WaitAsync(WaitTimeout);
         using var lines = new StreamReader(await watch.Content.ReadAsStreamAsync());
         Assert.Equal("7", (await NextAsync(lines))["watch_id"]!.ToString());
 
@@ -67,9 +67,9 @@ public sealed class GatewayTests
         Assert.Equal("true", (await NextAsync(lines))["canceled"]!.ToString());
 
         await content.WriteAsync("{]"u8.ToArray());
-        JsonNode error = JsonNode.Parse((await lines.ReadLineAsync().WaitAsync(Patience))!)!["error"]!;
+        JsonNode error = JsonNode.Parse((await lines.ReadLineAsync().WaitAsync(WaitTimeout))!)!["error"]!;
         Assert.Equal("3", error["code"]!.ToString());
-        Assert.Null(await lines.ReadLineAsync().WaitAsync(Patience));
+        Assert.Null(await lines.ReadLineAsync().WaitAsync(WaitTimeout));
         content.Close();
     }
 
@@ -167,10 +167,10 @@ public sealed class GatewayTests
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
         using var client = new HttpClient(new SocketsHttpHandler
         {
-            ConnectCallback = async (_, cancelled) =>
+            ConnectCallback = async (_, cancellationToken) =>
             {
                 var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-                await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancelled);
+                await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancellationToken);
                 return new NetworkStream(connection, ownsSocket: true);
             },
         });
@@ -210,7 +210,7 @@ public sealed class GatewayTests
 
     private static async Task<JsonNode> NextAsync(StreamReader lines)
     {
-        string line = await lines.ReadLineAsync().WaitAsync(Patience) ?? throw new InvalidDataException("It ended.");
+        string line = await lines.ReadLineAsync().WaitAsync(WaitTimeout) ?? throw new InvalidDataException("It ended.");
         return JsonNode.Parse(line)!["result"] ?? throw new InvalidDataException(line);
     }
 }

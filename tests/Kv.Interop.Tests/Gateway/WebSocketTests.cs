@@ -12,7 +12,7 @@ public sealed class WebSocketTests
 {
     private const string Create = """{"create_request":{"key":"YQ==","watch_id":"7"}}""";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     public static TheoryData<NodeProgram> Programs => [NodeProgram.Ours, NodeProgram.Etcd35];
 
@@ -27,8 +27,8 @@ public sealed class WebSocketTests
         Assert.Equal("true", (await NextAsync(socket))["result"]!["created"]!.ToString());
 
         await PutAsync(node);
-        JsonNode told = await NextAsync(socket);
-        Assert.Equal("MQ==", told["result"]!["events"]![0]!["kv"]!["value"]!.ToString());
+        JsonNode message = await NextAsync(socket);
+        Assert.Equal("MQ==", message["result"]!["events"]![0]!["kv"]!["value"]!.ToString());
 
         await SendAsync(socket, """{"cancel_request":{"watch_id":"7"}}""");
         Assert.Equal("true", (await NextAsync(socket))["result"]!["canceled"]!.ToString());
@@ -106,8 +106,8 @@ public sealed class WebSocketTests
         var socket = new ClientWebSocket();
         foreach (string protocol in protocols)
             socket.Options.AddSubProtocol(protocol);
-        using var patience = new CancellationTokenSource(Patience);
-        await socket.ConnectAsync(new Uri($"ws://{node.Endpoint}{path}"), patience.Token);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
+        await socket.ConnectAsync(new Uri($"ws://{node.Endpoint}{path}"), timeout.Token);
         return socket;
     }
 
@@ -121,20 +121,20 @@ public sealed class WebSocketTests
 
     private static async Task SendAsync(ClientWebSocket socket, string text)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         await socket.SendAsync(
-            Encoding.UTF8.GetBytes(text).AsMemory(), WebSocketMessageType.Text, endOfMessage: true, patience.Token);
+            Encoding.UTF8.GetBytes(text).AsMemory(), WebSocketMessageType.Text, endOfMessage: true, timeout.Token);
     }
 
     private static async Task<JsonNode> NextAsync(ClientWebSocket socket)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         byte[] buffer = new byte[16 * 1024];
         int length = 0;
         ValueWebSocketReceiveResult received;
         do
         {
-            received = await socket.ReceiveAsync(buffer.AsMemory(length), patience.Token);
+            received = await socket.ReceiveAsync(buffer.AsMemory(length), timeout.Token);
             Assert.Equal(WebSocketMessageType.Text, received.MessageType);
             length += received.Count;
         }
@@ -144,8 +144,8 @@ public sealed class WebSocketTests
 
     private static async Task MustEndAsync(ClientWebSocket socket)
     {
-        using var patience = new CancellationTokenSource(Patience);
-        ValueWebSocketReceiveResult received = await socket.ReceiveAsync(new byte[100].AsMemory(), patience.Token);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
+        ValueWebSocketReceiveResult received = await socket.ReceiveAsync(new byte[100].AsMemory(), timeout.Token);
         Assert.Equal(WebSocketMessageType.Close, received.MessageType);
     }
 }

@@ -7,14 +7,14 @@ namespace Kv.Interop.Tests.Hostile;
 /// <param name="recordings">The real peer's recorded responses, including headers, by path.</param>
 internal sealed class BrokenPeerResponses(Random random, IReadOnlyDictionary<string, byte[]> recordings)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
-    public async Task AnswerAsync(string head, NetworkStream connection, CancellationToken stop)
+    public async Task AnswerAsync(string head, NetworkStream connection, CancellationToken cancellationToken)
     {
         byte[] answer;
-        lock (_gate)
+        lock (_lock)
             answer = recordings.TryGetValue(head.Split(' ')[1], out byte[]? recorded) ? Draw(recorded) : Noise();
-        await connection.WriteAsync(answer, stop);
+        await connection.WriteAsync(answer, cancellationToken);
     }
 
     private byte[] Draw(byte[] recorded)

@@ -39,10 +39,10 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
 
     public int Bursts { get; private set; }
 
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         var requests = new ExtremeRequests(_random, revision);
-        while (!stop.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
             List<Socket> sockets = [];
             _stalled.Enqueue(sockets);
@@ -67,11 +67,12 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
             socket.Dispose();
     }
 
-    private static async Task<Socket> ConnectAsync(string address, List<Socket> sockets, CancellationToken cancelled)
+    private static async Task<Socket> ConnectAsync(
+        string address, List<Socket> sockets, CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
         sockets.Add(socket);
-        await socket.ConnectAsync(IPEndPoint.Parse(address), cancelled);
+        await socket.ConnectAsync(IPEndPoint.Parse(address), cancellationToken);
         return socket;
     }
 
@@ -163,14 +164,15 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
     }
 
     // Also returns if the member answers the stream instead.
-    private async Task UntilWindowAsync(Socket socket, int stream, CancellationToken cancelled)
+    private async Task UntilWindowAsync(Socket socket, int stream, CancellationToken cancellationToken)
     {
         await using var frames = new NetworkStream(socket);
         byte[] head = new byte[RawHttp2.FrameHeaderBytes];
         do
         {
-            await frames.ReadExactlyAsync(head, cancelled);
-            await frames.ReadExactlyAsync(_discarded, 0, BinaryPrimitives.ReadInt32BigEndian(head) >>> 8, cancelled);
+            await frames.ReadExactlyAsync(head, cancellationToken);
+            await frames.ReadExactlyAsync(
+                _discarded, 0, BinaryPrimitives.ReadInt32BigEndian(head) >>> 8, cancellationToken);
         }
         while (BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(5)) != stream);
     }

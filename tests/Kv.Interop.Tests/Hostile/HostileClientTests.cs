@@ -18,7 +18,7 @@ public sealed class HostileClientTests
     private const long MemoryMaxBytes = 200L * 1024 * 1024;
     private const int DescriptorsMax = 20;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Log messages that indicate an internal error.</summary>
@@ -157,9 +157,9 @@ public sealed class HostileClientTests
         var revisions = new List<long>();
         while (revisions.Count == 0 || revisions[^1] < until)
         {
-            byte[]? message = await stream.NextAsync(Patience);
+            byte[]? message = await stream.NextAsync(WaitTimeout);
             Assert.NotNull(message);
-            revisions.AddRange(WatchResponse.Parser.ParseFrom(message).Events.Select(told => told.Kv.ModRevision));
+            revisions.AddRange(WatchResponse.Parser.ParseFrom(message).Events.Select(change => change.Kv.ModRevision));
         }
 
         return revisions;
@@ -170,13 +170,13 @@ public sealed class HostileClientTests
         using var client = new ApiClient(node.Url);
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("well"), Value = ByteString.CopyFromUtf8("yes") };
         await client.CallAsync<PutResponse>("KV/Put", put);
-        RangeResponse found = await client.CallAsync<RangeResponse>("KV/Range", new RangeRequest { Key = put.Key });
-        Assert.Equal(put.Value, Assert.Single(found.Kvs).Value);
+        RangeResponse response = await client.CallAsync<RangeResponse>("KV/Range", new RangeRequest { Key = put.Key });
+        Assert.Equal(put.Value, Assert.Single(response.Kvs).Value);
         Assert.False(node.HasExited);
         Assert.All(Alarming, text => Assert.DoesNotContain(text, node.Output));
 
         using var timer = new PeriodicTimer(Look);
-        DateTime end = DateTime.UtcNow + Patience;
+        DateTime end = DateTime.UtcNow + WaitTimeout;
         NodeResourceUsage now;
         do
         {

@@ -87,15 +87,15 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
             output.WriteLine($"{member.Settings.Name} logged {count} times: {text}");
     }
 
-    private async Task<int> LoadAsync(int seed, NodeProcess[] members, CancellationToken stop)
+    private async Task<int> LoadAsync(int seed, NodeProcess[] members, CancellationToken cancellationToken)
     {
         using var client = new HostileClient(seed, members, () => Volatile.Read(ref _revision));
-        await client.RunAsync(stop);
+        await client.RunAsync(cancellationToken);
         return client.Bursts;
     }
 
     // Like a real client, it keeps its connection and tries again after an error.
-    private async Task<int> RenewAsync(NodeProcess member, long lease, CancellationToken stop)
+    private async Task<int> RenewAsync(NodeProcess member, long lease, CancellationToken cancellationToken)
     {
         using var client = new ApiClient(member.Url);
         using var timer = new PeriodicTimer(RenewalInterval);
@@ -106,7 +106,7 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
             {
                 LeaseKeepAliveResponse kept = await client
                     .CallAsync<LeaseKeepAliveResponse>("Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = lease })
-                    .WaitAsync(stop);
+                    .WaitAsync(cancellationToken);
                 Assert.True(kept.TTL == Ttl, $"The lease expired.\n{member.Output}");
                 Volatile.Write(ref _revision, kept.Header.Revision);
                 renewals++;
@@ -117,7 +117,7 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
                 output.WriteLine($"{member.Settings.Name}: {fault.Message}");
             }
         }
-        while (await timer.WaitForNextTickAsync(CancellationToken.None) && !stop.IsCancellationRequested);
+        while (await timer.WaitForNextTickAsync(CancellationToken.None) && !cancellationToken.IsCancellationRequested);
         return renewals;
     }
 }

@@ -14,7 +14,7 @@ public sealed class HostilePeerTests
 {
     private const int Writes = 40;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Log messages that indicate an internal error.</summary>
     private static readonly string[] Alarming = ["unexpected exception while", "stopping after a fatal error"];
@@ -24,7 +24,7 @@ public sealed class HostilePeerTests
     {
         await using TestCluster cluster = await StartAsync();
         await using var writer = new SteadyWriter("k", () => [.. cluster.Nodes.Values]);
-        await writer.MoreAsync(Writes, Patience);
+        await writer.MoreAsync(Writes, WaitTimeout);
         StatusResponse[] all = await Task.WhenAll(cluster.Nodes.Keys.Select(cluster.StatusAsync));
         ulong[] ids = [.. all.Select(status => status.Header.MemberId)];
 
@@ -34,7 +34,7 @@ public sealed class HostilePeerTests
             string process = await ProcessOfAsync(cluster.Nodes.Values.ElementAt((at + 1) % ids.Length));
             var lies = new ForgedPeerMessages(now.Header.ClusterId, now.RaftTerm, now.Leader, process);
             await lies.TellAsync(node, to: ids[at], from: ids[(at + 1) % ids.Length]);
-            await writer.MoreAsync(Writes, Patience);
+            await writer.MoreAsync(Writes, WaitTimeout);
         }
 
         await MustBeWellAsync(cluster, writer);
@@ -52,7 +52,7 @@ public sealed class HostilePeerTests
         await using TestCluster cluster = await StartAsync();
         await cluster.LeadAsync("m1");
         await using var writer = new SteadyWriter("k", () => [.. cluster.Nodes.Values]);
-        await writer.MoreAsync(Writes, Patience);
+        await writer.MoreAsync(Writes, WaitTimeout);
         NodeSettings mad = cluster.Nodes["m3"].Settings;
         var recordings = new Dictionary<string, byte[]>();
         foreach (string name in new[] { "m1", "m2" })
@@ -70,7 +70,7 @@ public sealed class HostilePeerTests
         await using (var peer = new RawPeer(answers.AnswerAsync, IPEndPoint.Parse(mad.PeerAddress)))
         {
             await cluster.UntilAsync("it was asked often", () => Task.FromResult(peer.Requests >= 100));
-            await writer.MoreAsync(Writes, Patience);
+            await writer.MoreAsync(Writes, WaitTimeout);
         }
 
         await cluster.RestartAsync("m3");
@@ -89,7 +89,7 @@ public sealed class HostilePeerTests
 
     private static async Task MustBeWellAsync(TestCluster cluster, SteadyWriter writer)
     {
-        await writer.MoreAsync(Writes, Patience);
+        await writer.MoreAsync(Writes, WaitTimeout);
         await writer.MustAllBeAtAsync(cluster.Nodes["m2"]);
         await cluster.MustAgreeAsync();
         Assert.Equal(["m1", "m2", "m3"], await cluster.MemberNamesAsync());
@@ -116,7 +116,7 @@ public sealed class HostilePeerTests
         using var recorded = new MemoryStream();
         try
         {
-            await connection.CopyToAsync(recorded).WaitAsync(Patience);
+            await connection.CopyToAsync(recorded).WaitAsync(WaitTimeout);
         }
         catch (IOException)
         {

@@ -27,21 +27,21 @@ internal sealed class ClusterLoad : IAsyncDisposable
     private readonly Task[] _running;
     private readonly long _lease;
 
-    private ClusterLoad(KnownMembers members, WatchedHistory book, long lease, int watches, int seed)
+    private ClusterLoad(KnownMembers members, WatchedHistory history, long lease, int watches, int seed)
     {
         Members = members;
-        Book = book;
-        Watches = [.. Enumerable.Range(0, watches).Select(number => new HistoryWatcher(book, members, number))];
+        History = history;
+        Watches = [.. Enumerable.Range(0, watches).Select(number => new HistoryWatcher(history, members, number))];
         _lease = lease;
         _clients = [.. Enumerable.Range(1, Clients)
-            .Select(number => new LoadClient(number, members, book, new Random((seed * 100) + number)))];
+            .Select(number => new LoadClient(number, members, history, new Random((seed * 100) + number)))];
         _running =
             [Task.Run(KeepAliveAsync), .. _clients.Select(client => Task.Run(() => client.RunAsync(_stop.Token)))];
     }
 
     public KnownMembers Members { get; }
 
-    public WatchedHistory Book { get; }
+    public WatchedHistory History { get; }
 
     /// <summary>Watch number n starts on member number n.</summary>
     public IReadOnlyList<HistoryWatcher> Watches { get; }
@@ -78,7 +78,7 @@ internal sealed class ClusterLoad : IAsyncDisposable
         long revision = Watches.Min(watch => watch.Seen) - RevisionsKept;
         try
         {
-            if (revision > Book.First)
+            if (revision > History.First)
             {
                 await Members.AskAsync<CompactionResponse>(
                     0, "KV/Compact", new CompactionRequest { Revision = revision });
@@ -107,7 +107,7 @@ internal sealed class ClusterLoad : IAsyncDisposable
             "watchers were told of all");
         Assert.True(
             kept.Kvs is [{ Version: 1 }], $"the key of a lease that was kept alive: {kept}\n{Members.Refusals}");
-        Book.MustBeTrue();
+        History.MustBeTrue();
         Members.MustBeExcused();
     }
 
@@ -132,7 +132,7 @@ internal sealed class ClusterLoad : IAsyncDisposable
             LeaseKeepAliveResponse answer = await Members.AskAsync<LeaseKeepAliveResponse>(
                 member++, "Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = _lease });
             if (answer.TTL != KeptTtl)
-                Book.Fail($"a lease of {KeptTtl} s that is kept alive: {answer}");
+                History.Fail($"a lease of {KeptTtl} s that is kept alive: {answer}");
             renewed = Stopwatch.GetTimestamp();
         }
     }

@@ -12,7 +12,7 @@ internal sealed class HistoryWatcher : IAsyncDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
 
-    private readonly WatchedHistory _book;
+    private readonly WatchedHistory _history;
     private readonly KnownMembers _members;
     private readonly int _number;
     private readonly CancellationTokenSource _stop = new();
@@ -20,12 +20,12 @@ internal sealed class HistoryWatcher : IAsyncDisposable
     private long _next;
 
     /// <param name="number">The index of the first member to connect to.</param>
-    public HistoryWatcher(WatchedHistory book, KnownMembers members, int number)
+    public HistoryWatcher(WatchedHistory history, KnownMembers members, int number)
     {
-        _book = book;
+        _history = history;
         _members = members;
         _number = number;
-        _next = book.First;
+        _next = history.First;
         _running = Task.Run(RunAsync);
     }
 
@@ -77,13 +77,13 @@ internal sealed class HistoryWatcher : IAsyncDisposable
     {
         string name = $"{member.Settings.Name} ({member.Program})";
         if (response.Canceled)
-            _book.Fail($"{name} gave up a watcher at {_next}: {response}");
+            _history.Fail($"{name} gave up a watcher at {_next}: {response}");
         foreach (IGrouping<long, Event> changes in response.Events.GroupBy(each => each.Kv.ModRevision))
         {
             if (changes.Key == _next)
-                _book.Tell(name, _next, [.. changes]);
+                _history.Tell(name, _next, [.. changes]);
             else
-                _book.Fail($"{name} tells of {changes.Key} when it is {_next}'s turn");
+                _history.Fail($"{name} tells of {changes.Key} when it is {_next}'s turn");
             Interlocked.Exchange(ref _next, changes.Key + 1);
         }
     }

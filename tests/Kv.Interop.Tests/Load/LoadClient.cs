@@ -8,7 +8,7 @@ namespace Kv.Interop.Tests.Load;
 
 /// <summary>A client that runs a sequential mix of key and lease operations on random members. Its responses are
 /// recorded for comparison with the watch events.</summary>
-internal sealed class LoadClient(int number, KnownMembers members, WatchedHistory book, Random random)
+internal sealed class LoadClient(int number, KnownMembers members, WatchedHistory history, Random random)
 {
     public const string Expiring = "expiring/";
 
@@ -27,13 +27,13 @@ internal sealed class LoadClient(int number, KnownMembers members, WatchedHistor
     /// <summary>Requests that were answered.</summary>
     public int Answered { get; private set; }
 
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var pace = new PeriodicTimer(Pace);
-        while (!stop.IsCancellationRequested)
+        using var timer = new PeriodicTimer(Pace);
+        while (!cancellationToken.IsCancellationRequested)
         {
             await StepAsync();
-            await pace.WaitForNextTickAsync(CancellationToken.None);
+            await timer.WaitForNextTickAsync(CancellationToken.None);
         }
     }
 
@@ -49,27 +49,27 @@ internal sealed class LoadClient(int number, KnownMembers members, WatchedHistor
 
     private async Task PutAsync(string key, long lease)
     {
-        long before = book.Acknowledged;
+        long before = history.Acknowledged;
         PutRequest put = Put(key);
         put.Lease = lease;
         PutResponse answer = await AskAsync<PutResponse>("KV/Put", put);
         Check("a put", answer.Header.Revision, before + 1);
         var made = new KeyValue { Value = put.Value, ModRevision = answer.Header.Revision };
-        book.Note(answer.Header.Revision, key, made);
+        history.Note(answer.Header.Revision, key, made);
     }
 
     private async Task DeleteAsync(string key)
     {
-        long before = book.Acknowledged;
+        long before = history.Acknowledged;
         var request = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(key) };
         DeleteRangeResponse answer = await AskAsync<DeleteRangeResponse>("KV/DeleteRange", request);
         Check("a deletion", answer.Header.Revision, before + answer.Deleted);
-        book.Note(answer.Header.Revision, key, found: null);
+        history.Note(answer.Header.Revision, key, keyValue: null);
     }
 
     private async Task GetAsync(string key)
     {
-        long before = book.Acknowledged;
+        long before = history.Acknowledged;
         RangeResponse answer = await AskAsync<RangeResponse>("KV/Range", Get(key));
         Check("a read", answer.Header.Revision, before);
         NoteFound(answer.Header.Revision, key, answer);
@@ -78,7 +78,7 @@ internal sealed class LoadClient(int number, KnownMembers members, WatchedHistor
     // Puts two keys if the first is unchanged since this client last saw it; otherwise reads it for the next attempt.
     private async Task SwapAsync(string key, string other)
     {
-        long before = book.Acknowledged;
+        long before = history.Acknowledged;
         long compared = _seen.GetValueOrDefault(key);
         PutRequest first = Put(key);
         PutRequest second = Put(other + "/pair");
@@ -96,15 +96,15 @@ internal sealed class LoadClient(int number, KnownMembers members, WatchedHistor
         Check("a transaction", revision, answer.Succeeded ? before + 1 : before);
         if (answer.Succeeded)
         {
-            book.Note(revision, key, new KeyValue { Value = first.Value, ModRevision = revision });
-            book.Note(revision, other + "/pair", new KeyValue { Value = second.Value, ModRevision = revision });
+            history.Note(revision, key, new KeyValue { Value = first.Value, ModRevision = revision });
+            history.Note(revision, other + "/pair", new KeyValue { Value = second.Value, ModRevision = revision });
             _seen[key] = revision;
             return;
         }
 
         NoteFound(revision, key, answer.Responses[0].ResponseRange);
         if (_seen[key] == compared)
-            book.Fail($"{key} is at {compared} as compared, and the comparison failed: {answer}");
+            history.Fail($"{key} is at {compared} as compared, and the comparison failed: {answer}");
     }
 
     // Grants, renews and queries the lease through random members, which all forward to the leader.
@@ -119,13 +119,13 @@ internal sealed class LoadClient(int number, KnownMembers members, WatchedHistor
         LeaseTimeToLiveResponse left = await AskAsync<LeaseTimeToLiveResponse>(
             "Lease/LeaseTimeToLive", new LeaseTimeToLiveRequest { ID = granted.ID, Keys = true });
         if (kept.TTL != LongTtl)
-            book.Fail($"a lease of {LongTtl} s is kept alive: {kept}");
+            history.Fail($"a lease of {LongTtl} s is kept alive: {kept}");
         if (left.GrantedTTL != LongTtl || left.TTL < LongTtl / 2 || left.Keys.Count != 1)
-            book.Fail($"a lease of {LongTtl} s with a key is asked for: {left}");
+            history.Fail($"a lease of {LongTtl} s with a key is asked for: {left}");
         await RevokeAsync(granted.ID);
         await GetAsync(key);
         if (_seen[key] != 0)
-            book.Fail($"{key} outlived its lease, which was revoked");
+            history.Fail($"{key} outlived its lease, which was revoked");
     }
 
     private async Task RevokeAsync(long lease)
@@ -166,15 +166,15 @@ internal sealed class LoadClient(int number, KnownMembers members, WatchedHistor
 
     private void NoteFound(long revision, string key, RangeResponse answer)
     {
-        KeyValue? found = answer.Kvs.FirstOrDefault();
-        _seen[key] = found?.ModRevision ?? 0;
-        book.Note(revision, key, found);
+        KeyValue? keyValue = answer.Kvs.FirstOrDefault();
+        _seen[key] = keyValue?.ModRevision ?? 0;
+        history.Note(revision, key, keyValue);
     }
 
     private void Check(string what, long revision, long revisionMin)
     {
         if (revision < revisionMin)
-            book.Fail($"{what} was answered at {revision}, after somebody had been told of {revisionMin}");
+            history.Fail($"{what} was answered at {revision}, after somebody had been told of {revisionMin}");
     }
 
     private string NextKey() => $"load/{random.Next(Keys)}";

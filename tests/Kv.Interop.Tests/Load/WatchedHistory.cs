@@ -9,7 +9,7 @@ internal sealed class WatchedHistory(long first)
 {
     private const int FaultsMax = 20;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<Event[]> _changes = [];
     private readonly List<Claim> _claims = [];
     private readonly List<string> _faults = [];
@@ -24,7 +24,7 @@ internal sealed class WatchedHistory(long first)
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _acknowledged;
         }
     }
@@ -35,7 +35,7 @@ internal sealed class WatchedHistory(long first)
     /// <summary>Records a revision that a watcher received. Each watcher must report all revisions in order.</summary>
     public void Tell(string watcher, long revision, Event[] changes)
     {
-        lock (_gate)
+        lock (_lock)
         {
             int at = (int)(revision - first);
             if (at == _changes.Count)
@@ -46,16 +46,16 @@ internal sealed class WatchedHistory(long first)
     }
 
     /// <summary>Records the value, or absence, of a key that a client saw at this revision.</summary>
-    public void Note(long revision, string key, KeyValue? found)
+    public void Note(long revision, string key, KeyValue? keyValue)
     {
-        lock (_gate)
-            _claims.Add(new Claim(revision, key, found?.Value.ToStringUtf8(), found?.ModRevision ?? 0));
+        lock (_lock)
+            _claims.Add(new Claim(revision, key, keyValue?.Value.ToStringUtf8(), keyValue?.ModRevision ?? 0));
         Note(revision);
     }
 
     public void Fail(string fault)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_faults.Count < FaultsMax)
                 _faults.Add(fault);
@@ -65,7 +65,7 @@ internal sealed class WatchedHistory(long first)
     /// <summary>Replays all changes and checks the clients' observations at each revision.</summary>
     public void MustBeTrue()
     {
-        lock (_gate)
+        lock (_lock)
         {
             Dictionary<string, KeyValue> keys = [];
             ILookup<long, Claim> claims = _claims.ToLookup(claim => claim.Revision);
@@ -82,9 +82,9 @@ internal sealed class WatchedHistory(long first)
 
                 foreach (Claim claim in claims[first + at])
                 {
-                    KeyValue? found = keys.GetValueOrDefault(claim.Key);
-                    if (found?.Value.ToStringUtf8() != claim.Value || (found?.ModRevision ?? 0) != claim.Modified)
-                        Fail($"a client was told {claim}, but it was {found}");
+                    KeyValue? keyValue = keys.GetValueOrDefault(claim.Key);
+                    if (keyValue?.Value.ToStringUtf8() != claim.Value || (keyValue?.ModRevision ?? 0) != claim.Modified)
+                        Fail($"a client was told {claim}, but it was {keyValue}");
                 }
             }
 
@@ -96,7 +96,7 @@ internal sealed class WatchedHistory(long first)
 
     private void Note(long revision)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (revision <= _acknowledged)
                 return;

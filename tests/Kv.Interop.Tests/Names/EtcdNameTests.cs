@@ -16,7 +16,7 @@ public sealed class EtcdNameTests : IDisposable
     private static readonly string[] Newer =
         ["--feature-gates=InitialCorruptCheck=true", "--watch-progress-notify-interval=5s"];
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly TempDirectory _folder = new();
 
@@ -104,7 +104,7 @@ public sealed class EtcdNameTests : IDisposable
         try
         {
             var output = new ProcessOutput(node);
-            Assert.True(await output.WaitForOutputAsync("ready to serve client requests", Patience), output.Text);
+            Assert.True(await output.WaitForOutputAsync("ready to serve client requests", WaitTimeout), output.Text);
             Assert.True(Directory.Exists(_folder["somebody.etcd/member/snap"]));
         }
         finally

@@ -12,7 +12,7 @@ namespace Kv.Interop.Tests.Overload;
 /// <summary>Runs members with few descriptors, little memory or little address space.</summary>
 public sealed class ResourceLimitTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     private static readonly PutRequest Put = new() { Key = ByteString.CopyFromUtf8("k") };
 
     private readonly TempDirectory _folder = new();
@@ -52,20 +52,20 @@ public sealed class ResourceLimitTests : IDisposable
                 Connect(address).Send(count % 2 == 0 ? RawHttp2.Opening() : []);
         }
 
-        using var probe = new HttpClient { Timeout = Patience };
+        using var probe = new HttpClient { Timeout = WaitTimeout };
         foreach (string url in (string[])[$"{node.Url}readyz", $"http://{metrics}/livez"])
             Assert.Equal(HttpStatusCode.OK, (await probe.GetAsync(url)).StatusCode);
         await probe.GetStringAsync($"{node.Settings.PeerUrl}/version");
         Assert.Equal(576, await Metrics.ReadAsync(node.Url, "kv_node_connections{port=\"client\"}"));
         for (int count = 0; count < 50; count++)
             await client.CallAsync<PutResponse>("KV/Put", Put);
-        Assert.True(await node.WaitForOutputAsync("saved snapshot", Patience), node.Output);
+        Assert.True(await node.WaitForOutputAsync("saved snapshot", WaitTimeout), node.Output);
 
         using var late = new ApiClient(node.Url);
         await late.CallAsync<StatusResponse>("Maintenance/Status", new StatusRequest());
         ApiException refused = await Assert.ThrowsAsync<ApiException>(() => late.CallAsync<PutResponse>("KV/Put", Put));
         Assert.Equal("etcdserver: too many connections", refused.Detail);
-        Assert.True(await node.WaitForOutputAsync("too many connections", Patience), node.Output);
+        Assert.True(await node.WaitForOutputAsync("too many connections", WaitTimeout), node.Output);
     }
 
     [Fact]
@@ -83,7 +83,8 @@ public sealed class ResourceLimitTests : IDisposable
         for (int count = 0; count < 5; count++)
             await SendUnlessClosedAsync(Connect(node.Endpoint), reads);
 
-        Assert.True(await node.WaitForOutputAsync("closed the connection that held the most", Patience), node.Output);
+        Assert.True(
+            await node.WaitForOutputAsync("closed the connection that held the most", WaitTimeout), node.Output);
         Assert.DoesNotContain(nameof(OutOfMemoryException), node.Output);
         _sockets.ForEach(socket => socket.Dispose());
         await Metrics.WaitForAsync(node.Url, "kv_node_requests_in_flight", 0);
@@ -101,7 +102,7 @@ public sealed class ResourceLimitTests : IDisposable
         NodeProcess follower = cluster.Nodes.Single(member => member.Key != leader).Value;
 
         Socket socket = Connect(follower.Endpoint);
-        socket.ReceiveTimeout = (int)Patience.TotalMilliseconds;
+        socket.ReceiveTimeout = (int)WaitTimeout.TotalMilliseconds;
         await socket.SendAsync(Calls(Count, "/etcdserverpb.Lease/LeaseTimeToLive", new LeaseTimeToLiveRequest()));
         new StreamEndReader(socket).Await(Count);
 
@@ -138,7 +139,7 @@ public sealed class ResourceLimitTests : IDisposable
     {
         try
         {
-            await socket.SendAsync(bytes).WaitAsync(Patience);
+            await socket.SendAsync(bytes).WaitAsync(WaitTimeout);
         }
         catch (SocketException)
         {

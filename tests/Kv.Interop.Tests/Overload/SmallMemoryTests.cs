@@ -11,7 +11,7 @@ namespace Kv.Interop.Tests.Overload;
 /// <summary>Runs a member with the heap limit that the runtime would derive from a small container.</summary>
 public sealed class SmallMemoryTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
     public async Task A_burst_of_large_puts_is_shed_and_logged()
@@ -25,7 +25,7 @@ public sealed class SmallMemoryTests
         Assert.Contains(false, await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => TryPutAsync(kv, put))));
         for (int count = 0; count < 300; count++)
             Assert.True(await TryPutAsync(kv, put)); // together more than the heap
-        Assert.True(await node.WaitForOutputAsync($"\"heap-limit-bytes\":{384 << 20}", Patience));
+        Assert.True(await node.WaitForOutputAsync($"\"heap-limit-bytes\":{384 << 20}", WaitTimeout));
     }
 
     [Fact]
@@ -35,12 +35,12 @@ public sealed class SmallMemoryTests
         await using NodeProcess node = await StartAsync(directory, heapBytes: 128 << 20);
         using var channel = new ClientChannel(node.Url);
         var kv = new KV.KVClient(channel);
-        CancellationToken cancelled = TestContext.Current.CancellationToken;
+        CancellationToken cancellationToken = TestContext.Current.CancellationToken;
 
         string padding = new('x', 8000);
         for (int count = 0; await TryPutAsync(kv, new PutRequest { Key = Bytes($"{count:d5}{padding}") }); count++)
             Assert.InRange(count, 0, 20_000);
-        Assert.True(await node.WaitForOutputAsync("memory is nearly full", Patience));
+        Assert.True(await node.WaitForOutputAsync("memory is nearly full", WaitTimeout));
         await AssertReportsFullAsync(node, channel);
         await PutAllAsync(kv, [new PutRequest { Key = Bytes("compact_rev_key"), Value = Bytes("0") }]);
 
@@ -48,11 +48,11 @@ public sealed class SmallMemoryTests
         for (int end = 100; end <= 5000; end += 100)
         {
             var delete = new DeleteRangeRequest { Key = Bytes("0"), RangeEnd = Bytes($"{end:d5}") };
-            revision = (await kv.DeleteRangeAsync(delete, cancellationToken: cancelled)).Header.Revision;
+            revision = (await kv.DeleteRangeAsync(delete, cancellationToken: cancellationToken)).Header.Revision;
         }
 
-        await kv.CompactAsync(new CompactionRequest { Revision = revision }, cancellationToken: cancelled);
-        Assert.True(await node.WaitForOutputAsync("memory is available again", Patience));
+        await kv.CompactAsync(new CompactionRequest { Revision = revision }, cancellationToken: cancellationToken);
+        Assert.True(await node.WaitForOutputAsync("memory is available again", WaitTimeout));
     }
 
     [Fact]
@@ -62,19 +62,19 @@ public sealed class SmallMemoryTests
         await using NodeProcess node = await StartAsync(directory, heapBytes: 128 << 20);
         using var channel = new ClientChannel(node.Url);
         var kv = new KV.KVClient(channel);
-        CancellationToken cancelled = TestContext.Current.CancellationToken;
+        CancellationToken cancellationToken = TestContext.Current.CancellationToken;
         string prefix = new('x', 2000); // the index stores it once for many keys, but each tombstone has a copy
         foreach (int[] keys in Enumerable.Range(10_000, 60_000).Chunk(128))
             await PutAllAsync(kv, keys.Select(key => new PutRequest { Key = Bytes($"{prefix}{key}") }));
 
         var delete = new DeleteRangeRequest { Key = Bytes("x"), RangeEnd = Bytes("y") };
         var txn = new TxnRequest { Success = { new RequestOp { RequestDeleteRange = delete } } };
-        await AssertRejectedAsync(kv.DeleteRangeAsync(delete, cancellationToken: cancelled).ResponseAsync);
-        await AssertRejectedAsync(kv.TxnAsync(txn, cancellationToken: cancelled).ResponseAsync);
-        Assert.True(await node.WaitForOutputAsync("\"keys\":60000", Patience));
+        await AssertRejectedAsync(kv.DeleteRangeAsync(delete, cancellationToken: cancellationToken).ResponseAsync);
+        await AssertRejectedAsync(kv.TxnAsync(txn, cancellationToken: cancellationToken).ResponseAsync);
+        Assert.True(await node.WaitForOutputAsync("\"keys\":60000", WaitTimeout));
 
         delete.RangeEnd = Bytes($"{prefix}2");
-        Assert.Equal(10_000, (await kv.DeleteRangeAsync(delete, cancellationToken: cancelled)).Deleted);
+        Assert.Equal(10_000, (await kv.DeleteRangeAsync(delete, cancellationToken: cancellationToken)).Deleted);
     }
 
     [Fact]
@@ -86,42 +86,45 @@ public sealed class SmallMemoryTests
         using var channel = new ClientChannel(node.Url, new GrpcChannelOptions { MaxReceiveMessageSize = null });
         var kv = new KV.KVClient(channel);
         var leases = new Lease.LeaseClient(channel);
-        CancellationToken cancelled = TestContext.Current.CancellationToken;
-        await leases.LeaseGrantAsync(new LeaseGrantRequest { ID = 7, TTL = 3600 }, cancellationToken: cancelled);
+        CancellationToken cancellationToken = TestContext.Current.CancellationToken;
+        await leases.LeaseGrantAsync(
+            new LeaseGrantRequest { ID = 7, TTL = 3600 }, cancellationToken: cancellationToken);
         foreach (int[] keys in Enumerable.Range(0, KeyCount).Chunk(2000))
             await PutAllAsync(kv, keys.Select(key => new PutRequest { Key = Bytes($"/worker-{key:d20}"), Lease = 7 }));
 
-        using var watch = new Watch.WatchClient(channel).Watch(deadline: DateTime.UtcNow + Patience);
+        using var watch = new Watch.WatchClient(channel).Watch(deadline: DateTime.UtcNow + WaitTimeout);
         var create = new WatchCreateRequest { Key = Bytes("/"), RangeEnd = Bytes("0"), PrevKv = true };
-        await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create }, cancelled);
-        Assert.True(await watch.ResponseStream.MoveNext(cancelled));
-        await leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 7 }, cancellationToken: cancelled);
-        Assert.True(await watch.ResponseStream.MoveNext(cancelled));
+        await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create }, cancellationToken);
+        Assert.True(await watch.ResponseStream.MoveNext(cancellationToken));
+        await leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 7 }, cancellationToken: cancellationToken);
+        Assert.True(await watch.ResponseStream.MoveNext(cancellationToken));
         Assert.Equal(KeyCount, watch.ResponseStream.Current.Events.Count(deletion => deletion.PrevKv is not null));
 
         await node.KillAsync();
         await using NodeProcess again = await StartAsync(directory, heapBytes: 96 << 20);
         using var next = new ClientChannel(again.Url);
         var all = new RangeRequest { Key = create.Key, RangeEnd = create.RangeEnd, CountOnly = true };
-        Assert.Equal(0, (await new KV.KVClient(next).RangeAsync(all, cancellationToken: cancelled)).Count);
+        Assert.Equal(0, (await new KV.KVClient(next).RangeAsync(all, cancellationToken: cancellationToken)).Count);
     }
 
     private static async Task PutAllAsync(KV.KVClient kv, IEnumerable<PutRequest> puts) => await kv.TxnAsync(
         new TxnRequest { Success = { puts.Select(put => new RequestOp { RequestPut = put }) } },
-        deadline: DateTime.UtcNow + Patience);
+        deadline: DateTime.UtcNow + WaitTimeout);
 
     // An operator's probes must keep a full member in its Service.
     private static async Task AssertReportsFullAsync(NodeProcess node, ClientChannel channel)
     {
-        CancellationToken cancelled = TestContext.Current.CancellationToken;
+        CancellationToken cancellationToken = TestContext.Current.CancellationToken;
         using var http = new HttpClient { BaseAddress = node.Url };
-        using HttpResponseMessage health = await http.GetAsync("/health", cancelled);
-        Assert.Contains("MEMORY FULL", await health.Content.ReadAsStringAsync(cancelled), StringComparison.Ordinal);
-        Assert.Contains("[!]writable", await http.GetStringAsync("/readyz", cancelled), StringComparison.Ordinal);
-        string metrics = await http.GetStringAsync("/metrics", cancelled);
+        using HttpResponseMessage health = await http.GetAsync("/health", cancellationToken);
+        Assert.Contains(
+            "MEMORY FULL", await health.Content.ReadAsStringAsync(cancellationToken), StringComparison.Ordinal);
+        Assert.Contains(
+            "[!]writable", await http.GetStringAsync("/readyz", cancellationToken), StringComparison.Ordinal);
+        string metrics = await http.GetStringAsync("/metrics", cancellationToken);
         Assert.Contains("kv_node_memory_full 1", metrics, StringComparison.Ordinal);
         StatusResponse status = await new Maintenance.MaintenanceClient(channel)
-            .StatusAsync(new StatusRequest(), cancellationToken: cancelled);
+            .StatusAsync(new StatusRequest(), cancellationToken: cancellationToken);
         Assert.Equal("etcdserver: memory is nearly full, so writes are rejected", Assert.Single(status.Errors));
     }
 
@@ -141,7 +144,7 @@ public sealed class SmallMemoryTests
     {
         try
         {
-            await kv.PutAsync(put, deadline: DateTime.UtcNow + Patience);
+            await kv.PutAsync(put, deadline: DateTime.UtcNow + WaitTimeout);
             return true;
         }
         catch (RpcException refused) when (refused.StatusCode == StatusCode.ResourceExhausted)

@@ -10,7 +10,7 @@ public sealed class ProcessOutput
     private const int TailMax = 400;
     private const int StreamCount = 2;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<string> _head = [];
     private readonly Queue<string> _tail = new();
     private readonly List<(Predicate<string> IsIt, TaskCompletionSource<bool> Said)> _waiting = [];
@@ -28,7 +28,7 @@ public sealed class ProcessOutput
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return string.Join('\n', [.. _head, .. _tail]);
         }
     }
@@ -42,7 +42,7 @@ public sealed class ProcessOutput
     public async Task<bool> WaitForOutputAsync(Predicate<string> isIt, TimeSpan within)
     {
         Task<bool> said;
-        lock (_gate)
+        lock (_lock)
         {
             if (_head.Concat(_tail).Any(line => isIt(line)))
                 return true;
@@ -66,7 +66,7 @@ public sealed class ProcessOutput
 
     private void Take(string? line)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (line is null)
                 Close();

@@ -83,7 +83,7 @@ public sealed class ListenerTests
 
             await using NodeProcess second = await NodeProcess.StartAsync(program, b.With(cluster));
             using var reader = new StreamReader(early.GetStream());
-            Assert.Contains("\"health\":\"true\"", await reader.ReadToEndAsync().WaitAsync(Patience));
+            Assert.Contains("\"health\":\"true\"", await reader.ReadToEndAsync().WaitAsync(WaitTimeout));
 
             await second.KillAsync();
             await Metrics.WaitForAsync(first.Url, "etcd_server_has_leader", 0);
@@ -129,7 +129,7 @@ public sealed class ListenerTests
 
     private static async Task<TcpClient> ConnectOnceBoundAsync(string address)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
         while (true)
         {

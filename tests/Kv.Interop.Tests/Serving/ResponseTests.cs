@@ -25,7 +25,7 @@ public sealed class ResponseTests
             await stream.WriteAsync(Encoding.ASCII.GetBytes(
                 $"POST /v3/watch HTTP/1.1\r\nHost: a\r\nContent-Length: {Body.Length}\r\n\r\n{Body}"));
             using var reader = new StreamReader(stream);
-            while (await reader.ReadLineAsync().WaitAsync(Patience) is { Length: > 0 })
+            while (await reader.ReadLineAsync().WaitAsync(WaitTimeout) is { Length: > 0 })
             {
                 // Skips the headers.
             }
@@ -58,7 +58,7 @@ public sealed class ResponseTests
             .. RawHttp2.Message(1, watch.ToByteArray(), flags: 0),
         ]);
 
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         var types = new List<byte>();
         byte[] head = new byte[RawHttp2.FrameHeaderBytes];
         while (await stream.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, limit.Token) > 0)
@@ -159,7 +159,7 @@ public sealed class ResponseTests
     // After a large message, etcd sends the line end as a chunk of its own.
     private static async Task<JsonNode> ReadChunkAsync(StreamReader reader)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         char[] chunk;
         do
         {

@@ -6,7 +6,7 @@ namespace Kv.Interop.Tests.Serving;
 /// <summary>Runs one check on kv-node and on etcd at the same time, so that etcd confirms what it expects.</summary>
 internal static class SideBySide
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     public static Task CheckAsync(Func<NodeProgram, TempDirectory, Task> check) =>
         Task.WhenAll(new[] { NodeProgram.Ours, NodeProgram.Etcd35 }.Select(async program =>
@@ -41,7 +41,7 @@ internal static class SideBySide
     }
 
     public static async Task MustSayAsync(this NodeProcess node, string text) =>
-        Assert.True(await node.WaitForOutputAsync(text, Patience), node.Output);
+        Assert.True(await node.WaitForOutputAsync(text, WaitTimeout), node.Output);
 
     /// <summary>Writes ca.pem, cert.pem and key.pem, and returns the flags that serve clients with them.</summary>
     public static string[] WriteCertificate(TempDirectory folder, params string[] hosts)

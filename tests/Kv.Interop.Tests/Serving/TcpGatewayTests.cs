@@ -137,7 +137,7 @@ public sealed class TcpGatewayTests
         public string Address { get; }
 
         public async Task MustSayAsync(string text) =>
-            Assert.True(await _output.WaitForOutputAsync(text, Patience), _output.Text);
+            Assert.True(await _output.WaitForOutputAsync(text, WaitTimeout), _output.Text);
 
         /// <summary>The sorted names of the lone members that two connections reach.</summary>
         public async Task<string[]> AskTwiceAsync(params string[] flags)
@@ -151,7 +151,7 @@ public sealed class TcpGatewayTests
         public async Task<int> StopAsync()
         {
             await ProgramRun.StartAsync("/bin/kill", ["-TERM", $"{_process.Id}"]);
-            await _process.WaitForExitAsync().WaitAsync(Patience);
+            await _process.WaitForExitAsync().WaitAsync(WaitTimeout);
             return _process.ExitCode;
         }
 

@@ -10,7 +10,7 @@ public sealed class RunningCommand : IDisposable
     private static readonly TimeSpan LineMax = TimeSpan.FromSeconds(90);
 
     private readonly Process _process;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<string> _lines = [];
     private Predicate<List<string>> _isEnough = _ => false;
     private TaskCompletionSource _enough = NewSource();
@@ -81,7 +81,7 @@ public sealed class RunningCommand : IDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return [.. _lines];
         }
     }
@@ -89,7 +89,7 @@ public sealed class RunningCommand : IDisposable
     private async Task<bool> IsEnoughAsync(Predicate<List<string>> isEnough, TimeSpan timeMax)
     {
         Task enough;
-        lock (_gate)
+        lock (_lock)
         {
             if (isEnough(_lines))
                 return true;
@@ -113,7 +113,7 @@ public sealed class RunningCommand : IDisposable
 
     private void Take(string? line)
     {
-        lock (_gate)
+        lock (_lock)
         {
             // Skip the client's log lines, which vary when it is killed.
             if (line is null || line.StartsWith("{\"level\":", StringComparison.Ordinal))

@@ -21,7 +21,7 @@ internal sealed class S3FaultProxy : IAsyncDisposable
     private readonly HttpClient _store;
     private readonly WebApplication _site;
     private readonly Random _random;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     private S3FaultProxy(string store, int seed, Func<string, X509Certificate2>? certificate)
     {
@@ -119,7 +119,7 @@ internal sealed class S3FaultProxy : IAsyncDisposable
 
     private Fault NextFault(HttpRequest request)
     {
-        lock (_gate)
+        lock (_lock)
         {
             bool isStruck = _random.Next(100) < FaultPercent;
             Fault fault = isStruck ? (Fault)(1 + _random.Next((int)Fault.CutsAnswer)) : Fault.None;

@@ -25,7 +25,7 @@ public sealed class S3Tests(ITestOutputHelper output)
     private const int Values = 20;
     private const int ValueBytes = 1 << 20;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Theory]
     [Seeds(1)]
@@ -97,7 +97,7 @@ public sealed class S3Tests(ITestOutputHelper output)
 
         using Process process = Start(TakeArguments(proxy.Url, folder, node, "mine"));
         var said = new ProcessOutput(process);
-        Task first = await Task.WhenAny(reached.Task, process.WaitForExitAsync()).WaitAsync(Patience);
+        Task first = await Task.WhenAny(reached.Task, process.WaitForExitAsync()).WaitAsync(WaitTimeout);
         Assert.True(first == reached.Task, said.Text);
         process.Kill();
         await process.WaitForExitAsync();

@@ -91,11 +91,12 @@ public sealed class ExportTests
     [InlineData(CollectorBehavior.Hanging)]
     [InlineData(CollectorBehavior.Failing)]
     [InlineData(null)] // no collector
-    public async Task Writes_continue_while_the_collector_fails_and_dropped_spans_are_logged(CollectorBehavior? mood)
+    public async Task Writes_continue_while_the_collector_fails_and_dropped_spans_are_logged(
+        CollectorBehavior? behavior)
     {
         using var folder = new TempDirectory();
-        await using var collector = OtlpCollector.Start(mood ?? CollectorBehavior.Taking);
-        if (mood is null)
+        await using var collector = OtlpCollector.Start(behavior ?? CollectorBehavior.Taking);
+        if (behavior is null)
             await collector.DisposeAsync();
         NodeSettings settings = new NodeSettings(folder["m1"]) { Environment = TracedNode.Variables(collector.Url) }
             .With(("OTEL_BSP_MAX_QUEUE_SIZE", "16"), ("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "16"),

@@ -54,10 +54,10 @@ public sealed class CertificateUserTests : IDisposable
         string host = settings.ClientAddress.Split(':')[0];
         string endPoint = $"https://{Loopback.NextAddress()}";
         _endPoints[settings.Name] = endPoint;
-        var wishes = new TestCertificateOptions { Hosts = [host, new Uri(endPoint).Host] };
+        var options = new TestCertificateOptions { Hosts = [host, new Uri(endPoint).Host] };
         string certificate = _folder[settings.Name + ".crt"];
         string key = _folder[settings.Name + ".key"];
-        _authority.Issue(settings.Name, wishes).WriteTo(certificate, key);
+        _authority.Issue(settings.Name, options).WriteTo(certificate, key);
         return settings with
         {
             Extra =

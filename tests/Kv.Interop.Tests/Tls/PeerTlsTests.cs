@@ -9,7 +9,7 @@ namespace Kv.Interop.Tests.Tls;
 public sealed class PeerTlsTests
 {
     private static readonly TimeSpan LoadMax = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly NodeProgram[] ThreeOfOurs = [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours];
     private static readonly NodeProgram[] TwoOfOurs = [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Etcd35];
@@ -33,7 +33,7 @@ public sealed class PeerTlsTests
         await writer.MoreAsync(20, LoadMax);
         await writer.MustAllBeAtAsync(cluster.Nodes["m1"]);
         await cluster.MustAgreeAsync();
-        Assert.True(await cluster.Nodes["m1"].WaitForOutputAsync("starting with peer TLS", Patience));
+        Assert.True(await cluster.Nodes["m1"].WaitForOutputAsync("starting with peer TLS", WaitTimeout));
     }
 
     [Theory]
@@ -76,7 +76,7 @@ public sealed class PeerTlsTests
         Assert.False(await PeerFiles.IsLetInAsync(node, authority.Issue(PeerFiles.CommonName, elsewhere)));
         Assert.False(await PeerFiles.IsLetInAsync(node, new TestAuthority().Issue(PeerFiles.CommonName, here)));
         Assert.False(await PeerFiles.IsLetInAsync(node, null));
-        Assert.True(await node.WaitForOutputAsync("rejected connection on peer endpoint", Patience));
+        Assert.True(await node.WaitForOutputAsync("rejected connection on peer endpoint", WaitTimeout));
     }
 
     /// <summary>Rotates the CA: trust both, reissue all certificates, then drop the old CA. Existing streams stay open,
@@ -116,11 +116,11 @@ public sealed class PeerTlsTests
 
         async Task MustAllAsync(Func<NodeProcess, Task<bool>> condition)
         {
-            using var patience = new CancellationTokenSource(Patience);
+            using var timeout = new CancellationTokenSource(WaitTimeout);
             foreach (NodeProcess node in old)
             {
                 while (!await condition(node))
-                    Assert.False(patience.IsCancellationRequested, node.Output);
+                    Assert.False(timeout.IsCancellationRequested, node.Output);
             }
         }
     }

@@ -9,7 +9,7 @@ namespace Kv.Interop.Tests.Tls;
 /// <summary>Tests etcdctl over TLS. The tests also run against etcd to confirm the expected behaviour.</summary>
 public sealed class TlsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     public static TheoryData<NodeProgram> Programs => [NodeProgram.Ours, NodeProgram.Etcd35];
 
@@ -27,7 +27,7 @@ public sealed class TlsTests
         await watch.WaitForLinesAsync(6);
         Assert.Equal(["PUT", "a", "1", "PUT", "a", "2"], await watch.EndAsync());
         Assert.Equal("""{"health":"true","reason":""}""", await node.GetAsync("alice", "/health"));
-        Assert.True(await node.Process.WaitForOutputAsync("serving client traffic securely", Patience));
+        Assert.True(await node.Process.WaitForOutputAsync("serving client traffic securely", WaitTimeout));
     }
 
     [Theory]
@@ -39,22 +39,22 @@ public sealed class TlsTests
             .. SecuredNode.DemandsClients, "--client-crl-file", "revoked.crl",
             "--client-cert-allowed-hostname", "clients.example.com",
         ];
-        var wishes = new TestCertificateOptions { Hosts = ["clients.example.com"] };
+        var options = new TestCertificateOptions { Hosts = ["clients.example.com"] };
         await using SecuredNode node = await SecuredNode.StartAsync(program, flags, self =>
         {
-            TestCertificate revoked = self.Authority.Issue("revoked", wishes);
+            TestCertificate revoked = self.Authority.Issue("revoked", options);
             self.Write("revoked", revoked);
             File.WriteAllText(self["revoked.crl"], TestAuthority.ToPem(self.Authority.Revoke(revoked)));
-            self.Write("good", self.Authority.Issue("good", wishes));
-            self.Write("stranger", new TestAuthority("stranger").Issue("good", wishes));
-            self.Write("late", self.Authority.Issue("good", wishes with { End = TimeSpan.FromHours(-1) }));
-            self.Write("server-only", self.Authority.Issue("good", wishes with { Uses = [TestAuthority.ServerUse] }));
+            self.Write("good", self.Authority.Issue("good", options));
+            self.Write("stranger", new TestAuthority("stranger").Issue("good", options));
+            self.Write("late", self.Authority.Issue("good", options with { End = TimeSpan.FromHours(-1) }));
+            self.Write("server-only", self.Authority.Issue("good", options with { Uses = [TestAuthority.ServerUse] }));
         });
         (await node.CallAsync("good", "put", "a", "1")).MustSucceed();
         foreach (string who in new[] { "", "stranger", "late", "server-only", "revoked", "alice" })
             Assert.False((await node.CallAsync(who, "put", "a", "2")).Succeeded, who);
 
-        Assert.True(await node.Process.WaitForOutputAsync("rejected connection on client endpoint", Patience));
+        Assert.True(await node.Process.WaitForOutputAsync("rejected connection on client endpoint", WaitTimeout));
         await EndsAsync(node.Settings.ClientAddress, "GET /health HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray());
         await EndsAsync(node.Settings.ClientAddress, [22, 3, 1, 0, 5, 1, 2, 3, 4, 5]);
         Assert.Equal("a\n1\n", (await node.CallAsync("good", "get", "a")).MustSucceed().Output);
@@ -109,9 +109,9 @@ public sealed class TlsTests
         var other = new TestAuthority("other");
         other.Issue("server", node.Server).WriteTo(node["server.crt"], node["server.key"]);
         File.WriteAllText(node["ca.crt"], other.Pem);
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         while (!(await node.CallAsync("", "put", "a", "new")).Succeeded)
-            Assert.False(patience.IsCancellationRequested, "The new certificate is not shown.");
+            Assert.False(timeout.IsCancellationRequested, "The new certificate is not shown.");
 
         await watch.WaitForLinesAsync(6);
         Assert.Equal(["PUT", "a", "old", "PUT", "a", "new"], await watch.EndAsync());
@@ -147,10 +147,10 @@ public sealed class TlsTests
         }
 
         string secured = $"unixs://{node["b.sock"]}";
-        ProgramRun told = await node.CallAtAsync(secured, "alice", "get", "a", "--insecure-skip-tls-verify");
-        Assert.Equal("a\n1\n", told.MustSucceed().Output);
+        ProgramRun result = await node.CallAtAsync(secured, "alice", "get", "a", "--insecure-skip-tls-verify");
+        Assert.Equal("a\n1\n", result.MustSucceed().Output);
         Assert.False((await node.CallAtAsync(secured, "", "get", "a", "--insecure-skip-tls-verify")).Succeeded);
-        Assert.True(await node.Process.WaitForOutputAsync("ignoring client cert auth for this URL", Patience));
+        Assert.True(await node.Process.WaitForOutputAsync("ignoring client cert auth for this URL", WaitTimeout));
     }
 
     [Theory]
@@ -184,12 +184,12 @@ public sealed class TlsTests
         async Task MustNotBeTrustedAsync(TestCertificate shown)
         {
             shown.WriteTo(node["server.crt"], node["server.key"]);
-            using var patience = new CancellationTokenSource(Patience);
+            using var timeout = new CancellationTokenSource(WaitTimeout);
             while ((await node.CallAsync("", "get", "a")).Succeeded)
-                Assert.False(patience.IsCancellationRequested, "Something else is shown, or trusted.");
+                Assert.False(timeout.IsCancellationRequested, "Something else is shown, or trusted.");
             node.Authority.Issue("server", node.Server).WriteTo(node["server.crt"], node["server.key"]);
             while (!(await node.CallAsync("", "get", "a")).Succeeded)
-                Assert.False(patience.IsCancellationRequested, "What is good again is not shown, or not trusted.");
+                Assert.False(timeout.IsCancellationRequested, "What is good again is not shown, or not trusted.");
         }
     }
 
@@ -244,11 +244,11 @@ public sealed class TlsTests
 
         async Task MustServeUntilAsync(string name, Func<Task<bool>> condition)
         {
-            using var patience = new CancellationTokenSource(Patience);
+            using var timeout = new CancellationTokenSource(WaitTimeout);
             while (!await condition())
             {
                 await MustServeAsync(name);
-                Assert.False(patience.IsCancellationRequested, "The new authorities are not taken up.");
+                Assert.False(timeout.IsCancellationRequested, "The new authorities are not taken up.");
             }
         }
 
@@ -268,7 +268,7 @@ public sealed class TlsTests
         client.Client.Shutdown(SocketShutdown.Send);
         try
         {
-            await stream.CopyToAsync(Stream.Null).WaitAsync(Patience);
+            await stream.CopyToAsync(Stream.Null).WaitAsync(WaitTimeout);
         }
         catch (IOException)
         {

@@ -19,7 +19,7 @@ public sealed class AdvisoryTests
     private const string Denied = "etcdserver: permission denied";
     private const string Nobody = "etcdserver: user name is empty";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>GHSA-xg4h-6gfc-h4m8: read access to one key allowed watching all keys after it. GHSA-rfx7-8w68-q57q:
     /// nested transactions were not authorized. GHSA-x35m-3gp4-4fh5: the lease and prev_kv of puts in transactions were
@@ -109,7 +109,7 @@ public sealed class AdvisoryTests
                 RangeEnd = ByteString.CopyFromUtf8(end),
             };
             await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create });
-            Assert.True(await watch.ResponseStream.MoveNext().WaitAsync(Patience));
+            Assert.True(await watch.ResponseStream.MoveNext().WaitAsync(WaitTimeout));
             WatchResponse answer = watch.ResponseStream.Current;
             Assert.True(answer.Canceled != may, $"{key} {end}: {answer}");
             if (!may)

@@ -35,21 +35,21 @@ public sealed class SecretTests
                 "--warning-apply-duration", "1us", "--warning-unary-request-duration", "1us",
             ],
         };
-        var told = new StringBuilder();
+        var output = new StringBuilder();
         HashSet<string> secrets = [RootSecret, UserSecret, NewSecret, WrongSecret, BadToken];
         await using (NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings))
         {
             using var client = new ApiClient(node.Url);
-            await TalkAsync(client, secrets, told);
+            await TalkAsync(client, secrets, output);
             using var http = new HttpClient();
             foreach (string page in (string[])["/metrics", "/health", "/debug/vars", "/debug/requests", "/version"])
-                told.AppendLine(await (await http.GetAsync(new Uri(node.Url, page))).Content.ReadAsStringAsync());
+                output.AppendLine(await (await http.GetAsync(new Uri(node.Url, page))).Content.ReadAsStringAsync());
             await node.StopAsync();
-            told.AppendLine(node.Output);
+            output.AppendLine(node.Output);
         }
 
-        told.AppendLine(await File.ReadAllTextAsync(log));
-        string all = told.ToString();
+        output.AppendLine(await File.ReadAllTextAsync(log));
+        string all = output.ToString();
         Assert.Contains("apply request took too long", all, StringComparison.Ordinal);
         foreach (string secret in secrets)
         {
@@ -67,7 +67,7 @@ public sealed class SecretTests
         }
     }
 
-    private static async Task TalkAsync(ApiClient client, HashSet<string> secrets, StringBuilder told)
+    private static async Task TalkAsync(ApiClient client, HashSet<string> secrets, StringBuilder output)
     {
         await DoAsync("Auth/UserAdd", new AuthUserAddRequest { Name = "root", Password = RootSecret });
         await DoAsync("Auth/UserAdd", new AuthUserAddRequest { Name = "u", Password = UserSecret });
@@ -118,7 +118,7 @@ public sealed class SecretTests
             }
             catch (ApiException refused)
             {
-                told.AppendLine(refused.Detail);
+                output.AppendLine(refused.Detail);
             }
             catch (InvalidProtocolBufferException)
             {

@@ -61,15 +61,16 @@ public sealed class RawGrpc(Uri node) : IDisposable
     }
 
     /// <summary>The next message, or null at the end of the stream.</summary>
-    public static async Task<byte[]?> ReadFrameAsync(Stream stream, CancellationToken cancelled)
+    public static async Task<byte[]?> ReadFrameAsync(Stream stream, CancellationToken cancellationToken)
     {
         byte[] header = new byte[FrameHeaderBytes];
-        int read = await stream.ReadAtLeastAsync(header, FrameHeaderBytes, throwOnEndOfStream: false, cancelled);
+        int read =
+            await stream.ReadAtLeastAsync(header, FrameHeaderBytes, throwOnEndOfStream: false, cancellationToken);
         if (read < FrameHeaderBytes)
             return null;
 
         byte[] message = new byte[BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(1))];
-        await stream.ReadExactlyAsync(message, cancelled);
+        await stream.ReadExactlyAsync(message, cancellationToken);
         return message;
     }
 

@@ -15,28 +15,28 @@ public sealed class AlarmStoreTests : IDisposable
     [Fact]
     public void An_alarm_stays_active_across_restarts_until_deactivated()
     {
-        var book = new AlarmStore(_disk.Backend);
-        Assert.False(book.HasNoSpace);
-        AlarmMember raised = book.Activate(7, AlarmType.Nospace);
-        Assert.Same(raised, book.Activate(7, AlarmType.Nospace)); // idempotent
-        book.Activate(3, AlarmType.Corrupt);
+        var alarms = new AlarmStore(_disk.Backend);
+        Assert.False(alarms.HasNoSpace);
+        AlarmMember raised = alarms.Activate(7, AlarmType.Nospace);
+        Assert.Same(raised, alarms.Activate(7, AlarmType.Nospace)); // idempotent
+        alarms.Activate(3, AlarmType.Corrupt);
 
         _disk.Reopen();
-        book = new AlarmStore(_disk.Backend);
-        Assert.True(book.HasNoSpace);
-        Assert.True(book.IsCorrupt);
-        Assert.Equal(raised, Assert.Single(book.Raised(AlarmType.Nospace)));
-        Assert.Equal(2, book.Raised(AlarmType.None).Count());
+        alarms = new AlarmStore(_disk.Backend);
+        Assert.True(alarms.HasNoSpace);
+        Assert.True(alarms.IsCorrupt);
+        Assert.Equal(raised, Assert.Single(alarms.Raised(AlarmType.Nospace)));
+        Assert.Equal(2, alarms.Raised(AlarmType.None).Count());
 
-        Assert.Equal(raised, book.Deactivate(7, AlarmType.Nospace));
-        Assert.Null(book.Deactivate(7, AlarmType.Nospace));
-        Assert.Null(book.Deactivate(7, AlarmType.Corrupt));
-        Assert.False(book.HasNoSpace);
+        Assert.Equal(raised, alarms.Deactivate(7, AlarmType.Nospace));
+        Assert.Null(alarms.Deactivate(7, AlarmType.Nospace));
+        Assert.Null(alarms.Deactivate(7, AlarmType.Corrupt));
+        Assert.False(alarms.HasNoSpace);
 
         _disk.Reopen();
-        book = new AlarmStore(_disk.Backend);
-        Assert.Equal([3ul], book.Raised(AlarmType.None).Select(alarm => alarm.MemberID));
-        Assert.True(book.IsCorrupt);
+        alarms = new AlarmStore(_disk.Backend);
+        Assert.Equal([3ul], alarms.Raised(AlarmType.None).Select(alarm => alarm.MemberID));
+        Assert.True(alarms.IsCorrupt);
     }
 
     [Theory]

@@ -34,10 +34,10 @@ public sealed class OldRequestTests : IDisposable
 
         void Check()
         {
-            ClusterMember said = Assert.Single(_world.Store.Members.Members);
-            Assert.Equal(("m1", false), (said.Name, said.IsLearner));
-            Assert.Equal(["http://a:1", "http://b:1"], said.ClientUrls);
-            Assert.Equal(["http://p:1"], said.PeerUrls);
+            ClusterMember reported = Assert.Single(_world.Store.Members.Members);
+            Assert.Equal(("m1", false), (reported.Name, reported.IsLearner));
+            Assert.Equal(["http://a:1", "http://b:1"], reported.ClientUrls);
+            Assert.Equal(["http://p:1"], reported.PeerUrls);
         }
     }
 

@@ -48,11 +48,11 @@ internal sealed class CallServer : IAsyncDisposable
     private ClientChannel _channel = null!;
     private ulong _round;
 
-    private CallServer(long quotaBytes, TimeSpan answerPatience, IHeap heap)
+    private CallServer(long quotaBytes, TimeSpan answerTimeout, IHeap heap)
     {
         StoreParts store = World.Store;
         ReplicaView view = Leading();
-        var observation = new NodeDiagnostics(_metrics, new RecordingLogger());
+        var diagnostics = new NodeDiagnostics(_metrics, new RecordingLogger());
         var ids = new RequestIds(ApplyHarness.MemberId, Time.GetUtcNow());
         var proposer = new Proposer(_inbox, ids, view, requestBytesMax: 1 << 20);
         var proposals = new ProposalObserver(_metrics.Server.Proposals, _metrics.Requests);
@@ -61,43 +61,45 @@ internal sealed class CallServer : IAsyncDisposable
         var headers = new ResponseHeaders(ApplyHarness.ClusterId, ApplyHarness.MemberId, view, store.Kv);
         _tokens = new SimpleTokens(Time, TimeSpan.FromMinutes(5));
         _learner = new LearnerRule(ApplyHarness.MemberId, store.Members);
-        Reads = new LinearizableReads(_inbox, view, Eventually.Deadline, observation);
+        Reads = new LinearizableReads(_inbox, view, Eventually.Deadline, diagnostics);
 
-        var gate = new Authorizer(store.Auth, store, _tokens, takesCertificates: false);
+        var authorizer = new Authorizer(store.Auth, store, _tokens, takesCertificates: false);
         var reads = new KvReadHandler(
             store.Kv,
             Reads,
-            gate,
+            authorizer,
             store.Auth,
             headers,
             _learner,
-            new ReadObserver(_metrics, Eventually.Deadline, observation.Log),
+            new ReadObserver(_metrics, Eventually.Deadline, diagnostics.Log),
             messageBytes: 1 << 20);
-        var guard = new DeletionGuard(heap, new CallBudget(new(1, 1, 1), default), Time, observation.Log);
-        var writes = new KvWriteHandler(proposer, gate, quota, store, guard, reads, txnOpsMax: 128, proposals);
-        Clock = new LeaseExpiryTracker(store.Leases, Time, new LeaseExpiryOptions());
+        var guard = new DeletionGuard(heap, new CallBudget(new(1, 1, 1), default), Time, diagnostics.Log);
+        var writes = new KvWriteHandler(proposer, authorizer, quota, store, guard, reads, txnOpsMax: 128, proposals);
+        ExpiryTracker = new LeaseExpiryTracker(store.Leases, Time, new LeaseExpiryOptions());
         var leader = new LeaderForwarder(view, store.Members, peers: null!, Time, Eventually.Deadline); // unused
         var proof = new LeadershipProof(view, Time, ElectionTimeout);
-        var desk = new LeaseTtlHandler(store.Leases, Clock, log, new LeadershipVerifier(_inbox, proof), Reads, leader);
+        var ttlHandler =
+            new LeaseTtlHandler(store.Leases, ExpiryTracker, log, new LeadershipVerifier(_inbox, proof), Reads, leader);
 
         _server = new GrpcServer(new GrpcServerOptions
         {
             Admission = _learner.Admit,
-            ResponseStallTimeout = answerPatience,
-            Faulted = new CallFaultHandler(observation.Log, (_, damage) => _damage.TrySetResult(damage)).OnFaulted,
+            ResponseStallTimeout = answerTimeout,
+            Faulted = new CallFaultHandler(diagnostics.Log, (_, damage) => _damage.TrySetResult(damage)).OnFaulted,
         });
         _server.AddUnary("/etcdserverpb.KV/Range", reads.RangeAsync);
         _server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         _server.AddUnary("/etcdserverpb.KV/Txn", writes.TxnAsync);
         _server.Add(reads.BindRangeStream());
-        var upkeep = new StoreMaintenance(store, new InlineLane(), Time, observation);
-        _server.Add(new KvCompactHandler(log, upkeep, gate, headers).Bind());
-        var leases = new LeaseGrpcService(store.Leases, Clock, desk, log, quota, Reads, gate, headers);
+        var maintenance = new StoreMaintenance(store, new InlineLane(), Time, diagnostics);
+        _server.Add(new KvCompactHandler(log, maintenance, authorizer, headers).Bind());
+        var leases =
+            new LeaseGrpcService(store.Leases, ExpiryTracker, ttlHandler, log, quota, Reads, authorizer, headers);
         _server.Add(LeaseService.BindService(leases));
         _server.Add(Auth.BindService(new AuthGrpcService(
-            log, Reads, store.Auth, gate, headers, new UserLogins(_tokens, _passwords))));
+            log, Reads, store.Auth, authorizer, headers, new UserLogins(_tokens, _passwords))));
         _quota = new QuotaMonitor(
-            store, quotaBytes, new ApplyObserver(_metrics, store, Eventually.Deadline, observation.Log));
+            store, quotaBytes, new ApplyObserver(_metrics, store, Eventually.Deadline, diagnostics.Log));
         _watching = _quota.RunAsync(quota, _stop.Token);
     }
 
@@ -112,7 +114,7 @@ internal sealed class CallServer : IAsyncDisposable
     public LinearizableReads Reads { get; }
 
     /// <summary>The lease clock, already promoted to leader.</summary>
-    public LeaseExpiryTracker Clock { get; }
+    public LeaseExpiryTracker ExpiryTracker { get; }
 
     public KV.KVClient KeyValues => new(_channel);
 
@@ -126,13 +128,13 @@ internal sealed class CallServer : IAsyncDisposable
     public Task<Exception> Damage => _damage.Task;
 
     /// <param name="quotaBytes">The storage quota, or 0 for none.</param>
-    /// <param name="answerPatience">How long a client may stall while reading a large response. The default outlasts
+    /// <param name="answerTimeout">How long a client may stall while reading a large response. The default outlasts
     /// any test.</param>
     public static async Task<CallServer> StartAsync(
-        long quotaBytes = 0, TimeSpan? answerPatience = null, IHeap? heap = null)
+        long quotaBytes = 0, TimeSpan? answerTimeout = null, IHeap? heap = null)
     {
-        var server = new CallServer(quotaBytes, answerPatience ?? Eventually.Deadline, heap ?? new RuntimeHeap());
-        server.Clock.Promote(Term, TimeSpan.Zero);
+        var server = new CallServer(quotaBytes, answerTimeout ?? Eventually.Deadline, heap ?? new RuntimeHeap());
+        server.ExpiryTracker.Promote(Term, TimeSpan.Zero);
         await server._server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
         server._channel = new ClientChannel(server.Address);
         return server;
@@ -238,8 +240,8 @@ internal sealed class CallServer : IAsyncDisposable
         {
             ReadOnlySpan<ReplicaEvent> taken = _inbox.Take(ref buffer, Eventually.Deadline);
             Assert.False(taken.IsEmpty, "Nobody asks for anything.");
-            foreach (ReplicaEvent happened in taken)
-                _asked.Enqueue(happened);
+            foreach (ReplicaEvent replicaEvent in taken)
+                _asked.Enqueue(replicaEvent);
         }
 
         return _asked.Dequeue().Subject;

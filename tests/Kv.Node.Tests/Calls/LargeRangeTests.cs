@@ -24,7 +24,7 @@ public sealed class LargeRangeTests
     [InlineData("RangeStream")]
     public async Task A_stalled_client_does_not_pin_a_read_transaction(string method)
     {
-        await using CallServer server = await CallServer.StartAsync(answerPatience: TimeSpan.FromMilliseconds(200));
+        await using CallServer server = await CallServer.StartAsync(answerTimeout: TimeSpan.FromMilliseconds(200));
         Fill(server);
         using var http = new HttpClient(new SocketsHttpHandler { InitialHttp2StreamWindowSize = 65_535 });
         using HttpRequestMessage request = Grpc.Wire.Request(

@@ -88,7 +88,7 @@ public sealed class SlowWatchClientTests
 
         var seen = new List<long>();
         while (seen.Count < Revisions)
-            seen.AddRange((await NextAsync(slow)).Events.Select(told => told.Kv.ModRevision));
+            seen.AddRange((await NextAsync(slow)).Events.Select(change => change.Kv.ModRevision));
         Assert.Equal(Enumerable.Range(2, Revisions).Select(revision => (long)revision), seen);
         await Eventually.HoldsAsync(() => server.Hub.Counters.SlowWatchers == 0, "the watcher is live again");
     }

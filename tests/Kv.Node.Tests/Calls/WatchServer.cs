@@ -18,25 +18,25 @@ namespace Kv.Node.Tests.Calls;
 /// <summary>The Watch service over HTTP/2, on a store that the test writes to.</summary>
 internal sealed class WatchServer : IAsyncDisposable
 {
-    private readonly StoreHarness _world = new();
+    private readonly StoreHarness _harness = new();
     private readonly ThreadLane _lane = new();
     private readonly GrpcServer _server = new(new GrpcServerOptions());
 
     private WatchServer(WatchLimits limits)
     {
         Limits = limits;
-        Hub = new WatchHub(_world.Store, _lane, new WatchIdentity(1, 2, () => 3), limits, new Random(1));
-        _world.Store.Changes = Hub;
+        Hub = new WatchHub(_harness.Store, _lane, new WatchIdentity(1, 2, () => 3), limits, new Random(1));
+        _harness.Store.Changes = Hub;
         var store = new StoreParts(
-            _world.Backend,
-            _world.Store,
-            new LeaseStore(_world.Backend, ttlMin: 1),
-            new AlarmStore(_world.Backend),
-            new MembershipStore(_world.Backend),
-            new AuthStore(_world.Backend),
+            _harness.Backend,
+            _harness.Store,
+            new LeaseStore(_harness.Backend, ttlMin: 1),
+            new AlarmStore(_harness.Backend),
+            new MembershipStore(_harness.Backend),
+            new AuthStore(_harness.Backend),
             new SimpleTokens(new ManualTime(), TimeSpan.FromMinutes(5)));
-        var gate = new Authorizer(store.Auth, store, (SimpleTokens)store.Tokens, takesCertificates: false);
-        _server.Add(new WatchGrpcService(Hub, gate, new WatchObserver(Metrics.Watch, Metrics.Requests)).Bind());
+        var authorizer = new Authorizer(store.Auth, store, (SimpleTokens)store.Tokens, takesCertificates: false);
+        _server.Add(new WatchGrpcService(Hub, authorizer, new WatchObserver(Metrics.Watch, Metrics.Requests)).Bind());
     }
 
     public NodeMetrics Metrics { get; } = new(() => []);
@@ -66,14 +66,14 @@ internal sealed class WatchServer : IAsyncDisposable
             DisposeHttpClient = true,
         });
 
-    public void Put(string key, string value) => _world.Put(key, value);
+    public void Put(string key, string value) => _harness.Put(key, value);
 
     public async ValueTask DisposeAsync()
     {
         await _server.DisposeAsync();
         await Eventually.HoldsAsync(() => Hub.Counters is { Streams: 0, Watchers: 0 }, "the hub is done");
         _lane.Dispose();
-        _world.Dispose();
+        _harness.Dispose();
         Metrics.Dispose();
     }
 }

@@ -13,7 +13,7 @@ namespace Kv.Node.Tests.Disk;
 [SupportedOSPlatform("linux")]
 public sealed partial class SharedDirectoryTests : IDisposable
 {
-    private const int Nobody = 65534;
+    private const int UnprivilegedUserId = 65534;
     private const UnixFileMode Search = (UnixFileMode)0x49; // 0111
     private const UnixFileMode Everything = (UnixFileMode)0x1FF; // 0777
 
@@ -63,7 +63,7 @@ public sealed partial class SharedDirectoryTests : IDisposable
         var files = new MemberFiles(_temp["home/user/data"], wal.Length > 0 ? _temp[wal] : "");
 
         // Root may read everything. The call affects only this thread, and has no effect for other users.
-        int user = SetFileUser(Nobody);
+        int user = SetFileUser(UnprivilegedUserId);
         try
         {
             Assert.ThrowsAny<IOException>(() => _disk.SyncDirectory(_temp["home"]));

@@ -92,6 +92,7 @@ internal static class StoreTargets
     private static IEnumerable<byte[]> EntryExamples()
     {
         var permission = new Authpb.Permission { Key = "a".Bytes(), RangeEnd = "c".Bytes() };
+        var checkpoint = new LeaseCheckpoint { ID = 2, RemainingTTL = 3 };
         var user = new RequestHeader { ID = 1, Username = "u", AuthRevision = 9 };
         InternalRaftRequest[][] examples =
         [
@@ -99,7 +100,7 @@ internal static class StoreTargets
             [new() { Compaction = new() { Revision = 9 } }, new() { DeleteRange = Some.Delete("a", "e") }],
             [
                 new() { LeaseGrant = new() { ID = 2, TTL = 5 } },
-                new() { LeaseCheckpoint = new() { Checkpoints = { new LeaseCheckpoint { ID = 2, RemainingTTL = 3 } } } },
+                new() { LeaseCheckpoint = new() { Checkpoints = { checkpoint } } },
                 new() { LeaseRevoke = new() { ID = 1 } },
             ],
             [new() { Alarm = new() { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace } }],

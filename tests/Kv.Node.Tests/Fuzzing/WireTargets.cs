@@ -46,10 +46,12 @@ internal static class WireTargets
         var scanner = new JsonScanner();
         int end = scanner.Read(body);
         scanner.End();
+        if (!scanner.IsDone)
+            return false;
         try
         {
-            return scanner.IsDone
-                && route.Request.Parser.ParseFrom(JsonRequest.ToMessage(body.AsSpan(0, end), route.Request)) is not null;
+            route.Request.Parser.ParseFrom(JsonRequest.ToMessage(body.AsSpan(0, end), route.Request));
+            return true;
         }
         catch (InvalidJsonRequestException)
         {

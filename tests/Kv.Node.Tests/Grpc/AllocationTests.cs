@@ -18,11 +18,11 @@ public sealed class AllocationTests
     [Theory]
     [InlineData((byte)1, 64)]
     [InlineData(RawEcho.Later, 1000)] // an asynchronous call allocates its state
-    public async Task A_raw_call_allocates_next_to_nothing(byte wish, double mostBytes)
+    public async Task A_raw_call_allocates_next_to_nothing(byte requested, double mostBytes)
     {
         await using NotesServer server = await NotesServer.StartAsync();
         using Socket socket = RawHttp2.Connect(server.Port);
-        byte[] message = [wish, .. new byte[300]];
+        byte[] message = [requested, .. new byte[300]];
         var load = new RawLoad(socket, NotesServer.RawPath, message, answerBytesMax: message.Length + 5);
 
         double allocated = await Task.Factory.StartNew(

@@ -133,9 +133,9 @@ public sealed class CallBudgetTests
             await Record.ExceptionAsync(() => client.EchoAsync(note).ResponseAsync);
         }
 
-        using (AsyncDuplexStreamingCall<Note, Note> talk = client.Talk())
+        using (AsyncDuplexStreamingCall<Note, Note> call = client.Talk())
         {
-            await talk.RequestStream.WriteAsync(Large());
+            await call.RequestStream.WriteAsync(Large());
             await server.Arrived;
         }
 

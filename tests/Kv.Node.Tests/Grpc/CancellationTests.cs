@@ -7,7 +7,7 @@ namespace Kv.Node.Tests.Grpc;
 /// <summary>Tests calls that are cancelled by the client, the server or a deadline.</summary>
 public sealed class CancellationTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private NotesServer _server = null!;
     private ClientChannel _channel = null!;
@@ -33,10 +33,10 @@ public sealed class CancellationTests : IAsyncLifetime
         AsyncUnaryCall<Note> call = _client.EchoAsync(
             new Note { Text = "wait" },
             cancellationToken: cancelled.Token);
-        await _server.Arrived.WaitAsync(Patience);
+        await _server.Arrived.WaitAsync(WaitTimeout);
         await cancelled.CancelAsync();
 
-        await _server.Cancelled.WaitAsync(Patience);
+        await _server.Cancelled.WaitAsync(WaitTimeout);
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () => await call);
         Assert.Equal(StatusCode.Cancelled, thrown.StatusCode);
         await EndsAsync("Echo", StatusCode.Cancelled);
@@ -47,13 +47,13 @@ public sealed class CancellationTests : IAsyncLifetime
     {
         AsyncDuplexStreamingCall<Note, Note> call = _client.Talk();
         await call.RequestStream.WriteAsync(new Note());
-        await _server.Arrived.WaitAsync(Patience);
+        await _server.Arrived.WaitAsync(WaitTimeout);
         Task<bool> waiting = call.ResponseStream.MoveNext().ContinueWith(
             async first => await first && await call.ResponseStream.MoveNext(),
             TaskScheduler.Default).Unwrap();
         call.Dispose();
 
-        await _server.Cancelled.WaitAsync(Patience);
+        await _server.Cancelled.WaitAsync(WaitTimeout);
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => waiting);
         Assert.Equal(StatusCode.Cancelled, thrown.StatusCode);
         Assert.Equal(StatusCode.Cancelled, call.GetStatus().StatusCode);
@@ -65,10 +65,10 @@ public sealed class CancellationTests : IAsyncLifetime
     public async Task Closing_a_connection_cancels_its_calls()
     {
         AsyncUnaryCall<Note> call = _client.EchoAsync(new Note { Text = "wait" });
-        await _server.Arrived.WaitAsync(Patience);
+        await _server.Arrived.WaitAsync(WaitTimeout);
         _channel.Dispose();
 
-        await _server.Cancelled.WaitAsync(Patience);
+        await _server.Cancelled.WaitAsync(WaitTimeout);
         await Assert.ThrowsAsync<RpcException>(async () => await call);
     }
 
@@ -79,7 +79,7 @@ public sealed class CancellationTests : IAsyncLifetime
         AsyncUnaryCall<Note> call = _client.EchoAsync(new Note { Text = "wait" }, deadline: deadline);
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () => await call);
 
-        await _server.Cancelled.WaitAsync(Patience);
+        await _server.Cancelled.WaitAsync(WaitTimeout);
         Assert.Equal(StatusCode.DeadlineExceeded, thrown.StatusCode);
         Assert.Equal(1, _server.Method("Echo").Counts.Started);
     }
@@ -125,7 +125,7 @@ public sealed class CancellationTests : IAsyncLifetime
         AsyncUnaryCall<Note> call = new Notes.NotesClient(channel).EchoAsync(
             new Note { Text = "wait" },
             cancellationToken: cancelled.Token);
-        await _server.Arrived.WaitAsync(Patience);
+        await _server.Arrived.WaitAsync(WaitTimeout);
         await cancelled.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await call);
@@ -147,9 +147,9 @@ public sealed class CancellationTests : IAsyncLifetime
     private async Task EndsAsync(string method, StatusCode code)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         while (_server.Method(method).Counts.Handled(code) == 0)
-            await timer.WaitForNextTickAsync(patience.Token);
+            await timer.WaitForNextTickAsync(timeout.Token);
         Assert.Equal(1, _server.Method(method).Counts.Handled(code));
     }
 }

@@ -34,15 +34,15 @@ public sealed class ClientChannelTests
         var client = new Notes.NotesClient(channel);
         using AsyncUnaryCall<Note> unary = client.EchoAsync(new Note { Text = "wait" });
         await server.Arrived;
-        using AsyncDuplexStreamingCall<Note, Note> talk = client.Talk();
-        await talk.RequestStream.WriteAsync(new Note());
-        Assert.True(await talk.ResponseStream.MoveNext());
+        using AsyncDuplexStreamingCall<Note, Note> call = client.Talk();
+        await call.RequestStream.WriteAsync(new Note());
+        Assert.True(await call.ResponseStream.MoveNext());
 
         await server.Server.StopAsync(TimeSpan.Zero);
 
         await FailsAsync(StatusCode.Unavailable, () => unary.ResponseAsync);
-        await FailsAsync(StatusCode.Unavailable, () => talk.ResponseStream.MoveNext());
-        await FailsAsync(StatusCode.Unavailable, () => talk.RequestStream.WriteAsync(new Note()));
+        await FailsAsync(StatusCode.Unavailable, () => call.ResponseStream.MoveNext());
+        await FailsAsync(StatusCode.Unavailable, () => call.RequestStream.WriteAsync(new Note()));
     }
 
     [Fact]
@@ -92,7 +92,8 @@ public sealed class ClientChannelTests
         using var handler = new SocketsHttpHandler
         {
             ConnectTimeout = TimeSpan.FromMilliseconds(10),
-            ConnectCallback = (_, stop) => new(new TaskCompletionSource<Stream>().Task.WaitAsync(stop)),
+            ConnectCallback =
+                (_, cancellationToken) => new(new TaskCompletionSource<Stream>().Task.WaitAsync(cancellationToken)),
         };
         using var channel =
             new ClientChannel("http://127.0.0.1:1", new GrpcChannelOptions { HttpHandler = handler });

@@ -13,7 +13,7 @@ public sealed class ConnectionQuotaTests
     private const string Path = "/kv.test.Raw/Large";
     private const int ReplyBytes = 50_000;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private int _answered;
 
@@ -55,7 +55,7 @@ public sealed class ConnectionQuotaTests
         });
         using HttpClient http = new();
         Task<HttpResponseMessage> busy = http.GetAsync($"http://{server.EndPoints[0]}");
-        await arrived.Task.WaitAsync(Patience);
+        await arrived.Task.WaitAsync(WaitTimeout);
 
         using Socket idle = RawHttp2.Connect(server.EndPoints[0]);
         using Socket newcomer = Open(server, windowBytes: 1 << 20);
@@ -148,9 +148,9 @@ public sealed class ConnectionQuotaTests
     private static async Task UntilAsync(Func<bool> condition)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         while (!condition())
-            await timer.WaitForNextTickAsync(patience.Token);
+            await timer.WaitForNextTickAsync(timeout.Token);
     }
 
     private async Task<GrpcServer> StartAsync(ConnectionQuota quota, GrpcServerOptions? options = null)

@@ -9,7 +9,7 @@ namespace Kv.Node.Tests.Grpc;
 /// <summary>Tests in-process calls, which use no connection.</summary>
 public sealed class LocalCallTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private NotesServer _server = null!;
     private Notes.NotesClient _client = null!;
@@ -91,15 +91,15 @@ public sealed class LocalCallTests : IAsyncLifetime
     [Fact]
     public async Task Cancellation_ends_the_call_and_reaches_the_handler()
     {
-        using var patience = new CancellationTokenSource();
+        using var timeout = new CancellationTokenSource();
         var waiting = new Note { Text = "wait" };
-        Task<Note> call = _client.EchoAsync(waiting, cancellationToken: patience.Token).ResponseAsync;
-        await _server.Arrived.WaitAsync(Patience);
+        Task<Note> call = _client.EchoAsync(waiting, cancellationToken: timeout.Token).ResponseAsync;
+        await _server.Arrived.WaitAsync(WaitTimeout);
 
-        await patience.CancelAsync();
+        await timeout.CancelAsync();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call.WaitAsync(Patience));
-        await _server.Cancelled.WaitAsync(Patience);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call.WaitAsync(WaitTimeout));
+        await _server.Cancelled.WaitAsync(WaitTimeout);
     }
 
     [Fact]
@@ -107,12 +107,12 @@ public sealed class LocalCallTests : IAsyncLifetime
     {
         AsyncDuplexStreamingCall<Note, Note> call = _client.Talk();
         await call.RequestStream.WriteAsync(new Note());
-        Assert.True(await call.ResponseStream.MoveNext(default).WaitAsync(Patience));
-        await _server.Waiting.WaitAsync(Patience);
+        Assert.True(await call.ResponseStream.MoveNext(default).WaitAsync(WaitTimeout));
+        await _server.Waiting.WaitAsync(WaitTimeout);
 
         call.Dispose();
 
-        await _server.Cancelled.WaitAsync(Patience);
+        await _server.Cancelled.WaitAsync(WaitTimeout);
     }
 
     [Fact]

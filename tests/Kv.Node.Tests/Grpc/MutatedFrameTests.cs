@@ -18,7 +18,7 @@ public sealed class MutatedFrameTests
     private const long KeptMaxBytes = 64 * 1024 * 1024;
     private const int WindowBytes = 1024 * 1024 * 1024; // a mutated call may request a huge response
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private static readonly string[] Paths =
         [NotesServer.RawPath, "/kv.test.Notes/Echo", "/kv.test.Notes/Sum", "/kv.test.Notes/Talk", "/nothing/there"];
@@ -39,7 +39,7 @@ public sealed class MutatedFrameTests
         using ClientChannel channel = server.Channel();
         Assert.Equal(seed, (await new Notes.NotesClient(channel).EchoAsync(new Note { Number = seed })).Number);
         Assert.Empty(server.Faults);
-        await server.Server.StopAsync(Patience).WaitAsync(Patience);
+        await server.Server.StopAsync(WaitTimeout).WaitAsync(WaitTimeout);
         Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, KeptMaxBytes);
 
         // Check that the fuzzing was effective: many calls must have succeeded, and many must have failed.

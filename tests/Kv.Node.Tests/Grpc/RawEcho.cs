@@ -19,8 +19,8 @@ internal static class RawEcho
 
     public static ValueTask<Status> AnswerAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
-        byte wish = request.IsEmpty ? (byte)0 : request.FirstSpan[0];
-        switch (wish)
+        byte requested = request.IsEmpty ? (byte)0 : request.FirstSpan[0];
+        switch (requested)
         {
             case Refuse:
                 return ValueTask.FromResult(new Status(StatusCode.NotFound, "etcdserver: requested lease not found"));

@@ -11,7 +11,7 @@ namespace Kv.Node.Tests.Grpc;
 /// <summary>Tests protocol detection, connection limits and connection shutdown.</summary>
 public sealed class ServerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Theory]
     [InlineData("1.1")]
@@ -152,7 +152,7 @@ public sealed class ServerTests
 
         using ClientChannel channel = server.Channel();
         Assert.Equal(1, (await new Notes.NotesClient(channel).EchoAsync(new Note { Number = 1 })).Number);
-        await server.Server.StopAsync(Patience).WaitAsync(Patience);
+        await server.Server.StopAsync(WaitTimeout).WaitAsync(WaitTimeout);
     }
 
     [Fact]
@@ -164,7 +164,7 @@ public sealed class ServerTests
         await call.RequestStream.WriteAsync(new Note { Number = 1 });
         Assert.True(await call.ResponseStream.MoveNext());
 
-        Task stopped = server.Server.StopAsync(Patience);
+        Task stopped = server.Server.StopAsync(WaitTimeout);
         using ClientChannel late = server.Channel();
         RpcException refused = await Assert.ThrowsAsync<RpcException>(async () =>
             await new Notes.NotesClient(late).EchoAsync(new Note()));
@@ -176,7 +176,7 @@ public sealed class ServerTests
         Assert.False(stopped.IsCompleted);
         await call.RequestStream.CompleteAsync();
         Assert.False(await call.ResponseStream.MoveNext());
-        await stopped.WaitAsync(Patience);
+        await stopped.WaitAsync(WaitTimeout);
     }
 
     [Fact]
@@ -185,10 +185,10 @@ public sealed class ServerTests
         await using NotesServer server = await NotesServer.StartAsync();
         using ClientChannel channel = server.Channel();
         AsyncUnaryCall<Note> call = new Notes.NotesClient(channel).EchoAsync(new Note { Text = "wait" });
-        await server.Arrived.WaitAsync(Patience);
+        await server.Arrived.WaitAsync(WaitTimeout);
 
-        await server.Server.StopAsync(TimeSpan.FromMilliseconds(100)).WaitAsync(Patience);
-        await server.Cancelled.WaitAsync(Patience);
+        await server.Server.StopAsync(TimeSpan.FromMilliseconds(100)).WaitAsync(WaitTimeout);
+        await server.Cancelled.WaitAsync(WaitTimeout);
         await Assert.ThrowsAsync<RpcException>(async () => await call);
     }
 
@@ -246,7 +246,7 @@ public sealed class ServerTests
         byte[] buffer = new byte[1];
         try
         {
-            Assert.Equal(0, await client.GetStream().ReadAsync(buffer).AsTask().WaitAsync(Patience));
+            Assert.Equal(0, await client.GetStream().ReadAsync(buffer).AsTask().WaitAsync(WaitTimeout));
         }
         catch (IOException)
         {

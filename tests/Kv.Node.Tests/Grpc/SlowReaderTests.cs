@@ -9,7 +9,7 @@ public sealed class SlowReaderTests
 {
     private const int MessageBytes = 10_000;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>If the client does not read, data can fill only its flow-control window, the socket buffers and a few
     /// server buffers. Writes must therefore block after a few megabytes.</summary>
@@ -21,7 +21,7 @@ public sealed class SlowReaderTests
         using ClientChannel channel = server.Channel(new() { HttpHandler = handler });
         var client = new Notes.NotesClient(channel);
         AsyncServerStreamingCall<Note> call = client.Count(new Note { Text = "flood", Number = MessageBytes });
-        await server.Arrived.WaitAsync(Patience);
+        await server.Arrived.WaitAsync(WaitTimeout);
         long flooded = await SettlesAsync(server);
 
         Assert.InRange(flooded * MessageBytes, 1, 8 * 1024 * 1024);
@@ -34,7 +34,7 @@ public sealed class SlowReaderTests
         Assert.True(server.Flooded > flooded); // reading unblocks the server
 
         call.Dispose();
-        await server.Cancelled.WaitAsync(Patience);
+        await server.Cancelled.WaitAsync(WaitTimeout);
     }
 
     [Fact]
@@ -49,18 +49,18 @@ public sealed class SlowReaderTests
         request.Headers.Add("grpc-timeout", "300m");
         using HttpResponseMessage response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
 
-        await server.Cancelled.WaitAsync(Patience);
+        await server.Cancelled.WaitAsync(WaitTimeout);
     }
 
     private static async Task<long> SettlesAsync(NotesServer server)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         long before;
         do
         {
             before = server.Flooded;
-            await timer.WaitForNextTickAsync(patience.Token);
+            await timer.WaitForNextTickAsync(timeout.Token);
         }
         while (before == 0 || server.Flooded != before);
         return before;

@@ -68,10 +68,10 @@ public sealed class UnixSocketTests : IDisposable
     {
         using var http = new HttpClient(new SocketsHttpHandler
         {
-            ConnectCallback = async (_, cancelled) =>
+            ConnectCallback = async (_, cancellationToken) =>
             {
                 var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-                await socket.ConnectAsync(new UnixDomainSocketEndPoint(SocketPath), cancelled);
+                await socket.ConnectAsync(new UnixDomainSocketEndPoint(SocketPath), cancellationToken);
                 return new NetworkStream(socket, ownsSocket: true);
             },
         });

@@ -8,13 +8,13 @@ public sealed class BackgroundLoopTests
     public async Task A_failed_loop_is_reported_while_the_others_keep_running()
     {
         var other = new TaskCompletionSource();
-        var told = new TaskCompletionSource<string>();
+        var reported = new TaskCompletionSource<string>();
         Task all = BackgroundLoops.RunAsync(
-            (_, fault) => told.SetResult(fault.Message),
+            (_, fault) => reported.SetResult(fault.Message),
             other.Task,
             Task.FromException(new InvalidOperationException("it is wrong")));
 
-        Assert.Equal("it is wrong", await told.Task.WaitAsync(TimeSpan.FromSeconds(10)));
+        Assert.Equal("it is wrong", await reported.Task.WaitAsync(TimeSpan.FromSeconds(10)));
         Assert.False(all.IsCompleted);
 
         other.SetResult();

@@ -147,7 +147,7 @@ public sealed class MonitoringEndpointsTests : IDisposable
             ("/version", 404), ("/debug/vars", 404), ("/", 404),
         })
         {
-            PlainResponse answer = await _site.AnswerMetricsAsync(Request("GET", path), Cancelled);
+            PlainResponse answer = await _site.AnswerMetricsAsync(Request("GET", path), CancellationToken);
             Assert.True(status == answer.Status, path);
         }
     }
@@ -181,13 +181,13 @@ public sealed class MonitoringEndpointsTests : IDisposable
         Assert.Equal(status, (await AskAsync("GET", "/version", settings, ("Host", host))).Status);
     }
 
-    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+    private static CancellationToken CancellationToken => TestContext.Current.CancellationToken;
 
     private ValueTask<PlainResponse> AskAsync(string method, string path) => AskAsync(method, path, Open);
 
     private ValueTask<PlainResponse> AskAsync(
         string method, string path, HttpSettings settings, params (string Name, string Value)[] headers) =>
-        _site.AnswerClientAsync(Request(method, path, headers), settings, Cancelled);
+        _site.AnswerClientAsync(Request(method, path, headers), settings, CancellationToken);
 
     private static PlainRequest Request(string method, string path, params (string Name, string Value)[] headers)
     {
@@ -227,7 +227,7 @@ public sealed class MonitoringEndpointsTests : IDisposable
 
         public RaftSummary Raft { get; } = new(1, 2, 1, 5, 1, "StateLeader", 5);
 
-        public ValueTask<string?> TryReadAsync(bool isLinearizable, CancellationToken cancelled)
+        public ValueTask<string?> TryReadAsync(bool isLinearizable, CancellationToken cancellationToken)
         {
             Reads.Add(isLinearizable);
             return ValueTask.FromResult(ReadError);

@@ -19,10 +19,10 @@ public sealed class LeaseModelTests
         using var disk = new BackendOnDisk();
         var random = new Random(seed);
         var time = new ManualTime();
-        var book = new LeaseStore(disk.Backend, ttlMin: 2);
-        var clock = new LeaseExpiryTracker(book, time, new LeaseExpiryOptions { RevokeRetry = Retry });
+        var leases = new LeaseStore(disk.Backend, ttlMin: 2);
+        var expiryTracker = new LeaseExpiryTracker(leases, time, new LeaseExpiryOptions { RevokeRetry = Retry });
         var model = new Dictionary<long, Modelled>();
-        clock.Promote(Term, TimeSpan.Zero);
+        expiryTracker.Promote(Term, TimeSpan.Zero);
         for (int step = 0; step < 500; step++)
         {
             long id = random.Next(1, IdsMax);
@@ -30,21 +30,21 @@ public sealed class LeaseModelTests
             {
                 case 0:
                     long wanted = random.Next(20);
-                    KvError error = book.Grant(id, wanted, out long ttl);
+                    KvError error = leases.Grant(id, wanted, out long ttl);
                     Assert.Equal(model.ContainsKey(id) ? KvError.LeaseExists : KvError.None, error);
                     model.TryAdd(id, new Modelled(ttl, time.Elapsed + TimeSpan.FromSeconds(ttl)));
                     break;
                 case 1:
-                    CheckRenewal(clock.Renew(id, Term, out _), model.GetValueOrDefault(id), time.Elapsed);
+                    CheckRenewal(expiryTracker.Renew(id, Term, out _), model.GetValueOrDefault(id), time.Elapsed);
                     break;
                 case 2:
-                    Assert.Equal(model.Remove(id) ? KvError.None : KvError.LeaseNotFound, book.Remove(id));
+                    Assert.Equal(model.Remove(id) ? KvError.None : KvError.LeaseNotFound, leases.Remove(id));
                     break;
                 case 3:
                     time.Advance(TimeSpan.FromSeconds(random.Next(4)));
                     break;
                 default:
-                    CheckPass(clock, model, time.Elapsed);
+                    CheckPass(expiryTracker, model, time.Elapsed);
                     break;
             }
         }
@@ -59,22 +59,23 @@ public sealed class LeaseModelTests
         const int Rounds = 3000;
         using var disk = new BackendOnDisk();
         var time = new ManualTime();
-        var book = new LeaseStore(disk.Backend, ttlMin: 1);
-        var clock = new LeaseExpiryTracker(book, time, new LeaseExpiryOptions());
-        clock.Promote(Term, TimeSpan.Zero);
+        var leases = new LeaseStore(disk.Backend, ttlMin: 1);
+        var expiryTracker = new LeaseExpiryTracker(leases, time, new LeaseExpiryOptions());
+        expiryTracker.Promote(Term, TimeSpan.Zero);
         for (long id = 1; id <= Leases; id++)
-            book.Grant(id, 1, out _);
+            leases.Grant(id, 1, out _);
 
         long[] livesUntil = new long[Leases + 1];
-        CancellationToken stop = TestContext.Current.CancellationToken;
+        CancellationToken cancellationToken = TestContext.Current.CancellationToken;
         using var start = new CountdownEvent(2);
-        Task[] keepers = [.. Enumerable.Range(0, 2).Select(seed => Task.Run(() => Keep(new Random(seed)), stop))];
+        Task[] keepers =
+            [.. Enumerable.Range(0, 2).Select(seed => Task.Run(() => Keep(new Random(seed)), cancellationToken))];
         var expired = new List<long>();
-        start.Wait(stop);
+        start.Wait(cancellationToken);
         while (!Task.WhenAll(keepers).IsCompleted)
         {
             time.Advance(TimeSpan.FromMicroseconds(100));
-            clock.TakeExpired(expired);
+            expiryTracker.TakeExpired(expired);
             long now = time.Elapsed.Ticks;
             foreach (long id in expired)
                 Assert.True(Volatile.Read(ref livesUntil[id]) <= now, $"Lease {id} ended while it was alive.");
@@ -91,7 +92,7 @@ public sealed class LeaseModelTests
             {
                 long id = random.NextInt64(1, Leases + 1);
                 long before = time.Elapsed.Ticks;
-                if (clock.Renew(id, Term, out _) == LeaseRenewal.Renewed)
+                if (expiryTracker.Renew(id, Term, out _) == LeaseRenewal.Renewed)
                     Volatile.Write(ref livesUntil[id], before + TimeSpan.TicksPerSecond);
             }
         }
@@ -101,15 +102,15 @@ public sealed class LeaseModelTests
     public void Renewing_a_lease_does_not_allocate()
     {
         using var disk = new BackendOnDisk();
-        var book = new LeaseStore(disk.Backend, ttlMin: 2);
-        var clock = new LeaseExpiryTracker(book, new ManualTime(), new LeaseExpiryOptions());
-        clock.Promote(Term, TimeSpan.Zero);
-        book.Grant(1, 10, out _);
-        clock.Renew(1, Term, out _);
+        var leases = new LeaseStore(disk.Backend, ttlMin: 2);
+        var expiryTracker = new LeaseExpiryTracker(leases, new ManualTime(), new LeaseExpiryOptions());
+        expiryTracker.Promote(Term, TimeSpan.Zero);
+        leases.Grant(1, 10, out _);
+        expiryTracker.Renew(1, Term, out _);
 
         long before = GC.GetAllocatedBytesForCurrentThread();
         for (int round = 0; round < 1000; round++)
-            clock.Renew(1, Term, out _);
+            expiryTracker.Renew(1, Term, out _);
         Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
     }
 
@@ -118,20 +119,20 @@ public sealed class LeaseModelTests
     public void Revoked_leases_do_not_accumulate()
     {
         using var disk = new BackendOnDisk();
-        var book = new LeaseStore(disk.Backend, ttlMin: 2);
-        var clock = new LeaseExpiryTracker(book, new ManualTime(), new LeaseExpiryOptions());
-        clock.Promote(Term, TimeSpan.Zero);
+        var leases = new LeaseStore(disk.Backend, ttlMin: 2);
+        var expiryTracker = new LeaseExpiryTracker(leases, new ManualTime(), new LeaseExpiryOptions());
+        expiryTracker.Promote(Term, TimeSpan.Zero);
         var expired = new List<long>();
         for (long id = 1; id <= 20_000; id++)
         {
-            book.Grant(id, 1_000_000, out _);
-            book.Remove(id);
+            leases.Grant(id, 1_000_000, out _);
+            leases.Remove(id);
             if (id % 100 == 0)
-                clock.TakeExpired(expired);
+                expiryTracker.TakeExpired(expired);
         }
 
         Assert.Empty(expired);
-        Assert.InRange(clock.Looks, 0, 3000);
+        Assert.InRange(expiryTracker.Looks, 0, 3000);
     }
 
     private static void CheckRenewal(LeaseRenewal renewal, Modelled? lease, TimeSpan now)
@@ -142,10 +143,10 @@ public sealed class LeaseModelTests
             lease!.Ends = now + TimeSpan.FromSeconds(lease.Ttl);
     }
 
-    private static void CheckPass(LeaseExpiryTracker clock, Dictionary<long, Modelled> model, TimeSpan now)
+    private static void CheckPass(LeaseExpiryTracker expiryTracker, Dictionary<long, Modelled> model, TimeSpan now)
     {
         var expired = new List<long>();
-        clock.TakeExpired(expired);
+        expiryTracker.TakeExpired(expired);
         List<long> expected = [.. model.Where(one => IsDue(one.Value)).Select(one => one.Key)];
         Assert.Equal(expected.Order(), expired.Order());
         foreach (long id in expired)

@@ -12,9 +12,9 @@ public sealed class LeaseStoreTests : IDisposable
     private const long TtlMin = 2;
 
     private readonly BackendOnDisk _disk = new();
-    private LeaseStore _book;
+    private LeaseStore _leases;
 
-    public LeaseStoreTests() => _book = new LeaseStore(_disk.Backend, TtlMin);
+    public LeaseStoreTests() => _leases = new LeaseStore(_disk.Backend, TtlMin);
 
     public void Dispose() => _disk.Dispose();
 
@@ -23,81 +23,81 @@ public sealed class LeaseStoreTests : IDisposable
     {
         foreach (long ttl in (long[])[long.MinValue, -5, 0, 1, 2])
         {
-            Assert.Equal(KvError.None, _book.Grant(10 + (ttl % 10), ttl, out long granted));
+            Assert.Equal(KvError.None, _leases.Grant(10 + (ttl % 10), ttl, out long granted));
             Assert.Equal(TtlMin, granted);
         }
 
-        Assert.Equal(KvError.None, _book.Grant(100, 3, out long own));
+        Assert.Equal(KvError.None, _leases.Grant(100, 3, out long own));
         Assert.Equal(3, own);
     }
 
     [Fact]
     public void Invalid_grants_are_rejected()
     {
-        Assert.Equal(KvError.None, _book.Grant(1, LeaseStore.TtlMax, out _));
-        Assert.Equal(KvError.LeaseTtlTooLarge, _book.Grant(2, LeaseStore.TtlMax + 1, out _));
-        Assert.Equal(KvError.LeaseExists, _book.Grant(1, 10, out _));
-        Assert.Equal(KvError.LeaseNotFound, _book.Grant(0, 10, out _));
-        Assert.Equal(KvError.None, _book.Grant(-3, 10, out _));
-        Assert.Equal(KvError.LeaseNotFound, _book.Remove(2));
-        Assert.Equal(2, _book.Count);
+        Assert.Equal(KvError.None, _leases.Grant(1, LeaseStore.TtlMax, out _));
+        Assert.Equal(KvError.LeaseTtlTooLarge, _leases.Grant(2, LeaseStore.TtlMax + 1, out _));
+        Assert.Equal(KvError.LeaseExists, _leases.Grant(1, 10, out _));
+        Assert.Equal(KvError.LeaseNotFound, _leases.Grant(0, 10, out _));
+        Assert.Equal(KvError.None, _leases.Grant(-3, 10, out _));
+        Assert.Equal(KvError.LeaseNotFound, _leases.Remove(2));
+        Assert.Equal(2, _leases.Count);
     }
 
     [Fact]
     public void A_key_is_attached_to_at_most_one_lease()
     {
-        _book.Grant(1, 10, out _);
-        _book.Grant(2, 10, out _);
-        _book.Attach(1, "b"u8);
-        _book.Attach(1, "a"u8);
-        _book.Attach(1, "c"u8);
-        _book.Attach(1, "a"u8);
+        _leases.Grant(1, 10, out _);
+        _leases.Grant(2, 10, out _);
+        _leases.Attach(1, "b"u8);
+        _leases.Attach(1, "a"u8);
+        _leases.Attach(1, "c"u8);
+        _leases.Attach(1, "a"u8);
         Assert.Equal("a b c", KeysOf(1));
 
-        _book.Attach(2, "b"u8);
-        _book.Detach("c"u8);
-        _book.Detach("unknown"u8);
+        _leases.Attach(2, "b"u8);
+        _leases.Detach("c"u8);
+        _leases.Detach("unknown"u8);
         Assert.Equal("a", KeysOf(1));
         Assert.Equal("b", KeysOf(2));
 
-        _book.Detach("b"u8);
+        _leases.Detach("b"u8);
         Assert.Equal("", KeysOf(2));
-        Assert.False(_book.TryGetKeys(3, out _));
+        Assert.False(_leases.TryGetKeys(3, out _));
     }
 
     [Fact]
     public void A_lease_with_keys_is_not_removed()
     {
-        _book.Grant(1, 10, out _);
-        _book.Attach(1, "a"u8);
-        Assert.ThrowsAny<Exception>(() => _book.Remove(1));
+        _leases.Grant(1, 10, out _);
+        _leases.Attach(1, "a"u8);
+        Assert.ThrowsAny<Exception>(() => _leases.Remove(1));
     }
 
     [Fact]
     public void Leases_are_reloaded_after_a_restart_without_their_attached_keys()
     {
-        _book.Grant(1, 10, out _);
-        _book.Grant(-7, 20, out _);
-        _book.Grant(3, 30, out _);
-        _book.Grant(4, 40, out _);
-        _book.Attach(1, "a"u8);
-        Assert.Equal(KvError.None, _book.Remove(3));
-        Assert.Equal(KvError.None, _book.Checkpoint(4, 15));
-        Assert.Equal(KvError.LeaseNotFound, _book.Checkpoint(3, 15));
+        _leases.Grant(1, 10, out _);
+        _leases.Grant(-7, 20, out _);
+        _leases.Grant(3, 30, out _);
+        _leases.Grant(4, 40, out _);
+        _leases.Attach(1, "a"u8);
+        Assert.Equal(KvError.None, _leases.Remove(3));
+        Assert.Equal(KvError.None, _leases.Checkpoint(4, 15));
+        Assert.Equal(KvError.LeaseNotFound, _leases.Checkpoint(3, 15));
 
         _disk.Reopen();
-        _book = new LeaseStore(_disk.Backend, TtlMin);
+        _leases = new LeaseStore(_disk.Backend, TtlMin);
         Assert.Equal(
             [(-7, 20, 0), (1, 10, 0), (4, 40, 15)],
-            _book.Leases.Select(lease => (lease.Id, lease.Ttl, lease.RemainingTtl)).Order());
+            _leases.Leases.Select(lease => (lease.Id, lease.Ttl, lease.RemainingTtl)).Order());
         Assert.Equal("", KeysOf(1));
     }
 
     [Fact]
     public void A_lease_is_stored_as_etcd_stores_it()
     {
-        _book.Grant(0x1234, 100, out _);
-        _book.Checkpoint(0x1234, 40);
+        _leases.Grant(0x1234, 100, out _);
+        _leases.Checkpoint(0x1234, 40);
         Assert.True(_disk.Backend.TryGet(StoreBucket.Lease, [0, 0, 0, 0, 0, 0, 0x12, 0x34], out byte[] value));
         Assert.Equal([0x08, 0xb4, 0x24, 0x10, 100, 0x18, 40], value);
     }
@@ -125,13 +125,13 @@ public sealed class LeaseStoreTests : IDisposable
             .EnumerateArray()
             .Select(lease => (lease.GetProperty("id").GetInt64(), lease.GetProperty("granted_ttl").GetInt64()));
 
-        var book = new LeaseStore(disk.Backend, TtlMin);
-        Assert.Equal(leases.Order(), book.Leases.Select(lease => (lease.Id, lease.Ttl)).Order());
+        var leaseStore = new LeaseStore(disk.Backend, TtlMin);
+        Assert.Equal(leases.Order(), leaseStore.Leases.Select(lease => (lease.Id, lease.Ttl)).Order());
     }
 
     private string KeysOf(long id)
     {
-        Assert.True(_book.TryGetKeys(id, out byte[][]? keys));
+        Assert.True(_leases.TryGetKeys(id, out byte[][]? keys));
         return string.Join(' ', keys.Select(Encoding.UTF8.GetString));
     }
 }

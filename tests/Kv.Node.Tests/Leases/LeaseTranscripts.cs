@@ -9,14 +9,14 @@ public sealed class LeaseTranscripts : IDisposable
 {
     private readonly BackendOnDisk _disk = new();
     private readonly ManualTime _time = new();
-    private readonly LeaseStore _book;
-    private readonly LeaseExpiryTracker _clock;
+    private readonly LeaseStore _leases;
+    private readonly LeaseExpiryTracker _expiryTracker;
 
     public LeaseTranscripts()
     {
-        _book = new LeaseStore(_disk.Backend, ttlMin: 2);
-        _clock =
-            new LeaseExpiryTracker(_book, _time, new LeaseExpiryOptions { ExpiredMax = 3, ExpiriesPerSecondMax = 2 });
+        _leases = new LeaseStore(_disk.Backend, ttlMin: 2);
+        _expiryTracker =
+            new LeaseExpiryTracker(_leases, _time, new LeaseExpiryOptions { ExpiredMax = 3, ExpiriesPerSecondMax = 2 });
     }
 
     public static TheoryData<string> Files => [.. Transcript.FilesIn("transcripts")];
@@ -32,31 +32,31 @@ public sealed class LeaseTranscripts : IDisposable
         switch (command.Verb)
         {
             case "lead":
-                _clock.Promote(command.Number("term", 1), TimeSpan.FromSeconds(command.Number("extension", 0)));
+                _expiryTracker.Promote(command.Number("term", 1), TimeSpan.FromSeconds(command.Number("extension", 0)));
                 return "";
             case "follow":
-                _clock.Demote();
+                _expiryTracker.Demote();
                 return "";
             case "grant":
-                return $"{_book.Grant(Id(command), (long)command.Number("ttl"), out long granted)}, {granted} s\n";
+                return $"{_leases.Grant(Id(command), (long)command.Number("ttl"), out long granted)}, {granted} s\n";
             case "revoke":
-                return $"{_book.Remove(Id(command))}\n";
+                return $"{_leases.Remove(Id(command))}\n";
             case "renew":
-                LeaseRenewal renewal = _clock.Renew(Id(command), command.Number("term", 1), out long ttl);
+                LeaseRenewal renewal = _expiryTracker.Renew(Id(command), command.Number("term", 1), out long ttl);
                 return renewal == LeaseRenewal.Renewed ? $"{renewal}, {ttl} s\n" : $"{renewal}\n";
             case "checkpoint":
-                return $"{_book.Checkpoint(Id(command), (long)command.Number("remaining"))}\n";
+                return $"{_leases.Checkpoint(Id(command), (long)command.Number("remaining"))}\n";
             case "wait":
                 _time.Advance(TimeSpan.FromMilliseconds(command.Number("ms")));
                 return "";
             case "look":
                 return Look();
             case "life":
-                return _clock.TryGetLifetime(Id(command), out LeaseLifetime life)
+                return _expiryTracker.TryGetLifetime(Id(command), out LeaseLifetime life)
                     ? $"{life.RemainingTtl} of {life.GrantedTtl} s\n"
                     : "none\n";
             case "list":
-                return $"{string.Join(' ', _clock.IdsByRemainingTime())}\n";
+                return $"{string.Join(' ', _expiryTracker.IdsByRemainingTime())}\n";
             default:
                 throw new InvalidDataException($"No command '{command.Verb}'.");
         }
@@ -65,9 +65,9 @@ public sealed class LeaseTranscripts : IDisposable
     private string Look()
     {
         var expired = new List<long>();
-        _clock.TakeExpired(expired);
+        _expiryTracker.TakeExpired(expired);
         var due = new List<LeaseCheckpoint>();
-        _clock.TakeCheckpoints(due);
+        _expiryTracker.TakeCheckpoints(due);
         string ended = expired.Count > 0 ? $"ended: {string.Join(' ', expired)}\n" : "";
         return ended + string.Concat(due.Select(one => $"checkpoint: {one.Id} has {one.RemainingTtl} s\n"));
     }

@@ -13,7 +13,7 @@ public sealed class LineFormatTests
     [Fact]
     public void Json_lines_match_the_etcd_format()
     {
-        LogEvent happened = Event(
+        LogEvent logEvent = Event(
             ("localMemberId", "8e9e05c52164694d"), ("index", 5UL), ("isLearner", false),
             ("took", TimeSpan.FromMilliseconds(1.5)), ("urls", Urls), ("none", null));
 
@@ -23,7 +23,7 @@ public sealed class LineFormatTests
             "local-member-id":"8e9e05c52164694d","index":5,"is-learner":false,"took":"1.5ms",
             "urls":["http://a:1","http://b:2"],"none":null}
             """.ReplaceLineEndings("") + "\n",
-            Encoding.UTF8.GetString(LineFormat.ToJson(happened)));
+            Encoding.UTF8.GetString(LineFormat.ToJson(logEvent)));
     }
 
     [Fact]
@@ -43,12 +43,12 @@ public sealed class LineFormatTests
     [InlineData(0, -210, "\"ts\":\"2026-08-20T10:00:00-0330\"")]
     public void Times_are_as_Go_writes_them(int milliseconds, int offsetMinutes, string expected)
     {
-        LogEvent happened = Event() with
+        LogEvent logEvent = Event() with
         {
             Time = new DateTimeOffset(2026, 8, 20, 10, 0, 0, milliseconds, TimeSpan.FromMinutes(offsetMinutes)),
         };
 
-        Assert.Contains(expected, Encoding.UTF8.GetString(LineFormat.ToJson(happened)));
+        Assert.Contains(expected, Encoding.UTF8.GetString(LineFormat.ToJson(logEvent)));
     }
 
     [Theory]

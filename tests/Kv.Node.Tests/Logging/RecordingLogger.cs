@@ -5,14 +5,14 @@ namespace Kv.Node.Tests.Logging;
 /// <summary>A logger that records each message and its fields as a line of text.</summary>
 internal sealed class RecordingLogger : ILogger
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<string> _lines = [];
 
     public IReadOnlyList<string> Lines
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return [.. _lines];
         }
     }
@@ -32,7 +32,7 @@ internal sealed class RecordingLogger : ILogger
         var fields = (IReadOnlyList<KeyValuePair<string, object?>>)state!;
         string values = string.Join(
             ' ', fields.Where(field => field.Key != "{OriginalFormat}").Select(field => $"{field.Key}={field.Value}"));
-        lock (_gate)
+        lock (_lock)
             _lines.Add($"{logLevel}: {formatter(state, exception)} {values} {exception?.Message}".TrimEnd());
     }
 

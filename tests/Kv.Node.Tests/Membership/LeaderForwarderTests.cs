@@ -60,13 +60,13 @@ public sealed class LeaderForwarderTests : IDisposable
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => Calls(TimeSpan.FromMilliseconds(10))
             .AskAsync<string>(
                 () => throw new InvalidOperationException("It does not lead."),
-                (_, limit) => new TaskCompletionSource<string?>().Task.WaitAsync(limit),
+                (_, cancellationToken) => new TaskCompletionSource<string?>().Task.WaitAsync(cancellationToken),
                 CancellationToken.None));
         Assert.Equal("etcdserver: request timed out", thrown.Status.Detail);
     }
 
     public void Dispose() => _world.Dispose();
 
-    private LeaderForwarder Calls(TimeSpan patience) =>
-        new(_view, _world.Store.Members, peers: null!, TimeProvider.System, patience);
+    private LeaderForwarder Calls(TimeSpan timeout) =>
+        new(_view, _world.Store.Members, peers: null!, TimeProvider.System, timeout);
 }

@@ -10,9 +10,9 @@ namespace Kv.Node.Tests.Membership;
 public sealed class MemberTranscripts : IDisposable
 {
     private readonly BackendOnDisk _disk = new();
-    private readonly MembershipStore _book;
+    private readonly MembershipStore _members;
 
-    public MemberTranscripts() => _book = new MembershipStore(_disk.Backend);
+    public MemberTranscripts() => _members = new MembershipStore(_disk.Backend);
 
     public static TheoryData<string> Files => [.. Transcript.FilesIn("transcripts")];
 
@@ -37,7 +37,7 @@ public sealed class MemberTranscripts : IDisposable
             case "remove":
                 return Apply(MemberChange.Remove, id, []);
             case "started":
-                _book.SetAttributes(id, command.Text("name"), [command.Text("client")]);
+                _members.SetAttributes(id, command.Text("name"), [command.Text("client")]);
                 return Describe();
             default:
                 throw new InvalidDataException($"No command '{command.Verb}'.");
@@ -47,11 +47,11 @@ public sealed class MemberTranscripts : IDisposable
     private string Apply(MemberChange change, ulong id, byte[] context)
     {
         string entry = $"type {(int)change} {Encoding.UTF8.GetString(context)}\n";
-        KvError error = _book.Apply(change, id, context);
+        KvError error = _members.Apply(change, id, context);
         return error == KvError.None ? entry + Describe() : entry + $"refused: {error}\n";
     }
 
-    private string Describe() => string.Concat(_book.Members.Select(member =>
+    private string Describe() => string.Concat(_members.Members.Select(member =>
         $"  {MemberIds.ToText(member.Id)} {(member.IsLearner ? "learner" : "voter")} {member.Name} " +
         $"{string.Join(' ', member.PeerUrls)} {string.Join(' ', member.ClientUrls)}".TrimEnd() + "\n"));
 

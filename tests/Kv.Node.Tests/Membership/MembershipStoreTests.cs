@@ -25,34 +25,34 @@ public sealed class MembershipStoreTests : IDisposable
     public void Reads_the_members_that_etcd_stored_and_writes_them_back_to_the_byte(string fixture, string member)
     {
         using var disk = BackendOnDisk.OfFixture(fixture, member);
-        var book = new MembershipStore(disk.Backend);
+        var members = new MembershipStore(disk.Backend);
         IEnumerable<string> expected = Expected(fixture, member).GetProperty("members").EnumerateArray()
             .Select(one => one.Deserialize<JsonObject>()!)
             .Select(one => $"{one["ID"]!["hex"]} {one["name"]} {(bool?)one["isLearner"] ?? false} " +
                 $"{one["peerURLs"]!.ToJsonString()} {one["clientURLs"]?.ToJsonString() ?? "[]"}");
-        Assert.Equal(expected, book.Members.Select(Describe));
+        Assert.Equal(expected, members.Members.Select(Describe));
 
         int compared = 0;
         disk.Backend.ForEach(StoreBucket.Members, (key, value) =>
         {
             ulong id = MemberJson.Decode(value, out _).Id;
-            ClusterMember stored = book.Members.Single(one => one.Id == id);
+            ClusterMember stored = members.Members.Single(one => one.Id == id);
             Assert.Equal(Encoding.UTF8.GetString(key), MemberIds.ToText(stored.Id));
             Assert.Equal(Encoding.UTF8.GetString(value), Encoding.UTF8.GetString(MemberJson.Encode(stored)));
             compared++;
         });
-        Assert.Equal(book.Members.Count, compared);
+        Assert.Equal(members.Members.Count, compared);
     }
 
     [Fact]
     public void Removed_members_and_the_cluster_version_are_read_from_etcd_data()
     {
         using var disk = BackendOnDisk.OfFixture("3.7.1-cluster-m1");
-        var book = new MembershipStore(disk.Backend);
-        Assert.True(book.IsRemoved(0x3a61c40baf4c086e));
-        Assert.False(book.IsRemoved(0x3a61c40baf4c086f));
-        Assert.Equal("3.7.0", book.Version);
-        Assert.Null(book.Downgrade);
+        var members = new MembershipStore(disk.Backend);
+        Assert.True(members.IsRemoved(0x3a61c40baf4c086e));
+        Assert.False(members.IsRemoved(0x3a61c40baf4c086f));
+        Assert.Equal("3.7.0", members.Version);
+        Assert.Null(members.Downgrade);
     }
 
     /// <summary>Compares with the fixture's newest snapshot file, which has the same members. The indexes of the v2
@@ -77,21 +77,21 @@ public sealed class MembershipStoreTests : IDisposable
     [Fact]
     public void Membership_state_survives_a_restart()
     {
-        var book = new MembershipStore(_disk.Backend);
-        Add(book, 1, """{"id":1,"peerURLs":["http://a:1"],"name":"a"}""");
-        Add(book, 2, """{"id":2,"peerURLs":["http://b:1"]}""");
-        Assert.Equal(KvError.None, book.Apply(MemberChange.Remove, 2, []));
-        book.SetAttributes(1, "\"é", ["http://a:2"]);
-        book.SetAttributes(2, "gone", []);
-        book.SetVersion("3.6.0");
-        book.SetDowngrade("3.5.0");
+        var members = new MembershipStore(_disk.Backend);
+        Add(members, 1, """{"id":1,"peerURLs":["http://a:1"],"name":"a"}""");
+        Add(members, 2, """{"id":2,"peerURLs":["http://b:1"]}""");
+        Assert.Equal(KvError.None, members.Apply(MemberChange.Remove, 2, []));
+        members.SetAttributes(1, "\"é", ["http://a:2"]);
+        members.SetAttributes(2, "gone", []);
+        members.SetVersion("3.6.0");
+        members.SetDowngrade("3.5.0");
 
         _disk.Reopen();
-        book = new MembershipStore(_disk.Backend);
-        Assert.Equal("1 \"é False [\"http://a:1\"] [\"http://a:2\"]", Describe(Assert.Single(book.Members)));
-        Assert.True(book.IsRemoved(2));
-        Assert.Equal("3.6.0", book.Version);
-        Assert.Equal("3.5.0", book.Downgrade);
+        members = new MembershipStore(_disk.Backend);
+        Assert.Equal("1 \"é False [\"http://a:1\"] [\"http://a:2\"]", Describe(Assert.Single(members.Members)));
+        Assert.True(members.IsRemoved(2));
+        Assert.Equal("3.6.0", members.Version);
+        Assert.Equal("3.5.0", members.Downgrade);
         Assert.True(_disk.Backend.TryGet(StoreBucket.Cluster, "downgrade"u8, out byte[] downgrade));
         Assert.Equal("""{"target-version":"3.5.0","enabled":true}""", Encoding.UTF8.GetString(downgrade));
         Assert.True(_disk.Backend.TryGet(StoreBucket.MembersRemoved, "2"u8, out byte[] removed));
@@ -110,14 +110,14 @@ public sealed class MembershipStoreTests : IDisposable
     {
         if (before is not null)
             _disk.Backend.Put(StoreBucket.Meta, "storageVersion"u8, Encoding.ASCII.GetBytes(before));
-        var book = new MembershipStore(_disk.Backend);
-        book.SetVersion(version);
+        var members = new MembershipStore(_disk.Backend);
+        members.SetVersion(version);
         bool isThere = _disk.Backend.TryGet(StoreBucket.Meta, "storageVersion"u8, out byte[] stored);
         Assert.Equal(after, isThere ? Encoding.ASCII.GetString(stored) : null);
     }
 
-    private static void Add(MembershipStore book, ulong id, string json) =>
-        Assert.Equal(KvError.None, book.Apply(MemberChange.AddVoter, id, Encoding.UTF8.GetBytes(json)));
+    private static void Add(MembershipStore members, ulong id, string json) =>
+        Assert.Equal(KvError.None, members.Apply(MemberChange.AddVoter, id, Encoding.UTF8.GetBytes(json)));
 
     private static JsonElement Expected(string fixture, string member)
     {

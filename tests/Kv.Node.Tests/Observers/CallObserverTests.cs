@@ -75,9 +75,9 @@ public sealed class CallObserverTests : IDisposable
         await using NotesServer server = await StartAsync(slow: TimeSpan.FromDays(1));
         using ClientChannel channel = server.Channel();
         var client = new Notes.NotesClient(channel);
-        var wish = new Metadata { { "hasleader", "true" } };
+        var headers = new Metadata { { "hasleader", "true" } };
         RpcException refused = await Assert.ThrowsAsync<RpcException>(
-            async () => await client.EchoAsync(new Note(), wish));
+            async () => await client.EchoAsync(new Note(), headers));
 
         Assert.Equal(new Status(StatusCode.Unavailable, "etcdserver: no leader"), refused.Status);
         await client.EchoAsync(new Note(), new Metadata { { "hasleader", "false" } });

@@ -12,8 +12,8 @@ public sealed class LeaderChangeLoggerTests
     {
         var view = new ReplicaView();
         var log = new RecordingLogger();
-        var news = new LeaderChangeLogger(view, memberId: 0xA1, TimeProvider.System, log);
-        news.Look();
+        var leaderLogger = new LeaderChangeLogger(view, memberId: 0xA1, TimeProvider.System, log);
+        leaderLogger.Look();
         Lead(0xB2);
         Lead(0xB2);
         Lead(0);
@@ -28,7 +28,7 @@ public sealed class LeaderChangeLoggerTests
         void Lead(ulong leader)
         {
             view.OnSoftState(new SoftState(new NodeId(leader), RaftRole.Follower), term: 7, leaderChanged: true);
-            news.Look();
+            leaderLogger.Look();
         }
     }
 }

@@ -273,7 +273,7 @@ public sealed class PageFileTests
         Assert.Empty(file.Verify().Faults);
     }
 
-    private static int ReadCounted(PageFile file, CancellationToken stop)
+    private static int ReadCounted(PageFile file, CancellationToken cancellationToken)
     {
         int rounds = 0;
         do
@@ -292,7 +292,7 @@ public sealed class PageFileTests
             Assert.Equal((ulong)count, counts.Sequence);
             rounds++;
         }
-        while (!stop.IsCancellationRequested);
+        while (!cancellationToken.IsCancellationRequested);
         return rounds;
     }
 

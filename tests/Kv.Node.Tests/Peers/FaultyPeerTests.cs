@@ -43,12 +43,12 @@ public sealed class FaultyPeerTests
         await using PeerNode node = await PeerNode.StartAsync(Self.Value);
         byte[] whole = WireBytes.EncodeStream(
             StreamKind.Messages, MessageStyle.Etcd36, [Message(commit: 1), Message(commit: 2), Message(commit: 3)]);
-        await using var peer = new RawPeer(async (head, connection, stop) =>
+        await using var peer = new RawPeer(async (head, connection, cancellationToken) =>
         {
             if (!head.Contains("/message/", StringComparison.Ordinal))
                 return;
-            await connection.WriteAsync(System.Text.Encoding.ASCII.GetBytes(RawPeer.StreamHead), stop);
-            await connection.WriteAsync(RawPeer.Chunk(whole[..^3]), stop);
+            await connection.WriteAsync(System.Text.Encoding.ASCII.GetBytes(RawPeer.StreamHead), cancellationToken);
+            await connection.WriteAsync(RawPeer.Chunk(whole[..^3]), cancellationToken);
         });
 
         node.Transport.AddPeer(Other, [peer.Url]);
@@ -208,7 +208,7 @@ public sealed class FaultyPeerTests
     {
         await using PeerNode node = await PeerNode.StartAsync(
             Self.Value, options => options with { PostQueueMax = 8, PostsMax = 2 });
-        await using var peer = new RawPeer((_, _, stop) => RawPeer.FreezeAsync(stop));
+        await using var peer = new RawPeer((_, _, cancellationToken) => RawPeer.FreezeAsync(cancellationToken));
         node.Transport.AddPeer(Other, [peer.Url]);
 
         for (int at = 0; at < 1000; at++)
@@ -256,12 +256,12 @@ public sealed class FaultyPeerTests
     {
         await using PeerNode node = await PeerNode.StartAsync(Self.Value);
         byte[] content = WireBytes.EncodeStream(StreamKind.Messages, MessageStyle.Etcd36, [Message(commit: 1)]);
-        await using var peer = new RawPeer(async (_, connection, stop) =>
+        await using var peer = new RawPeer(async (_, connection, cancellationToken) =>
         {
             string head = RawPeer.StreamHead.Replace("X-Server-Version: 3.7.1\r\n", header, StringComparison.Ordinal);
-            await connection.WriteAsync(System.Text.Encoding.ASCII.GetBytes(head), stop);
-            await connection.WriteAsync(RawPeer.Chunk(content), stop);
-            await RawPeer.HoldAsync(connection, stop);
+            await connection.WriteAsync(System.Text.Encoding.ASCII.GetBytes(head), cancellationToken);
+            await connection.WriteAsync(RawPeer.Chunk(content), cancellationToken);
+            await RawPeer.HoldAsync(connection, cancellationToken);
         });
 
         node.Transport.AddPeer(Other, [peer.Url]);

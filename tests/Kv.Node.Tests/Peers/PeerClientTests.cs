@@ -13,7 +13,7 @@ public sealed class PeerClientTests
     public async Task A_truncated_response_is_a_failed_request()
     {
         await using var peer = RawPeer.Answering(CutOff);
-        using var client = new PeerClient(PeerNode.Patience, tls: null);
+        using var client = new PeerClient(PeerNode.WaitTimeout, tls: null);
         var url = new Uri(peer.Url);
 
         await Assert.ThrowsAsync<HttpRequestException>(() => client.GetVersionsAsync(url, CancellationToken.None));
@@ -21,8 +21,8 @@ public sealed class PeerClientTests
             () => client.GetHashAsync(url, clusterId: 1, revision: 1, CancellationToken.None));
         Assert.Null(await PeerClient.TryEachUrlAsync<int>(
             [peer.Url],
-            PeerNode.Patience,
-            async (each, limit) => (await client.GetVersionsAsync(each, limit)).Server.Length,
+            PeerNode.WaitTimeout,
+            async (each, cancellationToken) => (await client.GetVersionsAsync(each, cancellationToken)).Server.Length,
             CancellationToken.None));
     }
 
@@ -30,7 +30,7 @@ public sealed class PeerClientTests
     public async Task A_truncated_error_response_is_a_failed_request()
     {
         await using var peer = RawPeer.Answering(CutOff.Replace("200 OK", "400 Bad Request", StringComparison.Ordinal));
-        using var client = new PeerClient(PeerNode.Patience, tls: null);
+        using var client = new PeerClient(PeerNode.WaitTimeout, tls: null);
 
         await Assert.ThrowsAsync<HttpRequestException>(
             () => client.GetHashAsync(new Uri(peer.Url), clusterId: 1, revision: 1, CancellationToken.None));

@@ -19,10 +19,10 @@ public sealed class PeerConnectorTests
         using Socket refusing = Bind();
         using Socket listening = Bind();
         listening.Listen();
-        using var patience = new CancellationTokenSource(PeerNode.Patience);
+        using var timeout = new CancellationTokenSource(PeerNode.WaitTimeout);
 
         using Socket connected = await PeerConnector.RaceAsync(
-            [.. new[] { silent, refusing, listening }.Select(each => (IPEndPoint)each.LocalEndPoint!)], patience.Token);
+            [.. new[] { silent, refusing, listening }.Select(each => (IPEndPoint)each.LocalEndPoint!)], timeout.Token);
 
         Assert.Equal(listening.LocalEndPoint, connected.RemoteEndPoint);
     }
@@ -45,7 +45,7 @@ public sealed class PeerConnectorTests
         using var answers = new SemaphoreSlim(0);
         var time = new ManualTime();
         long count = 0;
-        var cache = new AddressCache(_ => answers.Wait(PeerNode.Patience) ? [new IPAddress(++count)] : [], time);
+        var cache = new AddressCache(_ => answers.Wait(PeerNode.WaitTimeout) ? [new IPAddress(++count)] : [], time);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cache.ResolveAsync("a", new(canceled: true)));
         Task<IPAddress[]> joined = cache.ResolveAsync("a", default);
         answers.Release();

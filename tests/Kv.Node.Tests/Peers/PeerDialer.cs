@@ -49,7 +49,7 @@ internal sealed class PeerDialer : IDisposable
         while (!line.ToString().EndsWith("\r\n", StringComparison.Ordinal))
             line.Append((char)await ReadByteAsync());
         byte[] content = new byte[Convert.ToInt32(line.ToString().Trim(), 16)];
-        await Stream.ReadExactlyAsync(content).AsTask().WaitAsync(PeerNode.Patience);
+        await Stream.ReadExactlyAsync(content).AsTask().WaitAsync(PeerNode.WaitTimeout);
         await ReadByteAsync();
         await ReadByteAsync();
         return content;
@@ -61,7 +61,7 @@ internal sealed class PeerDialer : IDisposable
         var text = new MemoryStream();
         try
         {
-            await Stream.CopyToAsync(text).WaitAsync(PeerNode.Patience);
+            await Stream.CopyToAsync(text).WaitAsync(PeerNode.WaitTimeout);
         }
         catch (IOException)
         {
@@ -76,7 +76,7 @@ internal sealed class PeerDialer : IDisposable
     private async Task<byte> ReadByteAsync()
     {
         byte[] one = new byte[1];
-        await Stream.ReadExactlyAsync(one).AsTask().WaitAsync(PeerNode.Patience);
+        await Stream.ReadExactlyAsync(one).AsTask().WaitAsync(PeerNode.WaitTimeout);
         return one[0];
     }
 }

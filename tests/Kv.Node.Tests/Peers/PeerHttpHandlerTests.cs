@@ -138,7 +138,7 @@ public sealed partial class PeerHttpHandlerTests : IAsyncLifetime
     }
 
     private static Task<HttpResponseMessage> SendAsync(HttpRequestMessage request) =>
-        Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).WaitAsync(PeerNode.Patience);
+        Client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).WaitAsync(PeerNode.WaitTimeout);
 
     private static async Task AssertBrokenOffAsync(HttpResponseMessage response, JsonElement line)
     {

@@ -16,7 +16,7 @@ namespace Kv.Node.Tests.Peers;
 /// reports that they would receive.</summary>
 internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private const int ReceivedMax = 100_000;
 
@@ -153,28 +153,28 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
         Transport.FindSender(peer, StreamKind.Appends) is { IsAttached: true }
         && Transport.FindSender(peer, StreamKind.Messages) is { IsAttached: true };
 
-    public async Task<Message> NextAsync() => await _received.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+    public async Task<Message> NextAsync() => await _received.Reader.ReadAsync().AsTask().WaitAsync(WaitTimeout);
 
     public async Task<bool> NextSnapshotReportAsync() =>
-        await _snapshotReports.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+        await _snapshotReports.Reader.ReadAsync().AsTask().WaitAsync(WaitTimeout);
 
     public static async Task UntilAsync(Func<bool> condition, string what)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(2));
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitTimeout);
         while (!condition())
         {
             if (deadline.IsCancellationRequested)
-                Assert.Fail($"not within {Patience}: {what}");
+                Assert.Fail($"not within {WaitTimeout}: {what}");
             await timer.WaitForNextTickAsync(CancellationToken.None);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        await Transport.DisposeAsync().AsTask().WaitAsync(Patience);
+        await Transport.DisposeAsync().AsTask().WaitAsync(WaitTimeout);
         if (_server is not null)
-            await _server.DisposeAsync().AsTask().WaitAsync(Patience);
+            await _server.DisposeAsync().AsTask().WaitAsync(WaitTimeout);
     }
 
     bool IPeerMember.IsRemoved(NodeId id) => Removed.ContainsKey(id);
@@ -190,16 +190,16 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     void IPeerMember.OnRemoved() => Interlocked.Increment(ref _removals);
 
     ValueTask<PeerResult<IReadOnlyList<ClusterMember>>> IPeerMember.PromoteAsync(
-        NodeId id, string token, CancellationToken cancelled) => ValueTask.FromResult(Promote(id, token));
+        NodeId id, string token, CancellationToken cancellationToken) => ValueTask.FromResult(Promote(id, token));
 
-    ValueTask<PeerResult<PeerHash>> IPeerMember.HashAsync(long revision, CancellationToken cancelled) =>
+    ValueTask<PeerResult<PeerHash>> IPeerMember.HashAsync(long revision, CancellationToken cancellationToken) =>
         ValueTask.FromResult(Hash(revision));
 
-    ValueTask<PeerResult<long>> IPeerMember.KeepAliveAsync(long lease, CancellationToken cancelled) =>
+    ValueTask<PeerResult<long>> IPeerMember.KeepAliveAsync(long lease, CancellationToken cancellationToken) =>
         ValueTask.FromResult(KeepAlive(lease));
 
     ValueTask<PeerResult<LeaseTimeToLiveResponse>> IPeerMember.TimeToLiveAsync(
-        LeaseTimeToLiveRequest request, CancellationToken cancelled)
+        LeaseTimeToLiveRequest request, CancellationToken cancellationToken)
     {
         PeerResult<long> life = KeepAlive(request.ID);
         return ValueTask.FromResult(life.IsRefused
@@ -212,7 +212,7 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
             }));
     }
 
-    ValueTask<PeerResult<bool>> IPeerMember.IsDowngradeEnabledAsync(CancellationToken cancelled) =>
+    ValueTask<PeerResult<bool>> IPeerMember.IsDowngradeEnabledAsync(CancellationToken cancellationToken) =>
         ValueTask.FromResult(PeerResult.Of(false));
 
     void IPeerObserver.OnSent(NodeId to, long bytes) => Interlocked.Add(ref _sentBytes, bytes);

@@ -44,7 +44,7 @@ public sealed class SecondProcessTests
         await using PeerNode copy = await PeerNode.StartAsync(2);
         PeerNode.Join(node, real);
         var url = new Uri(node.Url);
-        using var client = new PeerClient(PeerNode.Patience, tls: null);
+        using var client = new PeerClient(PeerNode.WaitTimeout, tls: null);
 
         client.IdentifyAs(real.Transport);
         Assert.Equal(7, (await client.KeepAliveAsync(url, 7, default)).Value);

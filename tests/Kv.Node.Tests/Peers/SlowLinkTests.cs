@@ -43,7 +43,7 @@ public sealed class SlowLinkTests : IAsyncLifetime
         byte[] piece = new byte[PieceBytes];
         for (int read = 0; read < Pieces; read++)
         {
-            await _dialer.Stream.ReadExactlyAsync(piece).AsTask().WaitAsync(PeerNode.Patience);
+            await _dialer.Stream.ReadExactlyAsync(piece).AsTask().WaitAsync(PeerNode.WaitTimeout);
             _time.Advance(Tick);
         }
 

@@ -51,7 +51,7 @@ public sealed class SnapshotTransferTests
     {
         await using PeerNode one = await PeerNode.StartAsync(
             1, options => options with { SnapshotStallTimeout = TimeSpan.FromMilliseconds(200) });
-        await using var peer = new RawPeer((_, _, stop) => RawPeer.FreezeAsync(stop));
+        await using var peer = new RawPeer((_, _, cancellationToken) => RawPeer.FreezeAsync(cancellationToken));
         one.Source.Bytes = 100_000_000;
         one.Transport.AddPeer(new NodeId(2), [peer.Url]);
 
@@ -68,7 +68,7 @@ public sealed class SnapshotTransferTests
         await using PeerNode two = await PeerNode.StartAsync(2);
         one.Transport.AddPeer(two.Id, [two.Url]);
         using var gate = new ManualResetEventSlim();
-        one.Source.OnRead = () => gate.Wait(PeerNode.Patience);
+        one.Source.OnRead = () => gate.Wait(PeerNode.WaitTimeout);
         one.Source.Bytes = 1000;
 
         one.Transport.SendSnapshot(one.Source.Open(Snapshot(one, two, index: 1)));

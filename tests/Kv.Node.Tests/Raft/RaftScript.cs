@@ -14,13 +14,13 @@ internal sealed class RaftScript
     private readonly SortedDictionary<NodeId, Member> _members = [];
     private readonly HashSet<(NodeId From, NodeId To)> _cuts = [];
     private readonly List<Message> _wire = [];
-    private readonly StringBuilder _told = new();
+    private readonly StringBuilder _output = new();
     private readonly Dictionary<NodeId, int> _jitter = [];
     private Command _settings = Command.Parse("none");
 
     public string Answer(Command command)
     {
-        _told.Clear();
+        _output.Clear();
         try
         {
             Play(command);
@@ -30,7 +30,7 @@ internal sealed class RaftScript
             Tell($"stops: {e.Message}");
         }
 
-        return _told.ToString();
+        return _output.ToString();
     }
 
     private void Play(Command command)
@@ -105,7 +105,8 @@ internal sealed class RaftScript
                 Persist(member);
                 break;
             case "apply" when command.Has("entries"):
-                RaftTranscriptFormat.DescribeApplied(_told, member, member.ApplyFirst((int)command.Number("entries")));
+                RaftTranscriptFormat.DescribeApplied(
+                    _output, member, member.ApplyFirst((int)command.Number("entries")));
                 break;
             case "apply":
                 Apply(member);
@@ -197,7 +198,7 @@ internal sealed class RaftScript
         if (output is null)
             return false;
 
-        RaftTranscriptFormat.Describe(_told, member, output);
+        RaftTranscriptFormat.Describe(_output, member, output);
         TellSent(member);
         return true;
     }
@@ -239,16 +240,16 @@ internal sealed class RaftScript
         Output output = member.Apply();
         if (output.Snapshot is { } snapshot)
             Tell($"{member.Id} restored {snapshot.Id} {snapshot.Conf}");
-        RaftTranscriptFormat.DescribeApplied(_told, member, output.Committed);
+        RaftTranscriptFormat.DescribeApplied(_output, member, output.Committed);
     }
 
     private void Settle(bool isQuiet)
     {
-        int start = _told.Length;
+        int start = _output.Length;
         for (int round = 0; StepAll(); round++)
             Assert.True(round < RoundsMax, "The cluster does not come to rest.");
         if (isQuiet)
-            _told.Length = start;
+            _output.Length = start;
     }
 
     /// <summary>Ticks the named members and lets the cluster settle after each tick.</summary>
@@ -323,7 +324,7 @@ internal sealed class RaftScript
     private IEnumerable<Member> Named(Command command) =>
         command.Words[0].Split(',').Select(id => Member(ulong.Parse(id, CultureInfo.InvariantCulture)));
 
-    private void Tell(string line) => _told.Append(line).Append('\n');
+    private void Tell(string line) => _output.Append(line).Append('\n');
 
     private void TellOutcome(ProposeOutcome outcome) =>
         TellUnless(outcome is ProposeOutcome.Appended or ProposeOutcome.Forwarded, $"refused: {outcome}");

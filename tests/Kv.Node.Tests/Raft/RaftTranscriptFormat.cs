@@ -124,29 +124,30 @@ internal static class RaftTranscriptFormat
         return $"({restored.Compacted}) {string.Join(' ', restored.Entries.Select(entry => entry.Id))}".TrimEnd();
     }
 
-    public static void Describe(StringBuilder told, Member member, Output output)
+    public static void Describe(StringBuilder transcript, Member member, Output output)
     {
         if (output.SoftState is { } soft)
-            told.Append($"{member.Id} is {soft.Role} of term {member.Raft.Term}, leader {soft.Leader}\n");
+            transcript.Append($"{member.Id} is {soft.Role} of term {member.Raft.Term}, leader {soft.Leader}\n");
         if (output.WriteNumber != 0 || output.HardState is not null)
-            DescribeWrite(told, member, output);
+            DescribeWrite(transcript, member, output);
         foreach (ReadState read in output.ReadStates)
-            told.Append($"{member.Id} may read {read.Context} at {read.Index}\n");
+            transcript.Append($"{member.Id} may read {read.Context} at {read.Index}\n");
         foreach (Entry entry in output.Dropped)
-            told.Append($"{member.Id} dropped {entry.Tag}\n");
-        foreach (Contradiction found in output.Contradictions)
+            transcript.Append($"{member.Id} dropped {entry.Tag}\n");
+        foreach (Contradiction contradiction in output.Contradictions)
         {
-            told.Append($"{member.Id} contradicts {found.Member}: {found.Kind} {found.Index}, ");
-            told.Append($"log ends at {found.LastIndex}\n");
+            transcript.Append(
+                $"{member.Id} contradicts {contradiction.Member}: {contradiction.Kind} {contradiction.Index}, ");
+            transcript.Append($"log ends at {contradiction.LastIndex}\n");
         }
     }
 
-    public static void DescribeApplied(StringBuilder told, Member member, IEnumerable<Entry> entries)
+    public static void DescribeApplied(StringBuilder output, Member member, IEnumerable<Entry> entries)
     {
         foreach (Entry entry in entries)
         {
-            told.Append($"{member.Id} applied {Describe(entry)}");
-            told.Append(entry.ChangesConf ? $" -> {member.Store.ConfAt(entry.Index)}\n" : "\n");
+            output.Append($"{member.Id} applied {Describe(entry)}");
+            output.Append(entry.ChangesConf ? $" -> {member.Store.ConfAt(entry.Index)}\n" : "\n");
         }
     }
 
@@ -184,18 +185,18 @@ internal static class RaftTranscriptFormat
         return peer.PendingSnapshot > 0 ? $"{text} snapshot={peer.PendingSnapshot}" : text;
     }
 
-    private static void DescribeWrite(StringBuilder told, Member member, Output output)
+    private static void DescribeWrite(StringBuilder transcript, Member member, Output output)
     {
-        told.Append($"{member.Id} writes");
+        transcript.Append($"{member.Id} writes");
         if (output.WriteNumber != 0)
-            told.Append($" #{output.WriteNumber}");
+            transcript.Append($" #{output.WriteNumber}");
         if (output.Snapshot is { } snapshot)
-            told.Append($" snapshot {snapshot.Id}");
+            transcript.Append($" snapshot {snapshot.Id}");
         foreach (Entry entry in output.Entries)
-            told.Append($" [{Describe(entry)}]");
+            transcript.Append($" [{Describe(entry)}]");
         if (output.HardState is { } hard)
-            told.Append($" term={hard.Term} vote={hard.Vote} commit={hard.Commit}");
-        told.Append(output.MustSync ? ", synced\n" : "\n");
+            transcript.Append($" term={hard.Term} vote={hard.Vote} commit={hard.Commit}");
+        transcript.Append(output.MustSync ? ", synced\n" : "\n");
     }
 
     private static string Describe(in Entry entry)

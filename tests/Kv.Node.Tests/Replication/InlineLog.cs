@@ -9,12 +9,12 @@ internal sealed class InlineLog(RaftBatchWriter writer, Inbox inbox) : ILog
     /// <summary>Called before anything is written.</summary>
     public Action Writing { get; set; } = () => { };
 
-    public void Persist(RaftBatch turn)
+    public void Persist(RaftBatch batch)
     {
         Writing();
-        writer.Append(turn);
+        writer.Append(batch);
         writer.Log.Sync();
-        inbox.Post(ReplicaEvent.Persisted(turn));
+        inbox.Post(ReplicaEvent.Persisted(batch));
     }
 
     public void Post(Action<LogWriter> task) => task(writer.Log);

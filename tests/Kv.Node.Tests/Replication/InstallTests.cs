@@ -126,8 +126,8 @@ public sealed class InstallTests
         world.CatchUp();
         world.Cluster.Put(world.Leader, "key0", "live");
 
-        long[] told = [.. Events(client).Select(told => told.Kv.ModRevision)];
-        Assert.Equal(Enumerable.Range(1, 61).Select(offset => before + offset), told);
+        long[] reported = [.. Events(client).Select(change => change.Kv.ModRevision)];
+        Assert.Equal(Enumerable.Range(1, 61).Select(offset => before + offset), reported);
         Assert.Equal(0, hub.Counters.SlowWatchers);
     }
 

@@ -129,18 +129,18 @@ public sealed class LeadershipTests
         using var cluster = new SteppedCluster();
         SteppedMember first = cluster.Elect();
         var time = new ManualTime();
-        LeaseExpiryTracker clock = Lead(first, time);
+        LeaseExpiryTracker expiryTracker = Lead(first, time);
         Grant(cluster, ttl: 3600);
-        clock.TakeExpired([]);
+        expiryTracker.TakeExpired([]);
         time.Advance(TimeSpan.FromMinutes(5));
         var due = new List<Kv.Store.Leases.LeaseCheckpoint>();
-        clock.TakeCheckpoints(due);
+        expiryTracker.TakeCheckpoints(due);
         var request = new LeaseCheckpointRequest();
         request.Checkpoints.AddRange(due.Select(one =>
             new Etcdserverpb.LeaseCheckpoint { ID = one.Id, RemainingTTL = one.RemainingTtl }));
-        Task<KvError> told = first.Decide(new() { LeaseCheckpoint = request }, clock.Term);
+        Task<KvError> reported = first.Decide(new() { LeaseCheckpoint = request }, expiryTracker.Term);
         cluster.Settle();
-        Assert.Equal(KvError.None, Error(told));
+        Assert.Equal(KvError.None, Error(reported));
 
         cluster.Kill(first.Id.Value);
         SteppedMember second = cluster.Elect();
@@ -155,9 +155,9 @@ public sealed class LeadershipTests
 
     private static LeaseExpiryTracker Lead(SteppedMember member, ManualTime time)
     {
-        var clock = new LeaseExpiryTracker(member.Store.Leases, time, new LeaseExpiryOptions());
-        clock.Promote(member.View.Term, TimeSpan.Zero);
-        return clock;
+        var expiryTracker = new LeaseExpiryTracker(member.Store.Leases, time, new LeaseExpiryOptions());
+        expiryTracker.Promote(member.View.Term, TimeSpan.Zero);
+        return expiryTracker;
     }
 
     private static long RemainingAt(SteppedMember member, ManualTime time)

@@ -60,7 +60,7 @@ internal sealed class SteppedMember : IDisposable
         _replica = new Replica(_raft, setup.Network, log, StateMachine, _ids, options)
         {
             Removed = () => RemovedCount++,
-            Contradicted = found => Assert.Fail($"{Id} found a {found}"),
+            Contradicted = contradiction => Assert.Fail($"{Id} found a {contradiction}"),
         };
         _proposer = new Proposer(Inbox, _ids, _replica.View, 1 << 20);
         log.Writing = () => SeenWhileWriting.Add(View.Now);

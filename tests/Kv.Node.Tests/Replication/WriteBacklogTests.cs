@@ -7,14 +7,14 @@ namespace Kv.Node.Tests.Replication;
 /// <summary>Tests the limit on pending proposals.</summary>
 public sealed class WriteBacklogTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ManualTime _time = new();
 
     [Fact]
     public void The_backlog_limit_follows_the_measured_throughput()
     {
-        var backlog = new WriteBacklog(Patience, _time);
+        var backlog = new WriteBacklog(WaitTimeout, _time);
         Assert.Equal(WriteBacklog.AlwaysMax, backlog.WaitingMax);
         ComeThrough(backlog, count: 25_600, TimeSpan.FromSeconds(1));
         Assert.Equal(5 * 25_600, backlog.WaitingMax);
@@ -28,7 +28,7 @@ public sealed class WriteBacklogTests
     [Fact]
     public void The_backlog_limit_has_a_minimum()
     {
-        var backlog = new WriteBacklog(Patience, _time);
+        var backlog = new WriteBacklog(WaitTimeout, _time);
         ComeThrough(backlog, count: 256, TimeSpan.FromSeconds(100));
         Assert.Equal(WriteBacklog.AlwaysMax, Fill(backlog));
     }
@@ -36,7 +36,7 @@ public sealed class WriteBacklogTests
     [Fact]
     public void Only_a_sustained_slowdown_lowers_the_limit()
     {
-        var backlog = new WriteBacklog(Patience, _time);
+        var backlog = new WriteBacklog(WaitTimeout, _time);
         ComeThrough(backlog, count: 25_600, TimeSpan.FromSeconds(1));
         ComeThrough(backlog, count: 256, TimeSpan.FromSeconds(1));
         Assert.InRange(backlog.WaitingMax, 100_000, 115_000);
@@ -48,7 +48,7 @@ public sealed class WriteBacklogTests
     [Fact]
     public void A_burst_of_completions_does_not_raise_the_limit()
     {
-        var backlog = new WriteBacklog(Patience, _time);
+        var backlog = new WriteBacklog(WaitTimeout, _time);
         ComeThrough(backlog, count: 2560, TimeSpan.FromSeconds(1));
         ComeThrough(backlog, count: 256_000, TimeSpan.FromMilliseconds(1));
         Assert.Equal(WriteBacklog.AlwaysMax, backlog.WaitingMax);
@@ -57,7 +57,7 @@ public sealed class WriteBacklogTests
     [Fact]
     public void The_backlog_is_busy_while_many_writes_wait_and_some_complete()
     {
-        var backlog = new WriteBacklog(Patience, _time);
+        var backlog = new WriteBacklog(WaitTimeout, _time);
         ComeThrough(backlog, count: 256, TimeSpan.FromSeconds(1));
         for (int count = 0; count < 2000; count++)
         {
@@ -80,7 +80,7 @@ public sealed class WriteBacklogTests
         using var inbox = new Inbox(requestsMax: 1);
         var proposer = new Proposer(inbox, new RequestIds(1, _time.GetUtcNow()), new ReplicaView(), 100)
         {
-            Backlog = new WriteBacklog(Patience, _time),
+            Backlog = new WriteBacklog(WaitTimeout, _time),
         };
         Proposal taken = proposer.Rent();
         ValueTask<KvError> outcome = proposer.Propose(taken, new byte[10]);

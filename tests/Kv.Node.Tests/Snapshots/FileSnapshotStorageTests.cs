@@ -18,14 +18,14 @@ public sealed class FileSnapshotStorageTests : IDisposable
     [Fact]
     public async Task A_stored_snapshot_is_found_with_its_label_and_read_back()
     {
-        using ISnapshotStorage place = Open();
-        Assert.Null(await place.FindAsync(CancellationToken.None));
+        using ISnapshotStorage storage = Open();
+        Assert.Null(await storage.FindAsync(CancellationToken.None));
 
-        await PutAsync(place, Content, "me");
+        await PutAsync(storage, Content, "me");
 
         Assert.Equal(
-            new StoredSnapshotInfo(Content.Length, "me", "ab", 7), await place.FindAsync(CancellationToken.None));
-        await using Stream read = await place.ReadAsync(CancellationToken.None);
+            new StoredSnapshotInfo(Content.Length, "me", "ab", 7), await storage.FindAsync(CancellationToken.None));
+        await using Stream read = await storage.ReadAsync(CancellationToken.None);
         using var copy = new MemoryStream();
         await read.CopyToAsync(copy);
         Assert.Equal(Content, copy.ToArray());
@@ -35,12 +35,12 @@ public sealed class FileSnapshotStorageTests : IDisposable
     [Fact]
     public async Task An_interrupted_write_leaves_no_visible_snapshot()
     {
-        using ISnapshotStorage place = Open();
+        using ISnapshotStorage storage = Open();
 
-        await Assert.ThrowsAsync<IOException>(() => PutAsync(place, Content[..5], "me"));
+        await Assert.ThrowsAsync<IOException>(() => PutAsync(storage, Content[..5], "me"));
 
-        Assert.Null(await place.FindAsync(CancellationToken.None));
-        await PutAsync(place, Content, "me");
+        Assert.Null(await storage.FindAsync(CancellationToken.None));
+        await PutAsync(storage, Content, "me");
         Assert.Equal(["one.db", "one.db.label"], Names());
     }
 
@@ -49,10 +49,10 @@ public sealed class FileSnapshotStorageTests : IDisposable
     [InlineData(false)]
     public async Task A_foreign_file_is_neither_overwritten_nor_deleted(bool hasLabel)
     {
-        using ISnapshotStorage place = Open();
+        using ISnapshotStorage storage = Open();
         if (hasLabel)
         {
-            await PutAsync(place, Content, "other");
+            await PutAsync(storage, Content, "other");
         }
         else
         {
@@ -61,8 +61,8 @@ public sealed class FileSnapshotStorageTests : IDisposable
         }
 
         var said = await Assert.ThrowsAsync<ForeignSnapshotException>(
-            () => PutAsync(place, new byte[Content.Length], "me"));
-        await place.DeleteAsync("me", CancellationToken.None);
+            () => PutAsync(storage, new byte[Content.Length], "me"));
+        await storage.DeleteAsync("me", CancellationToken.None);
 
         Assert.Contains(hasLabel ? "belongs to other" : "has no owner label", said.Message, StringComparison.Ordinal);
         Assert.Equal(Content, await File.ReadAllBytesAsync(File1));
@@ -71,28 +71,28 @@ public sealed class FileSnapshotStorageTests : IDisposable
     [Fact]
     public async Task Put_and_delete_are_idempotent()
     {
-        using ISnapshotStorage place = Open();
-        await PutAsync(place, Content, "me");
+        using ISnapshotStorage storage = Open();
+        await PutAsync(storage, Content, "me");
 
-        await PutAsync(place, new byte[Content.Length], "me");
+        await PutAsync(storage, new byte[Content.Length], "me");
         Assert.Equal(Content, await File.ReadAllBytesAsync(File1));
 
-        await place.DeleteAsync("me", CancellationToken.None);
-        await place.DeleteAsync("me", CancellationToken.None);
+        await storage.DeleteAsync("me", CancellationToken.None);
+        await storage.DeleteAsync("me", CancellationToken.None);
         Assert.Empty(Names());
     }
 
     [Fact]
     public async Task Delete_removes_the_leftovers_of_an_interrupted_delete()
     {
-        using ISnapshotStorage place = Open();
-        await PutAsync(place, Content, "me");
+        using ISnapshotStorage storage = Open();
+        await PutAsync(storage, Content, "me");
         string left = Path.Combine(Path.GetDirectoryName(File1)!, $".{Path.GetFileName(File1)}.deleted");
         File.Move(File1, left);
         await using (FileStream large = File.OpenWrite(left))
             large.SetLength(9 << 20); // large enough to be deleted in several steps
 
-        await place.DeleteAsync("me", CancellationToken.None);
+        await storage.DeleteAsync("me", CancellationToken.None);
 
         Assert.Empty(Names());
     }
@@ -100,10 +100,10 @@ public sealed class FileSnapshotStorageTests : IDisposable
     [Fact]
     public async Task A_second_concurrent_writer_is_rejected()
     {
-        using ISnapshotStorage place = Open();
-        await using SnapshotDraft first = place.OpenDraft(Scratch);
+        using ISnapshotStorage storage = Open();
+        await using SnapshotDraft first = storage.OpenDraft(Scratch);
 
-        var said = Assert.Throws<IOException>(() => place.OpenDraft(Scratch));
+        var said = Assert.Throws<IOException>(() => storage.OpenDraft(Scratch));
 
         Assert.Contains("being used by another process", said.Message, StringComparison.Ordinal);
     }
@@ -111,11 +111,11 @@ public sealed class FileSnapshotStorageTests : IDisposable
     [Fact]
     public async Task Deleting_a_published_draft_keeps_the_snapshot()
     {
-        using ISnapshotStorage place = Open();
-        await using (SnapshotDraft draft = place.OpenDraft(Scratch))
+        using ISnapshotStorage storage = Open();
+        await using (SnapshotDraft draft = storage.OpenDraft(Scratch))
         {
             await draft.File.WriteAsync(Content);
-            await place.PutAsync(draft, Label("me"), CancellationToken.None);
+            await storage.PutAsync(draft, Label("me"), CancellationToken.None);
 
             draft.Delete();
         }
@@ -139,11 +139,11 @@ public sealed class FileSnapshotStorageTests : IDisposable
     private string[] Names() =>
         [.. Directory.EnumerateFiles(Path.GetDirectoryName(File1)!).Select(each => Path.GetFileName(each)).Order()];
 
-    private async Task PutAsync(ISnapshotStorage place, byte[] content, string owner)
+    private async Task PutAsync(ISnapshotStorage storage, byte[] content, string owner)
     {
-        await using SnapshotDraft draft = place.OpenDraft(Scratch);
+        await using SnapshotDraft draft = storage.OpenDraft(Scratch);
         await draft.File.WriteAsync(content);
-        await place.PutAsync(draft, Label(owner), CancellationToken.None);
+        await storage.PutAsync(draft, Label(owner), CancellationToken.None);
     }
 
     private static SnapshotLabel Label(string owner) => new(owner, "ab", 7, Content.Length);

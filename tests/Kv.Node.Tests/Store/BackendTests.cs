@@ -14,7 +14,7 @@ public sealed class BackendTests
     {
         var random = new Random(seed);
         using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
-        using var world = new StoreHarness(disk);
+        using var harness = new StoreHarness(disk);
         var model = new SortedDictionary<string, string>(StringComparer.Ordinal);
         for (int step = 0; step < 100; step++)
         {
@@ -22,64 +22,64 @@ public sealed class BackendTests
             if (random.Next(3) == 0)
             {
                 model.Remove(key);
-                world.Backend.Delete(StoreBucket.Auth, Bytes(key));
+                harness.Backend.Delete(StoreBucket.Auth, Bytes(key));
             }
             else
             {
                 model[key] = $"{step}";
-                world.Backend.Put(StoreBucket.Auth, Bytes(key), Bytes($"{step}"));
+                harness.Backend.Put(StoreBucket.Auth, Bytes(key), Bytes($"{step}"));
             }
 
             if (random.Next(5) == 0)
-                world.Backend.ForceCommit();
+                harness.Backend.ForceCommit();
             if (random.Next(5) == 0)
-                world.CommitLane.RunOne();
+                harness.CommitLane.RunOne();
             if (random.Next(20) == 0)
-                world.Restart();
-            Check(world.Backend, model, key);
+                harness.Restart();
+            Check(harness.Backend, model, key);
         }
     }
 
     [Fact]
     public void A_batch_is_committed_after_the_batch_interval()
     {
-        using var world = new StoreHarness();
-        world.Put("a");
-        world.Backend.Tick(TimeSpan.FromMilliseconds(100));
-        Assert.Equal(1, world.CommitLane.Count);
-        world.CommitLane.RunOne();
+        using var harness = new StoreHarness();
+        harness.Put("a");
+        harness.Backend.Tick(TimeSpan.FromMilliseconds(100));
+        Assert.Equal(1, harness.CommitLane.Count);
+        harness.CommitLane.RunOne();
 
-        world.Put("b");
-        world.Backend.Tick(TimeSpan.FromMilliseconds(199));
-        Assert.Equal(0, world.CommitLane.Count);
-        world.Backend.Tick(TimeSpan.FromMilliseconds(200));
-        Assert.Equal(1, world.CommitLane.Count);
-        world.CommitLane.RunOne();
+        harness.Put("b");
+        harness.Backend.Tick(TimeSpan.FromMilliseconds(199));
+        Assert.Equal(0, harness.CommitLane.Count);
+        harness.Backend.Tick(TimeSpan.FromMilliseconds(200));
+        Assert.Equal(1, harness.CommitLane.Count);
+        harness.CommitLane.RunOne();
 
-        world.Backend.Tick(TimeSpan.FromMilliseconds(400));
-        Assert.Equal(0, world.CommitLane.Count);
+        harness.Backend.Tick(TimeSpan.FromMilliseconds(400));
+        Assert.Equal(0, harness.CommitLane.Count);
     }
 
     [Fact]
     public void A_batch_is_committed_when_it_is_large()
     {
-        using var world = new StoreHarness(); // its batch limit is 100 operations
+        using var harness = new StoreHarness(); // its batch limit is 100 operations
         for (int number = 0; number < 100; number++)
-            world.Put($"{number}");
-        Assert.Equal(1, world.CommitLane.Count);
+            harness.Put($"{number}");
+        Assert.Equal(1, harness.CommitLane.Count);
     }
 
     /// <summary>While one batch is being written and another is queued, the current batch keeps growing.</summary>
     [Fact]
     public void Batches_do_not_pile_up()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int number = 0; number < 1000; number++)
-            world.Put($"{number}");
-        Assert.Equal(2, world.CommitLane.Count);
-        world.CommitLane.RunOne();
-        world.Put("more");
-        Assert.Equal(2, world.CommitLane.Count);
+            harness.Put($"{number}");
+        Assert.Equal(2, harness.CommitLane.Count);
+        harness.CommitLane.RunOne();
+        harness.Put("more");
+        Assert.Equal(2, harness.CommitLane.Count);
     }
 
     /// <summary>Commit requests that arrive during a slow commit, for example from Hash calls, must share the next
@@ -88,36 +88,37 @@ public sealed class BackendTests
     public void Requested_commits_are_coalesced()
     {
         const int Wanted = 300;
-        using var world = new StoreHarness();
-        int told = 0;
+        using var harness = new StoreHarness();
+        int reported = 0;
         for (int number = 0; number < Wanted; number++)
         {
-            world.Backend.ForceCommit(() => told++);
-            world.Put("a", $"{number}");
-            Assert.Equal(KvError.None, world.Apply(new Etcdserverpb.CompactionRequest { Revision = number + 2 }).Error);
+            harness.Backend.ForceCommit(() => reported++);
+            harness.Put("a", $"{number}");
+            Assert.Equal(
+                KvError.None, harness.Apply(new Etcdserverpb.CompactionRequest { Revision = number + 2 }).Error);
         }
 
-        Assert.InRange(world.CommitLane.Count, 1, 100);
-        Assert.Equal("299", Assert.Single(world.Range(Some.Range("a")).Reply!.Kvs).Value.ToStringUtf8());
-        world.Settle();
-        Assert.Equal(Wanted, told);
-        Assert.Equal(Wanted, (int)IndexInFile(world.Backend) / 2);
-        Assert.Equal(Wanted + 1, world.Store.CompactRevision);
+        Assert.InRange(harness.CommitLane.Count, 1, 100);
+        Assert.Equal("299", Assert.Single(harness.Range(Some.Range("a")).Reply!.Kvs).Value.ToStringUtf8());
+        harness.Settle();
+        Assert.Equal(Wanted, reported);
+        Assert.Equal(Wanted, (int)IndexInFile(harness.Backend) / 2);
+        Assert.Equal(Wanted + 1, harness.Store.CompactRevision);
     }
 
     [Fact]
     public void An_entry_is_never_split_across_commits()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int number = 0; number < 99; number++)
-            world.Put($"{number}");
-        world.Apply(Some.Txn(Some.Puts(50)));
-        while (world.CommitLane.RunOne())
+            harness.Put($"{number}");
+        harness.Apply(Some.Txn(Some.Puts(50)));
+        while (harness.CommitLane.RunOne())
         {
         }
 
-        Assert.Equal(100UL, IndexInFile(world.Backend));
-        using ReadTransaction read = world.Backend.BeginRead();
+        Assert.Equal(100UL, IndexInFile(harness.Backend));
+        using ReadTransaction read = harness.Backend.BeginRead();
         read.TryOpenBucket("key"u8, out Bucket keys);
         byte[] last = new byte[Revision.EncodedBytes];
         new Revision(101, 49).Encode(last, isDelete: false);
@@ -167,23 +168,23 @@ public sealed class BackendTests
     [Fact]
     public void The_file_gets_shorter_when_asked()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int number = 0; number < 300; number++)
-            world.Put("key", new string('x', 5000));
-        world.Apply(new Etcdserverpb.CompactionRequest { Revision = world.Store.CurrentRevision });
-        world.Settle();
-        long before = world.Backend.FileBytes;
+            harness.Put("key", new string('x', 5000));
+        harness.Apply(new Etcdserverpb.CompactionRequest { Revision = harness.Store.CurrentRevision });
+        harness.Settle();
+        long before = harness.Backend.FileBytes;
 
         CompactionProgress progress = CompactionProgress.Going;
         for (int step = 0; step < 1000 && progress != CompactionProgress.Done; step++)
         {
-            world.Backend.ShrinkFile(100, done => progress = done.Progress);
-            world.CommitLane.RunOne();
+            harness.Backend.ShrinkFile(100, done => progress = done.Progress);
+            harness.CommitLane.RunOne();
         }
 
         Assert.Equal(CompactionProgress.Done, progress);
-        Assert.InRange(world.Backend.FileBytes, 1, before / 4);
-        Assert.Empty(world.Backend.File.Pages.Verify().Faults);
+        Assert.InRange(harness.Backend.FileBytes, 1, before / 4);
+        Assert.Empty(harness.Backend.File.Pages.Verify().Faults);
     }
 
     private static void Check(Backend backend, SortedDictionary<string, string> model, string key)

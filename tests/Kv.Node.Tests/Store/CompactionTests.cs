@@ -11,85 +11,85 @@ public sealed class CompactionTests
     [Fact]
     public void Scattered_deletions_are_spread_over_small_commits()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int count = 0; count < 2000; count++)
         {
-            world.Put($"kept{count}", new string('x', 1700));
-            world.Put("overwritten");
+            harness.Put($"kept{count}", new string('x', 1700));
+            harness.Put("overwritten");
         }
 
-        world.Settle();
-        world.Apply(new CompactionRequest { Revision = world.Store.CurrentRevision });
+        harness.Settle();
+        harness.Apply(new CompactionRequest { Revision = harness.Store.CurrentRevision });
         int commits = 0;
-        for (int step = 0; step < 1000 && !world.Store.IsCompactionIdle; step++)
-            commits += !world.CompactionLane.RunOne() && world.CommitLane.RunOne() ? 1 : 0;
+        for (int step = 0; step < 1000 && !harness.Store.IsCompactionIdle; step++)
+            commits += !harness.CompactionLane.RunOne() && harness.CommitLane.RunOne() ? 1 : 0;
 
-        Assert.True(world.Store.IsCompactionIdle);
+        Assert.True(harness.Store.IsCompactionIdle);
         Assert.Equal(1 + 4, commits); // the compact revision, then 3.3 MiB of rewritten rows
-        Assert.Equal(2001, Rows(world).Split(' ').Length);
+        Assert.Equal(2001, Rows(harness).Split(' ').Length);
     }
 
     [Fact]
     public void Superseded_revisions_are_deleted_from_the_page_file()
     {
-        using var world = new StoreHarness();
-        world.Put("a", "1"); // revision 2
-        world.Put("b", "1"); // revision 3
-        world.Put("a", "2"); // revision 4
-        world.Apply(Some.Delete("b")); // revision 5
-        world.Put("c", "1"); // revision 6
-        world.Apply(Some.Delete("c")); // revision 7
-        world.Put("a", "3"); // revision 8
-        world.Apply(new CompactionRequest { Revision = 7 });
-        world.Settle();
+        using var harness = new StoreHarness();
+        harness.Put("a", "1"); // revision 2
+        harness.Put("b", "1"); // revision 3
+        harness.Put("a", "2"); // revision 4
+        harness.Apply(Some.Delete("b")); // revision 5
+        harness.Put("c", "1"); // revision 6
+        harness.Apply(Some.Delete("c")); // revision 7
+        harness.Put("a", "3"); // revision 8
+        harness.Apply(new CompactionRequest { Revision = 7 });
+        harness.Settle();
 
-        Assert.Equal("4.0 7.0t 8.0", Rows(world));
-        Assert.Equal("7", Finished(world));
+        Assert.Equal("4.0 7.0t 8.0", Rows(harness));
+        Assert.Equal("7", Finished(harness));
     }
 
     /// <summary>No row may be deleted until the compact revision has been committed to the page file.</summary>
     [Fact]
     public void Nothing_is_deleted_before_the_compact_revision_is_durable()
     {
-        using var world = new StoreHarness();
-        world.Put("a", "1");
-        world.Put("a", "2");
-        world.Backend.ForceCommit();
-        world.CommitLane.RunOne();
-        world.Apply(new CompactionRequest { Revision = 3 });
+        using var harness = new StoreHarness();
+        harness.Put("a", "1");
+        harness.Put("a", "2");
+        harness.Backend.ForceCommit();
+        harness.CommitLane.RunOne();
+        harness.Apply(new CompactionRequest { Revision = 3 });
 
-        Assert.Equal(0, world.CompactionLane.Count);
-        Assert.Equal("2.0 3.0", Rows(world));
-        world.Settle();
-        Assert.Equal("3.0", Rows(world));
+        Assert.Equal(0, harness.CompactionLane.Count);
+        Assert.Equal("2.0 3.0", Rows(harness));
+        harness.Settle();
+        Assert.Equal("3.0", Rows(harness));
     }
 
     [Fact]
     public void An_interrupted_compaction_resumes_after_a_restart()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int count = 0; count < 20; count++)
-            world.Put("a", $"{count}");
-        world.Apply(new CompactionRequest { Revision = 20 });
-        world.CommitLane.RunOne(); // the compaction is recorded but not started
-        world.Restart();
+            harness.Put("a", $"{count}");
+        harness.Apply(new CompactionRequest { Revision = 20 });
+        harness.CommitLane.RunOne(); // the compaction is recorded but not started
+        harness.Restart();
 
-        Assert.Equal(20, world.Store.CompactRevision);
-        Assert.False(world.Store.IsCompactionIdle);
-        world.Settle();
-        Assert.Equal("20.0 21.0", Rows(world));
-        Assert.Equal("20", Finished(world));
+        Assert.Equal(20, harness.Store.CompactRevision);
+        Assert.False(harness.Store.IsCompactionIdle);
+        harness.Settle();
+        Assert.Equal("20.0 21.0", Rows(harness));
+        Assert.Equal("20", Finished(harness));
     }
 
     [Fact]
     public void A_finished_compaction_invokes_its_callback()
     {
-        using var world = new StoreHarness();
-        world.Put("a", "1");
-        world.Put("a", "2");
+        using var harness = new StoreHarness();
+        harness.Put("a", "1");
+        harness.Put("a", "2");
         bool isFinished = false;
-        world.Store.Compact(3, () => isFinished = Finished(world) == "3");
-        world.Settle();
+        harness.Store.Compact(3, () => isFinished = Finished(harness) == "3");
+        harness.Settle();
         Assert.True(isFinished);
     }
 
@@ -97,29 +97,29 @@ public sealed class CompactionTests
     [Fact]
     public void A_large_compaction_uses_several_commits()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int count = 0; count < 25_000; count++)
         {
-            world.Put("a", "v");
+            harness.Put("a", "v");
             if (count % 1000 == 0)
-                world.Settle();
+                harness.Settle();
         }
 
-        world.Settle();
-        world.Apply(new CompactionRequest { Revision = 25_001 });
+        harness.Settle();
+        harness.Apply(new CompactionRequest { Revision = 25_001 });
         int most = 0;
-        int before = RowCount(world);
-        for (int turn = 0; turn < 1000 && !world.Store.IsCompactionIdle; turn++)
+        int before = RowCount(harness);
+        for (int turn = 0; turn < 1000 && !harness.Store.IsCompactionIdle; turn++)
         {
-            world.Tick();
-            while (world.CommitLane.RunOne())
+            harness.Tick();
+            while (harness.CommitLane.RunOne())
             {
-                int now = RowCount(world);
+                int now = RowCount(harness);
                 most = Math.Max(most, before - now);
                 before = now;
             }
 
-            while (world.CompactionLane.RunOne())
+            while (harness.CompactionLane.RunOne())
             {
             }
         }
@@ -131,16 +131,16 @@ public sealed class CompactionTests
     [Fact]
     public void A_running_read_is_unaffected_by_compaction()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int number = 0; number < 500; number++)
-            world.Put($"k{number:d3}", "old");
+            harness.Put($"k{number:d3}", "old");
         var request = new RangeRequest { Key = "k".Bytes(), RangeEnd = "l".Bytes() };
-        using RangeReply reply = world.Store.Range(request.ToByteArray(), StoreHarness.Header);
+        using RangeReply reply = harness.Store.Range(request.ToByteArray(), StoreHarness.Header);
         for (int number = 0; number < 500; number++)
-            world.Put($"k{number:d3}", "new");
-        world.Apply(new CompactionRequest { Revision = world.Store.CurrentRevision });
-        world.Settle();
-        Assert.Equal(500, RowCount(world));
+            harness.Put($"k{number:d3}", "new");
+        harness.Apply(new CompactionRequest { Revision = harness.Store.CurrentRevision });
+        harness.Settle();
+        Assert.Equal(500, RowCount(harness));
 
         RangeResponse copied = RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 100));
         Assert.Equal(500, copied.Kvs.Count);
@@ -152,8 +152,8 @@ public sealed class CompactionTests
     [Fact]
     public void Index_compaction_waits_for_older_reads()
     {
-        using var world = new StoreHarness();
-        var space = new KeySpace(world.Backend) { Current = 3 };
+        using var harness = new StoreHarness();
+        var space = new KeySpace(harness.Backend) { Current = 3 };
         space.Index.Put("a"u8, new Revision(2, 0));
         space.Index.Put("a"u8, new Revision(3, 0));
         var lane = new ManualLane();
@@ -178,18 +178,18 @@ public sealed class CompactionTests
     [Fact]
     public void A_history_read_continues_through_a_compaction()
     {
-        using var world = new StoreHarness();
-        world.Put("a", "old");
-        world.Put("a", "new");
+        using var harness = new StoreHarness();
+        harness.Put("a", "old");
+        harness.Put("a", "new");
         var sink = new PausingSink(() =>
         {
-            world.Apply(new CompactionRequest { Revision = 3 });
-            world.Settle();
+            harness.Apply(new CompactionRequest { Revision = 3 });
+            harness.Settle();
         });
-        world.Store.ReadChanges(2, 10, 1000, sink);
+        harness.Store.ReadChanges(2, 10, 1000, sink);
 
         Assert.Equal("2.0 3.0", string.Join(' ', sink.Seen));
-        Assert.Equal("3.0", Rows(world));
+        Assert.Equal("3.0", Rows(harness));
     }
 
     [Theory]
@@ -234,10 +234,10 @@ public sealed class CompactionTests
         Assert.NotEqual(0, drains);
     }
 
-    private static string Rows(StoreHarness world)
+    private static string Rows(StoreHarness harness)
     {
         var rows = new List<string>();
-        using ReadTransaction read = world.Backend.BeginRead();
+        using ReadTransaction read = harness.Backend.BeginRead();
         read.TryOpenBucket("key"u8, out Bucket keys);
         Cursor cursor = keys.OpenCursor();
         for (bool isThere = cursor.SeekFirst(); isThere; isThere = cursor.Next())
@@ -249,11 +249,11 @@ public sealed class CompactionTests
         return string.Join(' ', rows);
     }
 
-    private static int RowCount(StoreHarness world) => Rows(world).Count(letter => letter == ' ') + 1;
+    private static int RowCount(StoreHarness harness) => Rows(harness).Count(letter => letter == ' ') + 1;
 
-    private static string Finished(StoreHarness world)
+    private static string Finished(StoreHarness harness)
     {
-        world.Backend.TryGet(StoreBucket.Meta, "finishedCompactRev"u8, out byte[] value);
+        harness.Backend.TryGet(StoreBucket.Meta, "finishedCompactRev"u8, out byte[] value);
         Revision.TryDecode(value, out Revision revision, out _);
         return $"{revision.Main}";
     }

@@ -126,7 +126,7 @@ public sealed class DamagedRowTests
     {
         var random = new Random(seed);
         using var disk = BackendOnDisk.OfFixture("3.7.1-cluster-m1");
-        int told = 0;
+        int reported = 0;
         foreach (StoreBucket bucket in SmallBuckets)
         {
             var rows = new List<(byte[] Key, byte[] Value)>();
@@ -137,7 +137,7 @@ public sealed class DamagedRowTests
                 {
                     byte[] damaged = Damage(value, random);
                     disk.Backend.Put(bucket, key, damaged);
-                    told += IsTold(disk, $"{bucket} {Convert.ToHexString(key)} = {Convert.ToHexString(damaged)}");
+                    reported += IsTold(disk, $"{bucket} {Convert.ToHexString(key)} = {Convert.ToHexString(damaged)}");
                 }
 
                 disk.Backend.Put(bucket, key, value);
@@ -146,7 +146,7 @@ public sealed class DamagedRowTests
             disk.Reopen(); // commit the restored rows, because pending changes slow down reads
         }
 
-        Assert.True(told > 50, $"Only {told} of the damages were noticed.");
+        Assert.True(reported > 50, $"Only {reported} of the damages were noticed.");
     }
 
     private static int IsTold(BackendOnDisk disk, string what)

@@ -27,23 +27,23 @@ public sealed class FailedReadTests
     [MemberData(nameof(Names))]
     public void A_failed_read_releases_its_transaction(string name)
     {
-        using var world = new StoreHarness();
-        world.Put("a"); // revision 2
-        world.Put("b"); // revision 3
-        world.Settle();
-        var row = new PrunedRows(world.Backend.File, [(new Revision(2, 0), false)], Finished: null, static () => { });
-        world.Backend.Prune(row);
-        world.Settle();
+        using var harness = new StoreHarness();
+        harness.Put("a"); // revision 2
+        harness.Put("b"); // revision 3
+        harness.Settle();
+        var row = new PrunedRows(harness.Backend.File, [(new Revision(2, 0), false)], Finished: null, static () => { });
+        harness.Backend.Prune(row);
+        harness.Settle();
 
-        Assert.Throws<CorruptDataException>(() => Reads.Single(read => read.Name == name).Read(world.Store));
+        Assert.Throws<CorruptDataException>(() => Reads.Single(read => read.Name == name).Read(harness.Store));
         for (int revision = 4; revision < 7; revision++)
         {
-            world.Put("b");
-            world.Apply(new CompactionRequest { Revision = revision });
-            world.Settle();
+            harness.Put("b");
+            harness.Apply(new CompactionRequest { Revision = revision });
+            harness.Settle();
         }
 
-        Assert.Equal(1, world.Backend.OpenReadCount);
+        Assert.Equal(1, harness.Backend.OpenReadCount);
     }
 
     private sealed class FailingSink : IHistorySink

@@ -40,25 +40,25 @@ public sealed class LargeAnswerTests
     [Fact]
     public void A_read_only_transaction_with_an_oversized_response_is_rejected()
     {
-        using StoreHarness world = Fill();
-        world.Store.AnswerBytesMax = 900;
+        using StoreHarness harness = Fill();
+        harness.Store.AnswerBytesMax = 900;
         var buffer = new ArrayBufferWriter<byte>();
         byte[] request = Some.Txn(["=k l"]).ToByteArray();
-        Assert.Equal(KvError.AnswerTooLarge, world.Store.ReadTxn(request, StoreHarness.Header, buffer, out _));
+        Assert.Equal(KvError.AnswerTooLarge, harness.Store.ReadTxn(request, StoreHarness.Header, buffer, out _));
         Assert.Equal(0, buffer.WrittenCount);
     }
 
     private static StoreHarness Fill()
     {
-        var world = new StoreHarness();
+        var harness = new StoreHarness();
         for (int number = 0; number < 20; number++)
-            world.Put($"k{number:d2}", new string('v', 100));
-        return world;
+            harness.Put($"k{number:d2}", new string('v', 100));
+        return harness;
     }
 
-    private static uint Hash(StoreHarness world)
+    private static uint Hash(StoreHarness harness)
     {
-        Assert.Equal(KvError.None, world.Store.HashKv(0, out KeyValueHash hash));
+        Assert.Equal(KvError.None, harness.Store.HashKv(0, out KeyValueHash hash));
         return hash.Hash;
     }
 }

@@ -11,13 +11,13 @@ public sealed class LargeDeletionTests
     [Fact]
     public void A_deletion_allocates_no_more_than_its_estimate()
     {
-        using var world = new StoreHarness();
-        world.Apply(Some.Txn(Some.Puts(50_000)));
+        using var harness = new StoreHarness();
+        harness.Apply(Some.Txn(Some.Puts(50_000)));
         DeleteRangeRequest delete = Some.Delete("key", "kez");
-        var cost = DeletionCost.DeleteRange(world.Store, delete.ToByteArray());
+        var cost = DeletionCost.DeleteRange(harness.Store, delete.ToByteArray());
 
         long before = GC.GetAllocatedBytesForCurrentThread();
-        world.Apply(delete);
+        harness.Apply(delete);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, cost.Bytes / 2, cost.Bytes);
     }
 
@@ -72,17 +72,17 @@ public sealed class LargeDeletionTests
     [Fact]
     public void A_large_keys_only_range_holds_no_more_than_a_full_one()
     {
-        using var world = new StoreHarness();
-        world.Leases.Known.Add(7);
-        world.Apply(Some.Txn(Enumerable.Range(0, 2000).Select(n => Some.Op(Some.Put($"{n:d200}", "v", lease: 7)))));
-        world.Restart();
-        world.Put("pending", "v");
+        using var harness = new StoreHarness();
+        harness.Leases.Known.Add(7);
+        harness.Apply(Some.Txn(Enumerable.Range(0, 2000).Select(n => Some.Op(Some.Put($"{n:d200}", "v", lease: 7)))));
+        harness.Restart();
+        harness.Put("pending", "v");
         var range = new RangeRequest { Key = "0".Bytes(), RangeEnd = "\0".Bytes(), KeysOnly = true };
-        RangeResponse? built = world.Range(range).Reply;
+        RangeResponse? built = harness.Range(range).Reply;
 
-        world.Store.AnswerBytesMax = 16 * 1024;
-        Assert.Equal(built, world.Range(range).Reply);
-        using RangeReply reply = world.Store.Range(range.ToByteArray(), StoreHarness.Header);
+        harness.Store.AnswerBytesMax = 16 * 1024;
+        Assert.Equal(built, harness.Range(range).Reply);
+        using RangeReply reply = harness.Store.Range(range.ToByteArray(), StoreHarness.Header);
         Assert.InRange(reply.HeldBytes, 0, (2001 * 16) + 2048);
     }
 

@@ -15,8 +15,8 @@ public sealed class MvccModelTests
     {
         var random = new Random(seed);
         using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
-        using var world = new StoreHarness(disk);
-        world.Leases.Known.Add(RandomRequests.Lease);
+        using var harness = new StoreHarness(disk);
+        harness.Leases.Known.Add(RandomRequests.Lease);
         var model = new NaiveStore { Leases = { RandomRequests.Lease } };
         var requests = new RandomRequests(random, keys: random.Next(1, 40));
 
@@ -25,45 +25,45 @@ public sealed class MvccModelTests
             IMessage request = requests.Next(model.Current, model.Compacted);
             bool isAwaited = random.Next(4) != 0;
             (KvError expected, IMessage? expectedReply) = model.Apply(request);
-            (KvError actual, IMessage? reply) = world.Apply(request, isAwaited && request is not CompactionRequest);
+            (KvError actual, IMessage? reply) = harness.Apply(request, isAwaited && request is not CompactionRequest);
             Assert.True(expected == actual, $"{request}: expected {expected}, got {actual}");
             if (reply is not null)
                 Assert.Equal(expectedReply, reply);
 
-            Assert.Equal(model.Current, world.Store.CurrentRevision);
-            Assert.Equal(model.Compacted, world.Store.CompactRevision);
+            Assert.Equal(model.Current, harness.Store.CurrentRevision);
+            Assert.Equal(model.Compacted, harness.Store.CompactRevision);
             for (int read = 0; read < 3; read++)
-                CheckRange(world, model, requests.Range(model.Current), random);
-            LetTimePass(world, random);
+                CheckRange(harness, model, requests.Range(model.Current), random);
+            LetTimePass(harness, random);
         }
     }
 
-    private static void CheckRange(StoreHarness world, NaiveStore model, RangeRequest request, Random random)
+    private static void CheckRange(StoreHarness harness, NaiveStore model, RangeRequest request, Random random)
     {
         (KvError expected, RangeResponse? expectedReply) = model.Range(request);
-        (KvError actual, RangeResponse? reply) = world.Range(request, pieceBytes: random.Next(1, 100));
+        (KvError actual, RangeResponse? reply) = harness.Range(request, pieceBytes: random.Next(1, 100));
         Assert.True(expected == actual, $"{request}: expected {expected}, got {actual}");
         Assert.True(Equals(expectedReply, reply), $"{request}:\nexpected {expectedReply}\ngot      {reply}");
     }
 
-    private static void LetTimePass(StoreHarness world, Random random)
+    private static void LetTimePass(StoreHarness harness, Random random)
     {
         switch (random.Next(12))
         {
             case 0:
-                world.Tick();
+                harness.Tick();
                 break;
             case < 4:
-                world.CommitLane.RunOne();
+                harness.CommitLane.RunOne();
                 break;
             case < 8:
-                world.CompactionLane.RunOne();
+                harness.CompactionLane.RunOne();
                 break;
             case 8 when random.Next(3) == 0:
-                world.Settle();
+                harness.Settle();
                 break;
             case 9 when random.Next(3) == 0:
-                world.Restart();
+                harness.Restart();
                 break;
         }
     }

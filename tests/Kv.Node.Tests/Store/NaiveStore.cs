@@ -63,7 +63,7 @@ internal sealed class NaiveStore
             .Where(candidate => new KeyRange(key.Span, end.Span).Contains(candidate.Span))
             .Select(candidate => Get(candidate, at))
             .OfType<KeyValue>()
-            .OrderBy(found => found.Key.ToByteArray(), new BytesOrder());
+            .OrderBy(keyValue => keyValue.Key.ToByteArray(), new BytesOrder());
     }
 
     private static void Fill(ResponseHeader header)

@@ -15,9 +15,9 @@ public sealed class RangeStreamTests
     {
         var random = new Random(seed);
         using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
-        using var world = new StoreHarness(disk);
+        using var harness = new StoreHarness(disk);
         for (int number = 0; number < 300; number++)
-            world.Put($"k{random.Next(200)}", new string('v', random.Next(100)));
+            harness.Put($"k{random.Next(200)}", new string('v', random.Next(100)));
         var request = new RangeRequest
         {
             Key = "k".Bytes(),
@@ -28,8 +28,8 @@ public sealed class RangeStreamTests
             CountOnly = random.Next(6) == 0,
             SortTarget = (RangeRequest.Types.SortTarget)(random.Next(2) == 0 ? 0 : random.Next(1, 5)),
         };
-        RangeResponse expected = world.Range(request).Reply!;
-        RangeStream stream = world.Store.OpenStream(request.ToByteArray(), random.Next(100, 5000));
+        RangeResponse expected = harness.Range(request).Reply!;
+        RangeStream stream = harness.Store.OpenStream(request.ToByteArray(), random.Next(100, 5000));
         var all = new RangeResponse();
         int messages = 0;
         while (!stream.IsDone)
@@ -40,7 +40,7 @@ public sealed class RangeStreamTests
             Assert.True(stream.IsDone || (!part.More && part.Count == 0));
             all.MergeFrom(part);
             messages++;
-            world.Put($"k{random.Next(200)}", "new");
+            harness.Put($"k{random.Next(200)}", "new");
             if (messages == 1)
                 Assert.InRange(part.Kvs.Count, 0, 10);
         }
@@ -53,16 +53,16 @@ public sealed class RangeStreamTests
     public void Adjacent_keys_are_not_skipped()
     {
         const int Keys = 100;
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int zeros = 0; zeros < Keys; zeros++)
-            world.Put("k" + new string('\0', zeros));
-        RangeStream stream = world.Store.OpenStream(Some.Range("k", "l").ToByteArray(), 1000);
+            harness.Put("k" + new string('\0', zeros));
+        RangeStream stream = harness.Store.OpenStream(Some.Range("k", "l").ToByteArray(), 1000);
         var lengths = new List<int>();
         while (!stream.IsDone)
         {
             using RangeReply reply = stream.Next(StoreHarness.Header);
             RangeResponse part = RangeStreamResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 77)).RangeResponse;
-            lengths.AddRange(part.Kvs.Select(found => found.Key.Length));
+            lengths.AddRange(part.Kvs.Select(keyValue => keyValue.Key.Length));
         }
 
         Assert.Equal(Enumerable.Range(1, Keys), lengths);
@@ -71,14 +71,14 @@ public sealed class RangeStreamTests
     [Fact]
     public void A_stream_ends_when_its_revision_is_compacted()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int number = 0; number < 100; number++)
-            world.Put($"k{number}");
-        RangeStream stream = world.Store.OpenStream(Some.Range("k", "l").ToByteArray(), 1000);
+            harness.Put($"k{number}");
+        RangeStream stream = harness.Store.OpenStream(Some.Range("k", "l").ToByteArray(), 1000);
         using (RangeReply first = stream.Next(StoreHarness.Header))
             Assert.Equal(KvError.None, first.Error);
-        world.Put("k");
-        world.Apply(new CompactionRequest { Revision = world.Store.CurrentRevision });
+        harness.Put("k");
+        harness.Apply(new CompactionRequest { Revision = harness.Store.CurrentRevision });
 
         using RangeReply second = stream.Next(StoreHarness.Header);
         Assert.Equal(KvError.Compacted, second.Error);

@@ -18,13 +18,13 @@ namespace Kv.Node.Tests.Store;
 internal sealed class RecordedMember : IDisposable
 {
     private readonly JsonDocument _document;
-    private readonly JsonElement _told;
+    private readonly JsonElement _reported;
     private readonly JsonElement _variant;
 
-    private RecordedMember(JsonDocument document, JsonElement variant, JsonElement told, string name)
+    private RecordedMember(JsonDocument document, JsonElement variant, JsonElement reported, string name)
     {
         _document = document;
-        _told = told;
+        _reported = reported;
         _variant = variant;
         Name = name;
     }
@@ -32,15 +32,15 @@ internal sealed class RecordedMember : IDisposable
     /// <summary>The member's name, such as m1 for the directory m1.etcd.</summary>
     public string Name { get; }
 
-    public long Revision => _told.GetProperty("revision").GetInt64();
+    public long Revision => _reported.GetProperty("revision").GetInt64();
 
-    public long CompactRevision => _told.GetProperty("compact_revision").GetInt64();
+    public long CompactRevision => _reported.GetProperty("compact_revision").GetInt64();
 
-    public uint MaintenanceHash => _told.GetProperty("maintenance_hash").GetUInt32();
+    public uint MaintenanceHash => _reported.GetProperty("maintenance_hash").GetUInt32();
 
-    public ulong MemberId => Id(_told.GetProperty("member_id"));
+    public ulong MemberId => Id(_reported.GetProperty("member_id"));
 
-    public ulong ClusterId => Id(_told.GetProperty("cluster_id"));
+    public ulong ClusterId => Id(_reported.GetProperty("cluster_id"));
 
     /// <summary>The voters and learners in the recorded member list.</summary>
     public ConfState Conf => ConfState.Empty with
@@ -57,7 +57,7 @@ internal sealed class RecordedMember : IDisposable
                 .Select(change => Id(change.GetProperty("id")))
             : [];
 
-    private IEnumerable<JsonElement> Members => _told.GetProperty("members").EnumerateArray();
+    private IEnumerable<JsonElement> Members => _reported.GetProperty("members").EnumerateArray();
 
     /// <summary>Archives are named version-variant, or version-cluster-member.</summary>
     public static RecordedMember Of(string archive)
@@ -92,7 +92,7 @@ internal sealed class RecordedMember : IDisposable
     {
         Assert.Equal(CompactRevision, store.CompactRevision);
         CheckHashes(store, current);
-        foreach (JsonElement dump in _told.GetProperty("dumps").EnumerateArray())
+        foreach (JsonElement dump in _reported.GetProperty("dumps").EnumerateArray())
         {
             long revision = dump.GetProperty("revision").GetInt64();
             if (revision > current)
@@ -106,7 +106,7 @@ internal sealed class RecordedMember : IDisposable
 
     /// <summary>Compares the keys attached to leases.</summary>
     public void CheckAttached(IEnumerable<(long Lease, string Key)> attached) => Assert.Equal(
-        from lease in _told.GetProperty("leases").EnumerateArray()
+        from lease in _reported.GetProperty("leases").EnumerateArray()
         from key in lease.GetProperty("keys").EnumerateArray()
         let bytes = Convert.FromBase64String(key.GetString()!)
         let text = System.Text.Encoding.Latin1.GetString(bytes)
@@ -121,7 +121,7 @@ internal sealed class RecordedMember : IDisposable
         CheckMembers(store.Members);
         CheckAuth(store.Auth);
         Assert.Equal(
-            _told.GetProperty("alarms").EnumerateArray()
+            _reported.GetProperty("alarms").EnumerateArray()
                 .Select(alarm => (Id(alarm.GetProperty("member_id")), alarm.GetProperty("alarm").GetString())),
             store.Alarms.Raised(AlarmType.None)
                 .Select(alarm => (alarm.MemberID, (string?)alarm.Alarm.ToString().ToUpperInvariant())));
@@ -135,7 +135,7 @@ internal sealed class RecordedMember : IDisposable
 
     private void CheckHashes(MvccStore store, long current)
     {
-        foreach (JsonElement asked in _told.GetProperty("hashkv").EnumerateArray())
+        foreach (JsonElement asked in _reported.GetProperty("hashkv").EnumerateArray())
         {
             long revision = asked.GetProperty("revision").GetInt64();
             KvError error = store.HashKv(revision, out KeyValueHash hash);
@@ -154,24 +154,24 @@ internal sealed class RecordedMember : IDisposable
             // After a compaction, the store returns the hash it cached during that compaction. etcd does the same until
             // it restarts.
             bool isRemembered = revision == CompactRevision && hash.CompactRevision < revision;
-            if ((isRemembered ? BeforeCompaction(revision) : asked) is not { } told)
+            if ((isRemembered ? BeforeCompaction(revision) : asked) is not { } reported)
                 continue; // not recorded
-            Assert.True(told.GetProperty("hash").GetUInt32() == hash.Hash, $"hash at {revision}");
-            Assert.Equal(told.GetProperty("compact_revision").GetInt64(), hash.CompactRevision);
+            Assert.True(reported.GetProperty("hash").GetUInt32() == hash.Hash, $"hash at {revision}");
+            Assert.Equal(reported.GetProperty("compact_revision").GetInt64(), hash.CompactRevision);
         }
     }
 
     private JsonElement? BeforeCompaction(long revision) =>
         _variant.TryGetProperty("workload", out JsonElement workload)
             ? workload.GetProperty("hashkv_before_last_compaction").EnumerateArray()
-                .Single(told => told.GetProperty("revision").GetInt64() == revision)
+                .Single(reported => reported.GetProperty("revision").GetInt64() == revision)
             : null;
 
     private void CheckLeases(LeaseStore leases)
     {
-        JsonElement[] told = [.. _told.GetProperty("leases").EnumerateArray()];
-        Assert.Equal(told.Length, leases.Count);
-        foreach (JsonElement expected in told)
+        JsonElement[] reported = [.. _reported.GetProperty("leases").EnumerateArray()];
+        Assert.Equal(reported.Length, leases.Count);
+        foreach (JsonElement expected in reported)
         {
             long id = expected.GetProperty("id").GetInt64();
             Assert.True(leases.TryFind(id, out Kv.Store.Leases.Lease? lease), $"lease {id:x} is missing");
@@ -183,27 +183,28 @@ internal sealed class RecordedMember : IDisposable
         }
     }
 
-    private void CheckMembers(MembershipStore book) => Assert.Equal(
+    private void CheckMembers(MembershipStore members) => Assert.Equal(
         Members.Select(one =>
             $"{Id(one.GetProperty("ID")):x} {Text(one, "name")} {IsLearner(one)} {List(one, "peerURLs")} "
             + List(one, "clientURLs")),
-        book.Members.Select(one =>
+        members.Members.Select(one =>
             $"{one.Id:x} {one.Name} {one.IsLearner} {string.Join(' ', one.PeerUrls)} "
             + string.Join(' ', one.ClientUrls)));
 
     private void CheckAuth(AuthStore auth)
     {
-        if (_told.TryGetProperty("auth", out JsonElement state))
+        if (_reported.TryGetProperty("auth", out JsonElement state))
         {
             Assert.Equal(state.GetProperty("enabled").GetBoolean(), auth.IsEnabled);
             Assert.Equal(state.GetProperty("auth_revision").GetUInt64(), auth.Revision);
         }
 
         Assert.Equal(
-            _told.GetProperty("users").EnumerateArray().Select(user => $"{Text(user, "name")}: {List(user, "roles")}"),
+            _reported.GetProperty("users").EnumerateArray()
+                .Select(user => $"{Text(user, "name")}: {List(user, "roles")}"),
             auth.UserNames.Select(name => $"{name}: {Roles(auth, name)}"));
         Assert.Equal(
-            _told.GetProperty("roles").EnumerateArray().Select(Describe),
+            _reported.GetProperty("roles").EnumerateArray().Select(Describe),
             auth.RoleNames.Select(name => Describe(auth, name)));
     }
 

@@ -13,15 +13,15 @@ public sealed class StoreCostTests
     [Fact]
     public void A_get_allocates_nothing()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         for (int number = 0; number < 1000; number++)
-            world.Put($"key{number}", "value");
-        world.Restart();
-        world.Put("pending", "value");
+            harness.Put($"key{number}", "value");
+        harness.Restart();
+        harness.Put("pending", "value");
 
-        Assert.Equal(0, PerGet(world, Some.Range("key500").ToByteArray()));
-        Assert.Equal(0, PerGet(world, Some.Range("pending").ToByteArray()));
-        Assert.Equal(0, PerGet(world, Some.Range("key5", "key50").ToByteArray()));
+        Assert.Equal(0, PerGet(harness, Some.Range("key500").ToByteArray()));
+        Assert.Equal(0, PerGet(harness, Some.Range("pending").ToByteArray()));
+        Assert.Equal(0, PerGet(harness, Some.Range("key5", "key50").ToByteArray()));
     }
 
     /// <summary>A put may allocate the row, 24 bytes for its location, and 16 bytes for the previous revision. The 16
@@ -29,17 +29,17 @@ public sealed class StoreCostTests
     [Fact]
     public void A_put_allocates_what_it_stores()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         byte[] request = Some.Put("key", new string('x', 100)).ToByteArray();
         var reply = new ArrayBufferWriter<byte>();
-        long stored = PerPut(world, request, reply);
+        long stored = PerPut(harness, request, reply);
         Assert.InRange(stored, 100, 128 + 24 + (16 * 5));
     }
 
     [Fact]
     public void A_transaction_allocates_what_it_stores()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         var txn = Some.Txn(["+key", "=key"]);
         txn.Compare.Add(new Etcdserverpb.Compare
         {
@@ -54,14 +54,14 @@ public sealed class StoreCostTests
         {
             if (number == Count)
                 before = GC.GetAllocatedBytesForCurrentThread();
-            world.Store.Txn(request, StoreHarness.Header, reply);
+            harness.Store.Txn(request, StoreHarness.Header, reply);
             reply.ResetWrittenCount();
         }
 
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / Count, 100, 128 + 24 + (16 * 5));
     }
 
-    private static long PerGet(StoreHarness world, byte[] request)
+    private static long PerGet(StoreHarness harness, byte[] request)
     {
         byte[] copy = new byte[64 << 10];
         long before = 0;
@@ -69,21 +69,21 @@ public sealed class StoreCostTests
         {
             if (number == Count)
                 before = GC.GetAllocatedBytesForCurrentThread();
-            using RangeReply reply = world.Store.Range(request, StoreHarness.Header);
+            using RangeReply reply = harness.Store.Range(request, StoreHarness.Header);
             reply.CopyTo(copy);
         }
 
         return (GC.GetAllocatedBytesForCurrentThread() - before) / Count;
     }
 
-    private static long PerPut(StoreHarness world, byte[] request, ArrayBufferWriter<byte> reply)
+    private static long PerPut(StoreHarness harness, byte[] request, ArrayBufferWriter<byte> reply)
     {
         long before = 0;
         for (int number = 0; number < 2 * Count; number++)
         {
             if (number == Count)
                 before = GC.GetAllocatedBytesForCurrentThread();
-            world.Store.Put(request, StoreHarness.Header, reply);
+            harness.Store.Put(request, StoreHarness.Header, reply);
             reply.ResetWrittenCount();
         }
 

@@ -5,26 +5,26 @@ namespace Kv.Node.Tests.Store;
 /// <summary>Tests the operation counters. The expected values come from a real etcd 3.5.30.</summary>
 public sealed class StoreCountsTests : IDisposable
 {
-    private readonly StoreHarness _world = new();
+    private readonly StoreHarness _harness = new();
 
     public StoreCountsTests()
     {
-        _world.Put("b", "1");
+        _harness.Put("b", "1");
         _before = Read();
     }
 
     private (long Puts, long Deletes, long Ranges, long Transactions) _before;
 
-    public void Dispose() => _world.Dispose();
+    public void Dispose() => _harness.Dispose();
 
     [Fact]
     public void A_put_counts_once_with_its_key_and_value_bytes()
     {
-        long bytes = _world.Store.Counts.PutBytes;
-        _world.Put("key", "value");
+        long bytes = _harness.Store.Counts.PutBytes;
+        _harness.Put("key", "value");
 
         Counted(puts: 1);
-        Assert.Equal(8, _world.Store.Counts.PutBytes - bytes);
+        Assert.Equal(8, _harness.Store.Counts.PutBytes - bytes);
     }
 
     [Fact]
@@ -32,11 +32,11 @@ public sealed class StoreCountsTests : IDisposable
     {
         PutRequest put = Some.Put("b", "2");
         put.PrevKv = true;
-        _world.Apply(put);
+        _harness.Apply(put);
         Counted(puts: 1, ranges: 1, transactions: 1);
 
         put.IgnoreLease = true; // still one read
-        _world.Apply(put);
+        _harness.Apply(put);
         Counted(puts: 1, ranges: 1, transactions: 1);
     }
 
@@ -45,7 +45,7 @@ public sealed class StoreCountsTests : IDisposable
     {
         PutRequest put = Some.Put("none");
         put.IgnoreValue = true;
-        _world.Apply(put);
+        _harness.Apply(put);
 
         Counted(ranges: 1);
     }
@@ -53,11 +53,11 @@ public sealed class StoreCountsTests : IDisposable
     [Fact]
     public void A_delete_counts_once_regardless_of_the_keys_matched()
     {
-        _world.Apply(Some.Put("c", "1"));
+        _harness.Apply(Some.Put("c", "1"));
         Counted(puts: 1);
-        _world.Apply(Some.Delete("b", "d"));
+        _harness.Apply(Some.Delete("b", "d"));
         Counted(deletes: 1);
-        _world.Apply(Some.Delete("none"));
+        _harness.Apply(Some.Delete("none"));
         Counted(deletes: 1);
     }
 
@@ -74,11 +74,11 @@ public sealed class StoreCountsTests : IDisposable
                 Some.Op(Some.Range("b")),
             },
         };
-        _world.Apply(txn);
+        _harness.Apply(txn);
         Counted(puts: 2, ranges: 3, transactions: 2);
 
         txn.Compare[0].Version = 9; // fails, so the second comparison and the operations are skipped
-        _world.Apply(txn);
+        _harness.Apply(txn);
         Counted(ranges: 1);
     }
 
@@ -93,7 +93,7 @@ public sealed class StoreCountsTests : IDisposable
                 Some.Op(Some.Range("b")),
             },
         };
-        _world.Apply(txn, isAwaited: false);
+        _harness.Apply(txn, isAwaited: false);
 
         Counted(puts: 1, ranges: 1, transactions: 1);
     }
@@ -101,9 +101,9 @@ public sealed class StoreCountsTests : IDisposable
     [Fact]
     public void Each_deleted_lease_key_counts_as_one_delete()
     {
-        _world.Put("c", "1");
+        _harness.Put("c", "1");
         Counted(puts: 1);
-        _world.Store.DeleteKeys(["b"u8.ToArray(), "c"u8.ToArray()]);
+        _harness.Store.DeleteKeys(["b"u8.ToArray(), "c"u8.ToArray()]);
 
         Counted(deletes: 2, transactions: 1);
     }
@@ -128,8 +128,8 @@ public sealed class StoreCountsTests : IDisposable
     }
 
     private (long Puts, long Deletes, long Ranges, long Transactions) Read() => (
-        _world.Store.Counts.Puts,
-        _world.Store.Counts.Deletes,
-        _world.Store.Counts.Ranges,
-        _world.Store.Counts.Transactions);
+        _harness.Store.Counts.Puts,
+        _harness.Store.Counts.Deletes,
+        _harness.Store.Counts.Ranges,
+        _harness.Store.Counts.Transactions);
 }

@@ -19,24 +19,24 @@ public sealed class StoreCrashTests
         var random = new Random(seed);
         using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
         List<IMessage> log = MakeLog(random);
-        using var world = new StoreHarness(disk);
-        ulong promised = Play(world, disk, log, random);
+        using var harness = new StoreHarness(disk);
+        ulong promised = Play(harness, disk, log, random);
         disk.Crash();
-        world.Backend.Dispose();
-        world.Open();
+        harness.Backend.Dispose();
+        harness.Open();
 
-        Assert.InRange(world.Index, promised, (ulong)log.Count);
-        NaiveStore model = Replay(log, (int)world.Index);
-        CheckEqual(world, model);
+        Assert.InRange(harness.Index, promised, (ulong)log.Count);
+        NaiveStore model = Replay(log, (int)harness.Index);
+        CheckEqual(harness, model);
 
-        for (int index = (int)world.Index; index < log.Count; index++)
-            world.Apply(log[index]);
-        world.Settle();
-        world.Restart();
+        for (int index = (int)harness.Index; index < log.Count; index++)
+            harness.Apply(log[index]);
+        harness.Settle();
+        harness.Restart();
         model = Replay(log, log.Count);
-        CheckEqual(world, model);
-        Assert.Equal((ulong)log.Count, world.Index);
-        world.Store.HashKv(0, out KeyValueHash hash);
+        CheckEqual(harness, model);
+        Assert.Equal((ulong)log.Count, harness.Index);
+        harness.Store.HashKv(0, out KeyValueHash hash);
         Assert.Equal(NaiveHash.At(model, model.Compacted, model.Current), hash);
     }
 
@@ -55,7 +55,7 @@ public sealed class StoreCrashTests
     }
 
     // Applies entries until the crash. Returns the last index that was reported as durable.
-    private static ulong Play(StoreHarness world, SimulatedDisk disk, List<IMessage> log, Random random)
+    private static ulong Play(StoreHarness harness, SimulatedDisk disk, List<IMessage> log, Random random)
     {
         ulong promised = 0;
         disk.CrashAtOperation = disk.OperationCount + random.Next(1, 120);
@@ -63,17 +63,17 @@ public sealed class StoreCrashTests
         {
             foreach (IMessage request in log)
             {
-                world.Apply(request);
-                ulong index = world.Index;
+                harness.Apply(request);
+                ulong index = harness.Index;
                 if (random.Next(5) == 0)
-                    world.Backend.ForceCommit(() => promised = index);
+                    harness.Backend.ForceCommit(() => promised = index);
                 else if (random.Next(4) == 0)
-                    world.Tick();
+                    harness.Tick();
                 for (int turns = random.Next(3); turns > 0; turns--)
-                    _ = world.CommitLane.RunOne() | world.CompactionLane.RunOne();
+                    _ = harness.CommitLane.RunOne() | harness.CompactionLane.RunOne();
             }
 
-            world.Settle();
+            harness.Settle();
         }
         catch (SimulatedCrashException)
         {
@@ -91,14 +91,14 @@ public sealed class StoreCrashTests
         return model;
     }
 
-    private static void CheckEqual(StoreHarness world, NaiveStore model)
+    private static void CheckEqual(StoreHarness harness, NaiveStore model)
     {
-        Assert.Equal(model.Current, world.Store.CurrentRevision);
-        Assert.Equal(model.Compacted, world.Store.CompactRevision);
+        Assert.Equal(model.Current, harness.Store.CurrentRevision);
+        Assert.Equal(model.Compacted, harness.Store.CompactRevision);
         for (long revision = Math.Max(model.Compacted, 1); revision <= model.Current; revision++)
         {
             var all = new RangeRequest { Key = "\0".Bytes(), RangeEnd = "\0".Bytes(), Revision = revision };
-            Assert.Equal(model.Range(all), world.Range(all));
+            Assert.Equal(model.Range(all), harness.Range(all));
         }
     }
 }

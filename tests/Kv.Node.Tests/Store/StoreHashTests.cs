@@ -16,7 +16,7 @@ public sealed class StoreHashTests
     {
         var random = new Random(seed);
         using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
-        using var world = new StoreHarness(disk);
+        using var harness = new StoreHarness(disk);
         var model = new NaiveStore();
         var cached = new List<KeyValueHash>();
         var requests = new RandomRequests(random, keys: random.Next(1, 30));
@@ -24,32 +24,32 @@ public sealed class StoreHashTests
         for (int step = 0; step < 120; step++)
         {
             IMessage request = requests.Next(model.Current, model.Compacted);
-            bool isIdle = world.Store.IsCompactionIdle;
+            bool isIdle = harness.Store.IsCompactionIdle;
             long previous = model.Compacted;
-            world.Apply(request);
+            harness.Apply(request);
             bool isDone = model.Apply(request).Error == KvError.None;
             if (request is CompactionRequest && isDone)
             {
                 NoteCompaction(model, previous, isIdle, cached);
                 for (int turns = random.Next(20); turns > 0; turns--)
-                    _ = world.CommitLane.RunOne() | world.CompactionLane.RunOne();
+                    _ = harness.CommitLane.RunOne() | harness.CompactionLane.RunOne();
                 if (isIdle && random.Next(2) == 0)
-                    world.Settle();
+                    harness.Settle();
             }
 
-            Check(world, model, random.NextInt64(0, model.Current + 2), cached);
+            Check(harness, model, random.NextInt64(0, model.Current + 2), cached);
         }
 
-        world.Settle();
-        world.Restart();
+        harness.Settle();
+        harness.Restart();
         for (long revision = model.Compacted; revision <= model.Current; revision++)
-            Check(world, model, revision, cached: []);
+            Check(harness, model, revision, cached: []);
     }
 
     [Fact]
     public void Keys_changed_after_a_finished_compaction_are_found_in_every_leaf()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         var model = new NaiveStore();
         IMessage[] requests =
         [
@@ -60,20 +60,20 @@ public sealed class StoreHashTests
         ];
         foreach (IMessage request in requests)
         {
-            world.Apply(request);
+            harness.Apply(request);
             model.Apply(request);
         }
 
-        world.Settle();
+        harness.Settle();
         foreach (long revision in (long[])[581, 650, model.Current])
-            Check(world, model, revision, cached: []);
+            Check(harness, model, revision, cached: []);
     }
 
     [Fact]
     public void An_empty_store_has_the_known_hash()
     {
-        using var world = new StoreHarness();
-        Assert.Equal(KvError.None, world.Store.HashKv(0, out KeyValueHash hash));
+        using var harness = new StoreHarness();
+        Assert.Equal(KvError.None, harness.Store.HashKv(0, out KeyValueHash hash));
         Assert.Equal(new KeyValueHash(1084519789, CompactRevision: -1, Revision: 1), hash);
     }
 
@@ -82,19 +82,19 @@ public sealed class StoreHashTests
     [Fact]
     public void The_hash_covers_retained_rows_when_all_keys_are_deleted()
     {
-        using var world = new StoreHarness();
+        using var harness = new StoreHarness();
         var model = new NaiveStore();
         foreach (IMessage request in (IMessage[])[
             Some.Put("a"), Some.Put("a", "2"), new CompactionRequest { Revision = 3 }, Some.Delete("a")])
         {
-            world.Apply(request);
+            harness.Apply(request);
             model.Apply(request);
         }
 
-        world.Settle();
-        world.Store.HashKv(4, out KeyValueHash hash);
+        harness.Settle();
+        harness.Store.HashKv(4, out KeyValueHash hash);
         Assert.Equal(NaiveHash.At(model, compacted: 3, revision: 4), hash);
-        world.Store.HashKv(3, out KeyValueHash atCompaction);
+        harness.Store.HashKv(3, out KeyValueHash atCompaction);
         Assert.Equal(-1, atCompaction.CompactRevision);
     }
 
@@ -104,9 +104,9 @@ public sealed class StoreHashTests
             cached.Add(NaiveHash.InPassing(model, previous, model.Compacted));
     }
 
-    private static void Check(StoreHarness world, NaiveStore model, long revision, List<KeyValueHash> cached)
+    private static void Check(StoreHarness harness, NaiveStore model, long revision, List<KeyValueHash> cached)
     {
-        KvError error = world.Store.HashKv(revision, out KeyValueHash actual);
+        KvError error = harness.Store.HashKv(revision, out KeyValueHash actual);
         KeyValueHash? inPassing = cached
             .TakeLast(CachedMax)
             .Where(hash => hash.Revision == revision)

@@ -14,10 +14,10 @@ public sealed class StoreHistoryTests
     {
         var random = new Random(seed);
         using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
-        using var world = new StoreHarness(disk);
+        using var harness = new StoreHarness(disk);
         var model = new NaiveStore();
         var published = new Publications();
-        world.Store.Changes = published;
+        harness.Store.Changes = published;
         var requests = new RandomRequests(random, keys: 10);
 
         for (int step = 0; step < 60; step++)
@@ -25,20 +25,20 @@ public sealed class StoreHistoryTests
             IMessage request = requests.Next(model.Current, model.Compacted);
             if (request is Etcdserverpb.CompactionRequest)
                 continue;
-            world.Apply(request, isAwaited: random.Next(2) == 0);
+            harness.Apply(request, isAwaited: random.Next(2) == 0);
             model.Apply(request);
             if (random.Next(10) == 0)
-                world.Settle();
+                harness.Settle();
         }
 
         string[] expected = [.. model.Rows.Select(Describe)];
         Assert.Equal(expected, published.All);
         Assert.Equal(model.Rows.Select(row => row.Main).Distinct(), published.Revisions);
-        Assert.Equal(expected, ReadAll(world, random));
+        Assert.Equal(expected, ReadAll(harness, random));
         foreach (NaiveStore.Row row in model.Rows)
         {
             var before = model.Get(row.Key, row.Main - 1)?.ToByteString();
-            bool isThere = world.Store.TryGetAt(row.Key.Span, row.Main - 1, out ReadOnlyMemory<byte> keyValue);
+            bool isThere = harness.Store.TryGetAt(row.Key.Span, row.Main - 1, out ReadOnlyMemory<byte> keyValue);
             Assert.Equal(before, isThere ? ByteString.CopyFrom(keyValue.Span) : null);
         }
     }
@@ -46,43 +46,43 @@ public sealed class StoreHistoryTests
     [Fact]
     public void History_is_read_in_bounded_batches_of_whole_revisions()
     {
-        using var world = new StoreHarness();
-        world.Apply(Some.Txn(["+a", "+b", "+c"])); // revision 2
-        world.Put("d"); // revision 3
-        world.Put("e", new string('x', 1000)); // revision 4
-        world.Put("f"); // revision 5
+        using var harness = new StoreHarness();
+        harness.Apply(Some.Txn(["+a", "+b", "+c"])); // revision 2
+        harness.Put("d"); // revision 3
+        harness.Put("e", new string('x', 1000)); // revision 4
+        harness.Put("f"); // revision 5
 
-        Assert.Equal((3, 3), Read(world, 2, revisionsMax: 1, bytesMax: 1 << 20));
-        Assert.Equal((4, 4), Read(world, 2, revisionsMax: 2, bytesMax: 1 << 20));
-        Assert.Equal((5, 2), Read(world, 3, revisionsMax: 10, bytesMax: 900));
-        Assert.Equal((6, 6), Read(world, 2, revisionsMax: 10, bytesMax: 1 << 20));
-        Assert.Equal((6, 1), Read(world, 5, revisionsMax: 1, bytesMax: 1));
+        Assert.Equal((3, 3), Read(harness, 2, revisionsMax: 1, bytesMax: 1 << 20));
+        Assert.Equal((4, 4), Read(harness, 2, revisionsMax: 2, bytesMax: 1 << 20));
+        Assert.Equal((5, 2), Read(harness, 3, revisionsMax: 10, bytesMax: 900));
+        Assert.Equal((6, 6), Read(harness, 2, revisionsMax: 10, bytesMax: 1 << 20));
+        Assert.Equal((6, 1), Read(harness, 5, revisionsMax: 1, bytesMax: 1));
     }
 
     [Fact]
     public void History_skips_unwatched_keys()
     {
-        using var world = new StoreHarness();
-        world.Put("a");
-        world.Put("b");
+        using var harness = new StoreHarness();
+        harness.Put("a");
+        harness.Put("b");
         var sink = new Collector(key => key.SequenceEqual("b"u8));
-        Assert.Equal(4, world.Store.ReadChanges(2, 10, 1000, sink));
+        Assert.Equal(4, harness.Store.ReadChanges(2, 10, 1000, sink));
         Assert.Equal(3, Assert.Single(sink.Changes).Revision.Main);
     }
 
-    private static (long Next, int Count) Read(StoreHarness world, long from, int revisionsMax, int bytesMax)
+    private static (long Next, int Count) Read(StoreHarness harness, long from, int revisionsMax, int bytesMax)
     {
         var sink = new Collector(_ => true);
-        long next = world.Store.ReadChanges(from, revisionsMax, bytesMax, sink);
+        long next = harness.Store.ReadChanges(from, revisionsMax, bytesMax, sink);
         return (next, sink.Changes.Count);
     }
 
-    private static IEnumerable<string> ReadAll(StoreHarness world, Random random)
+    private static IEnumerable<string> ReadAll(StoreHarness harness, Random random)
     {
         var sink = new Collector(_ => true);
         long next = 2;
-        while (next <= world.Store.CurrentRevision)
-            next = world.Store.ReadChanges(next, random.Next(1, 10), random.Next(1, 10_000), sink);
+        while (next <= harness.Store.CurrentRevision)
+            next = harness.Store.ReadChanges(next, random.Next(1, 10), random.Next(1, 10_000), sink);
         return sink.Changes.Select(Describe);
     }
 

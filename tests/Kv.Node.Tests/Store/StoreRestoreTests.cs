@@ -24,39 +24,39 @@ public sealed class StoreRestoreTests
     {
         var random = new Random(seed);
         using SimulatedDisk disk = StoreHarness.MakeDisk(seed);
-        using var world = new StoreHarness(disk);
-        Write(world, random, 60, "old");
-        world.Settle();
+        using var harness = new StoreHarness(disk);
+        Write(harness, random, 60, "old");
+        harness.Settle();
         MakeOther(disk, random, seed, out long revision, out KeyValueHash hash, out long compacted);
 
         // Leave the old store with queued batches and a compaction at a random stage.
         int committed = 0;
-        Write(world, random, 40, "older");
-        world.Apply(new CompactionRequest { Revision = random.NextInt64(10, world.Store.CurrentRevision) });
+        Write(harness, random, 40, "older");
+        harness.Apply(new CompactionRequest { Revision = random.NextInt64(10, harness.Store.CurrentRevision) });
         for (int step = random.Next(30); step > 0; step--)
-            Work(world, random);
-        world.Backend.ForceCommit(() => committed++);
+            Work(harness, random);
+        harness.Backend.ForceCommit(() => committed++);
         for (int step = random.Next(5); step > 0; step--)
-            Work(world, random);
+            Work(harness, random);
 
-        world.Store.Restore(world.Backend.OpenOther(disk, OtherPath));
-        Assert.Equal(revision, world.Store.CurrentRevision);
-        Assert.Equal(compacted, world.Store.CompactRevision);
-        Assert.Equal(1000UL, world.Backend.ConsistentIndex);
-        AssertHash(world, hash);
-        world.Settle();
+        harness.Store.Restore(harness.Backend.OpenOther(disk, OtherPath));
+        Assert.Equal(revision, harness.Store.CurrentRevision);
+        Assert.Equal(compacted, harness.Store.CompactRevision);
+        Assert.Equal(1000UL, harness.Backend.ConsistentIndex);
+        AssertHash(harness, hash);
+        harness.Settle();
         Assert.Equal(1, committed);
-        AssertHash(world, hash);
+        AssertHash(harness, hash);
 
         // The new store must work normally.
-        world.Restart(OtherPath);
-        AssertHash(world, hash);
-        world.Put("new", "x");
-        Assert.Equal(revision + 1, world.Store.CurrentRevision);
-        world.Apply(new CompactionRequest { Revision = revision + 1 });
-        world.Settle();
-        Assert.True(world.Store.IsCompactionIdle);
-        Assert.Equal(1, world.Backend.OpenReadCount);
+        harness.Restart(OtherPath);
+        AssertHash(harness, hash);
+        harness.Put("new", "x");
+        Assert.Equal(revision + 1, harness.Store.CurrentRevision);
+        harness.Apply(new CompactionRequest { Revision = revision + 1 });
+        harness.Settle();
+        Assert.True(harness.Store.IsCompactionIdle);
+        Assert.Equal(1, harness.Backend.OpenReadCount);
     }
 
     /// <summary>Each value identifies the store it belongs to. No read, however slow, may see a mix of old and new
@@ -105,27 +105,27 @@ public sealed class StoreRestoreTests
     public void A_read_view_of_the_old_store_is_unchanged_by_a_restore()
     {
         using SimulatedDisk disk = StoreHarness.MakeDisk(1);
-        using var world = new StoreHarness(disk);
+        using var harness = new StoreHarness(disk);
         for (int number = 0; number < 7; number++)
-            world.Put($"key_{number}");
-        Write(world, new Random(1), 60, "old");
-        world.Apply(new CompactionRequest { Revision = 40 });
-        world.Settle();
+            harness.Put($"key_{number}");
+        Write(harness, new Random(1), 60, "old");
+        harness.Apply(new CompactionRequest { Revision = 40 });
+        harness.Settle();
         MakeOther(disk, new Random(2), 2, out _, out _, out _);
-        var space = new KeySpace(world.Backend);
-        StoreView view = world.Backend.Hold();
-        space.Take(StoreRestore.Run(world.Backend, view, world.Leases));
+        var space = new KeySpace(harness.Backend);
+        StoreView view = harness.Backend.Hold();
+        space.Take(StoreRestore.Run(harness.Backend, view, harness.Leases));
         Backend.Release(view);
 
         ReadPoint point = space.BeginRead();
         string before = Picture(space, point);
-        OpenedStore next = world.Backend.OpenOther(disk, OtherPath);
-        StoreView old = space.Replace(next, StoreRestore.Run(next, next.View, world.Leases));
-        world.Backend.CloseReplaced(old);
-        world.CommitLane.RunOne();
+        OpenedStore next = harness.Backend.OpenOther(disk, OtherPath);
+        StoreView old = space.Replace(next, StoreRestore.Run(next, next.View, harness.Leases));
+        harness.Backend.CloseReplaced(old);
+        harness.CommitLane.RunOne();
         Assert.Equal(before, Picture(space, point));
         KeySpace.EndRead(point);
-        Assert.Equal(1, world.Backend.OpenReadCount);
+        Assert.Equal(1, harness.Backend.OpenReadCount);
 
         ReadPoint after = space.BeginRead();
         Assert.NotEqual(before, Picture(space, after));
@@ -136,13 +136,13 @@ public sealed class StoreRestoreTests
     public void A_page_file_that_was_replaced_is_closed_when_its_last_reader_is_done()
     {
         using SimulatedDisk disk = StoreHarness.MakeDisk(1);
-        using var world = new StoreHarness(disk);
-        world.Put("a", "old");
-        world.Settle();
+        using var harness = new StoreHarness(disk);
+        harness.Put("a", "old");
+        harness.Settle();
         MakeOther(disk, new Random(1), 1, out _, out _, out _);
-        ReadTransaction reader = world.Backend.BeginRead();
-        world.Store.Restore(world.Backend.OpenOther(disk, OtherPath));
-        world.Settle();
+        ReadTransaction reader = harness.Backend.BeginRead();
+        harness.Store.Restore(harness.Backend.OpenOther(disk, OtherPath));
+        harness.Settle();
 
         using (IFile old = disk.Open(StoreHarness.Path, FileAccessMode.ReadWrite))
             Assert.False(old.TryLock());
@@ -193,35 +193,35 @@ public sealed class StoreRestoreTests
         Pages = new PageFileOptions { GrowBytes = 1 << 16, ReservedBytes = 1 << 24 },
     };
 
-    private static void AssertHash(StoreHarness world, KeyValueHash expected)
+    private static void AssertHash(StoreHarness harness, KeyValueHash expected)
     {
-        Assert.Equal(KvError.None, world.Store.HashKv(expected.Revision, out KeyValueHash hash));
+        Assert.Equal(KvError.None, harness.Store.HashKv(expected.Revision, out KeyValueHash hash));
         Assert.Equal(expected, hash);
     }
 
-    private static void Write(StoreHarness world, Random random, int count, string value)
+    private static void Write(StoreHarness harness, Random random, int count, string value)
     {
         for (int entry = 0; entry < count; entry++)
         {
             if (random.Next(5) == 0)
-                world.Apply(Some.Delete($"key{random.Next(20)}"));
+                harness.Apply(Some.Delete($"key{random.Next(20)}"));
             else
-                world.Put($"key{random.Next(20)}", $"{value}{entry}");
+                harness.Put($"key{random.Next(20)}", $"{value}{entry}");
         }
     }
 
-    private static void Work(StoreHarness world, Random random)
+    private static void Work(StoreHarness harness, Random random)
     {
         switch (random.Next(3))
         {
             case 0:
-                world.Tick();
+                harness.Tick();
                 break;
             case 1:
-                world.CommitLane.RunOne();
+                harness.CommitLane.RunOne();
                 break;
             default:
-                world.CompactionLane.RunOne();
+                harness.CompactionLane.RunOne();
                 break;
         }
     }
@@ -291,14 +291,14 @@ public sealed class StoreRestoreTests
     {
         private readonly MvccStore _store;
         private readonly Random _random;
-        private readonly CancellationToken _stop;
+        private readonly CancellationToken _cancellationToken;
         private readonly Thread _thread;
 
-        public Reader(MvccStore store, int seed, CancellationToken stop)
+        public Reader(MvccStore store, int seed, CancellationToken cancellationToken)
         {
             _store = store;
             _random = new Random(seed);
-            _stop = stop;
+            _cancellationToken = cancellationToken;
             _thread = new Thread(Run) { IsBackground = true };
             _thread.Start();
         }
@@ -314,7 +314,7 @@ public sealed class StoreRestoreTests
         {
             try
             {
-                while (!_stop.IsCancellationRequested)
+                while (!_cancellationToken.IsCancellationRequested)
                     Read();
             }
             catch (Exception fault)
@@ -353,10 +353,10 @@ public sealed class StoreRestoreTests
             request.SortOrder = RangeRequest.Types.SortOrder.Descend;
             using RangeReply reply = _store.Range(request.ToByteArray(), StoreHarness.Header);
             Assert.Equal(KvError.None, reply.Error);
-            RangeResponse found = RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 4000));
-            Assert.Equal(found.Count, found.Kvs.Count);
-            Assert.Single(found.Kvs.Select(row => row.Value).Distinct());
-            Assert.Equal(Math.Min(600, ExpectedCount(found.Kvs[0].Value.ToStringUtf8())), found.Count);
+            RangeResponse response = RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 4000));
+            Assert.Equal(response.Count, response.Kvs.Count);
+            Assert.Single(response.Kvs.Select(row => row.Value).Distinct());
+            Assert.Equal(Math.Min(600, ExpectedCount(response.Kvs[0].Value.ToStringUtf8())), response.Count);
         }
 
         private void ReadOne()

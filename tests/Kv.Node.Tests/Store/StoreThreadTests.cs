@@ -101,15 +101,15 @@ public sealed class StoreThreadTests
     {
         private readonly MvccStore _store;
         private readonly Random _random;
-        private readonly CancellationToken _stop;
+        private readonly CancellationToken _cancellationToken;
         private readonly Thread _thread;
         private readonly Dictionary<long, string> _seen = [];
 
-        public Reader(MvccStore store, int seed, CancellationToken stop)
+        public Reader(MvccStore store, int seed, CancellationToken cancellationToken)
         {
             _store = store;
             _random = new Random(seed);
-            _stop = stop;
+            _cancellationToken = cancellationToken;
             _thread = new Thread(Run) { IsBackground = true };
             _thread.Start();
         }
@@ -125,7 +125,7 @@ public sealed class StoreThreadTests
         {
             try
             {
-                while (!_stop.IsCancellationRequested)
+                while (!_cancellationToken.IsCancellationRequested)
                     Read();
             }
             catch (Exception fault)
@@ -145,32 +145,32 @@ public sealed class StoreThreadTests
                 return;
 
             Assert.Equal(KvError.None, reply.Error);
-            RangeResponse found = RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 1000));
-            Assert.InRange(found.Header.Revision, Math.Max(asked, current), long.MaxValue);
-            Check(found, asked == 0 ? found.Header.Revision : asked);
-            if (found.Kvs.Count > 0)
-                CheckOne(found.Kvs[_random.Next(found.Kvs.Count)], asked == 0 ? found.Header.Revision : asked);
+            RangeResponse response = RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 1000));
+            Assert.InRange(response.Header.Revision, Math.Max(asked, current), long.MaxValue);
+            Check(response, asked == 0 ? response.Header.Revision : asked);
+            if (response.Kvs.Count > 0)
+                CheckOne(response.Kvs[_random.Next(response.Kvs.Count)], asked == 0 ? response.Header.Revision : asked);
             ReadCount++;
         }
 
-        private void Check(RangeResponse found, long at)
+        private void Check(RangeResponse response, long at)
         {
-            Assert.Equal(found.Kvs.Count, found.Count);
-            if (found.Count == 0)
+            Assert.Equal(response.Kvs.Count, response.Count);
+            if (response.Count == 0)
             {
                 Assert.Equal(1, at); // the key "revision" exists at all later revisions
                 return;
             }
 
-            KeyValue last = found.Kvs[^1];
+            KeyValue last = response.Kvs[^1];
             Assert.Equal("revision", last.Key.ToStringUtf8());
             Assert.Equal($"{at}", last.Value.ToStringUtf8());
-            foreach (KeyValue keyValue in found.Kvs)
+            foreach (KeyValue keyValue in response.Kvs)
                 Assert.Equal($"{keyValue.ModRevision}", keyValue.Value.ToStringUtf8().Split(' ')[0]);
 
             // The same revision must look the same whenever it is read.
             string content = string.Join(
-                ',', found.Kvs.Select(keyValue => $"{keyValue.Key.ToStringUtf8()}={keyValue.ModRevision}"));
+                ',', response.Kvs.Select(keyValue => $"{keyValue.Key.ToStringUtf8()}={keyValue.ModRevision}"));
             if (!_seen.TryAdd(at, content))
                 Assert.Equal(_seen[at], content);
         }

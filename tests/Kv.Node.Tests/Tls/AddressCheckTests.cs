@@ -99,10 +99,10 @@ public sealed class AddressCheckTests
         /// <summary>The names that resolve to the pod.</summary>
         public string[] Resolved { get; set; } = [];
 
-        public Task<IPAddress[]> AddressesOfAsync(string name, CancellationToken cancelled) =>
+        public Task<IPAddress[]> AddressesOfAsync(string name, CancellationToken cancellationToken) =>
             Task.FromResult<IPAddress[]>(Resolved.Contains(name) ? [Pod] : []);
 
-        public IAsyncEnumerable<string> NamesOfAsync(IPAddress address, CancellationToken cancelled) =>
+        public IAsyncEnumerable<string> NamesOfAsync(IPAddress address, CancellationToken cancellationToken) =>
             Names.ToAsyncEnumerable();
     }
 }

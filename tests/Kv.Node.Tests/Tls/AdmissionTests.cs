@@ -115,8 +115,8 @@ public sealed class AdmissionTests
     public async Task A_rejected_certificate_is_logged_with_its_details()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(SecuredServer.DemandsClients);
-        var wishes = new TestCertificateOptions { Hosts = ["a.example.com", "10.0.0.1"] };
-        await RefusesAsync(server, new TestAuthority().Issue("alice", wishes), "unknown authority");
+        var options = new TestCertificateOptions { Hosts = ["a.example.com", "10.0.0.1"] };
+        await RefusesAsync(server, new TestAuthority().Issue("alice", options), "unknown authority");
 
         string line = server.Log.Lines[^1];
         Assert.StartsWith("Warning: rejected connection on client endpoint remoteAddr=127.0.0.1:", line);
@@ -169,8 +169,8 @@ public sealed class AdmissionTests
         var refused = await Assert.ThrowsAsync<RpcException>(() => server.EchoAsync("hello", client));
 
         Assert.Equal(StatusCode.Unavailable, refused.StatusCode);
-        string told = string.Join('\n', server.Log.Lines.Skip(before));
-        Assert.Contains("rejected connection", told);
-        Assert.Contains(reason ?? "", told);
+        string reported = string.Join('\n', server.Log.Lines.Skip(before));
+        Assert.Contains("rejected connection", reported);
+        Assert.Contains(reason ?? "", reported);
     }
 }

@@ -73,9 +73,10 @@ public sealed class CertificateNamesTests
     [InlineData(".", false)]
     public void Hosts_are_matched_against_the_SANs(string host, bool expected)
     {
-        var wishes = new TestCertificateOptions { Hosts = ["a.example.com", "*.wild.example.com", "127.0.0.1", "::1"] };
+        var options =
+            new TestCertificateOptions { Hosts = ["a.example.com", "*.wild.example.com", "127.0.0.1", "::1"] };
 
-        Assert.Equal(expected, CertificateNames.MatchesHost(Authority.Issue("alice", wishes).Certificate, host));
+        Assert.Equal(expected, CertificateNames.MatchesHost(Authority.Issue("alice", options).Certificate, host));
     }
 
     [Fact]

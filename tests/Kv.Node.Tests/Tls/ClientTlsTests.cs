@@ -15,7 +15,7 @@ namespace Kv.Node.Tests.Tls;
 /// <summary>Tests how nodes and clients verify a server's certificate.</summary>
 public sealed class ClientTlsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private static readonly string[] Peers =
         ["--peer-client-cert-auth", "--peer-trusted-ca-file", "ca.crt", "--peer-skip-client-san-verification"];
@@ -116,7 +116,7 @@ public sealed class ClientTlsTests
     {
         await using SecuredServer server =
             await SecuredServer.StartAsync([.. Peers, "--peer-cert-allowed-cn", "server,next"], options: Welcomes);
-        SocketsHttpHandler sockets = PeerHttp.CreateSockets(Patience, server.Tls.CallPeer);
+        SocketsHttpHandler sockets = PeerHttp.CreateSockets(WaitTimeout, server.Tls.CallPeer);
         sockets.PooledConnectionLifetime = TimeSpan.Zero;
         using var http = new HttpClient(sockets);
         Assert.Equal("welcome", await http.GetStringAsync(server.Notes.Address));
@@ -145,7 +145,7 @@ public sealed class ClientTlsTests
         await stream.AuthenticateAsClientAsync(calls.OptionsFor(host));
         await stream.WriteAsync("GET / HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray());
         byte[] first = new byte[4];
-        await stream.ReadExactlyAsync(first).AsTask().WaitAsync(Patience);
+        await stream.ReadExactlyAsync(first).AsTask().WaitAsync(WaitTimeout);
         Assert.Equal("HTTP"u8.ToArray(), first);
         return stream.SslProtocol;
     }

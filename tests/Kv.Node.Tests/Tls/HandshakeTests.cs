@@ -8,7 +8,7 @@ namespace Kv.Node.Tests.Tls;
 /// resources indefinitely.</summary>
 public sealed class HandshakeTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Theory]
     [InlineData("")]
@@ -50,7 +50,7 @@ public sealed class HandshakeTests
         byte[] buffer = new byte[256];
         try
         {
-            while (await client.GetStream().ReadAsync(buffer).AsTask().WaitAsync(Patience) > 0)
+            while (await client.GetStream().ReadAsync(buffer).AsTask().WaitAsync(WaitTimeout) > 0)
             {
                 // Ignore any data sent before the connection closes.
             }

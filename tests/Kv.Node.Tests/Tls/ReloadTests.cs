@@ -15,14 +15,14 @@ public sealed class ReloadTests
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
         using ClientChannel channel = server.Channel();
-        using AsyncDuplexStreamingCall<Note, Note> talk = new Notes.NotesClient(channel).Talk();
-        await EchoesAsync(talk, 1);
+        using AsyncDuplexStreamingCall<Note, Note> call = new Notes.NotesClient(channel).Talk();
+        await EchoesAsync(call, 1);
         Assert.Equal("CN=server", await server.ShownAsync());
 
         Issue(server, "new");
         server.LetTimePass();
         Assert.Equal("CN=new", await server.ShownAsync());
-        await EchoesAsync(talk, 2);
+        await EchoesAsync(call, 2);
         Assert.Single(server.Log.Lines, line => line.Contains("reloaded changed certificate files", default));
     }
 
@@ -142,10 +142,10 @@ public sealed class ReloadTests
     private static int Complaints(SecuredServer server) =>
         server.Log.Lines.Count(line => line.StartsWith(Complaint, StringComparison.Ordinal));
 
-    private static async Task EchoesAsync(AsyncDuplexStreamingCall<Note, Note> talk, long number)
+    private static async Task EchoesAsync(AsyncDuplexStreamingCall<Note, Note> call, long number)
     {
-        await talk.RequestStream.WriteAsync(new Note { Number = number });
-        Assert.True(await talk.ResponseStream.MoveNext());
-        Assert.Equal(number, talk.ResponseStream.Current.Number);
+        await call.RequestStream.WriteAsync(new Note { Number = number });
+        Assert.True(await call.ResponseStream.MoveNext());
+        Assert.Equal(number, call.ResponseStream.Current.Number);
     }
 }

@@ -13,7 +13,7 @@ namespace Kv.Node.Tests.Tls;
 [Collection(nameof(AllocationTests))] // one test measures process memory
 public sealed class SecuredPortTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private static readonly GrpcServerOptions TellsProtocol = new()
     {
@@ -45,7 +45,7 @@ public sealed class SecuredPortTests
         {
             await http1.WriteAsync("GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"u8.ToArray());
             using var reader = new StreamReader(http1, Encoding.ASCII);
-            string answer = await reader.ReadToEndAsync().WaitAsync(Patience);
+            string answer = await reader.ReadToEndAsync().WaitAsync(WaitTimeout);
             Assert.StartsWith("HTTP/1.1 200 OK", answer, StringComparison.Ordinal);
             Assert.EndsWith("HTTP/1.1 True", answer, StringComparison.Ordinal);
         }
@@ -55,7 +55,7 @@ public sealed class SecuredPortTests
             await http2.WriteAsync(new[] { each });
         await http2.WriteAsync(RawHttp2.Frame(RawHttp2.Settings, 0, 0, []));
         byte[] header = new byte[RawHttp2.FrameHeaderBytes];
-        await http2.ReadExactlyAsync(header).AsTask().WaitAsync(Patience);
+        await http2.ReadExactlyAsync(header).AsTask().WaitAsync(WaitTimeout);
         Assert.Equal(RawHttp2.Settings, header[3]);
     }
 
@@ -161,7 +161,7 @@ public sealed class SecuredPortTests
         long grown = GC.GetTotalMemory(forceFullCollection: true) - before;
         Assert.InRange(grown, long.MinValue, GrowthMaxBytes);
         Assert.Equal("alice", await server.EchoAsync("who", server.Authority.Issue("alice")));
-        await server.Notes.Server.StopAsync(Patience).WaitAsync(Patience);
+        await server.Notes.Server.StopAsync(WaitTimeout).WaitAsync(WaitTimeout);
     }
 
     [Fact]
@@ -172,7 +172,7 @@ public sealed class SecuredPortTests
         socket.Send((await HelloAsync())[..20]);
         await server.EchoAsync("well");
 
-        await server.Notes.Server.StopAsync(Patience).WaitAsync(Patience);
+        await server.Notes.Server.StopAsync(WaitTimeout).WaitAsync(WaitTimeout);
         await DropsAsync(socket);
     }
 
@@ -220,7 +220,7 @@ public sealed class SecuredPortTests
         byte[] buffer = new byte[4096];
         try
         {
-            while (await socket.ReceiveAsync(buffer).WaitAsync(Patience) > 0)
+            while (await socket.ReceiveAsync(buffer).WaitAsync(WaitTimeout) > 0)
             {
                 // Discard the server's response, alert or handshake messages.
             }

@@ -136,13 +136,13 @@ public sealed class TrustAnchorsTests
     [InlineData(true, true, false)]
     public void Only_an_authority_can_issue(bool isAuthority, bool hasConstraints, bool maySign)
     {
-        var wishes = new TestCertificateOptions
+        var options = new TestCertificateOptions
         {
             IsAuthority = isAuthority,
             HasConstraints = hasConstraints,
             MaySign = maySign,
         };
-        var client = new TestAuthority("client", wishes, Root);
+        var client = new TestAuthority("client", options, Root);
 
         Assert.NotNull(Judge(client.Issue("leaf"), [Root], sent: [client]));
         Assert.Null(Judge(client.Certificate, [Root.Certificate], []));

@@ -102,8 +102,8 @@ public sealed class JwtKeyTests
         string[] lines = Encoding.ASCII.GetString(TestJwtKeys.RsaPrivate).Split('\n');
         byte[] damaged = Encoding.ASCII.GetBytes(string.Join('\n', lines.Where((_, index) => index != 3)));
         JwtKeyException thrown = Assert.Throws<JwtKeyException>(() => Open("RS256", null, damaged));
-        string told = thrown.ToString();
-        Assert.DoesNotContain(lines, line => line.Length > 20 && told.Contains(line, StringComparison.Ordinal));
+        string reported = thrown.ToString();
+        Assert.DoesNotContain(lines, line => line.Length > 20 && reported.Contains(line, StringComparison.Ordinal));
     }
 
     private static void Refuses(string message, string algorithm, byte[]? publicKey, byte[]? privateKey)

@@ -47,13 +47,14 @@ public sealed class FixtureLogTests
     {
         using TempDirectory unpacked = Fixture.Unpack($"{version}-clean");
         using JsonDocument expected = Fixture.Json($"{version}-expected");
-        JsonElement told = expected.RootElement.GetProperty("variants").GetProperty("clean").GetProperty("before_stop");
+        JsonElement reported =
+            expected.RootElement.GetProperty("variants").GetProperty("clean").GetProperty("before_stop");
 
         LogSummary summary = LogReader.Summarize(Disk, WalOf(unpacked));
-        Assert.Equal(told.GetProperty("member_id").GetProperty("dec").GetUInt64(), summary.Metadata.NodeId);
-        Assert.Equal(told.GetProperty("cluster_id").GetProperty("dec").GetUInt64(), summary.Metadata.ClusterId);
-        Assert.Equal(told.GetProperty("raft_term").GetUInt64(), summary.State.Term);
-        Assert.InRange(summary.LastIndex, told.GetProperty("raft_index").GetUInt64(), ulong.MaxValue);
+        Assert.Equal(reported.GetProperty("member_id").GetProperty("dec").GetUInt64(), summary.Metadata.NodeId);
+        Assert.Equal(reported.GetProperty("cluster_id").GetProperty("dec").GetUInt64(), summary.Metadata.ClusterId);
+        Assert.Equal(reported.GetProperty("raft_term").GetUInt64(), summary.State.Term);
+        Assert.InRange(summary.LastIndex, reported.GetProperty("raft_index").GetUInt64(), ulong.MaxValue);
     }
 
     [Fact]

@@ -27,12 +27,12 @@ public sealed class LogCheckTests
     [InlineData("3.5.30-damaged-wal-flip-entry", true, "0000000000000000-0000000000000000.wal at offset 111848")]
     [InlineData("3.5.30-damaged-wal-zero-middle-sector", true, "at offset 113616: checksum")]
     [InlineData("3.5.30-damaged-wal-torn-tail", false, "at offset 123104: a crash left the last write incomplete")]
-    public void Damage_is_reported_with_its_location(string archive, bool isDamage, string told)
+    public void Damage_is_reported_with_its_location(string archive, bool isDamage, string reported)
     {
         using TempDirectory unpacked = Fixture.Unpack(archive);
         LogFinding finding = Assert.Single(LogCheck.Run(Disk, unpacked["m1.etcd/member/wal"], out LogSummary? summary));
         Assert.Equal(isDamage, finding.IsDamage);
-        Assert.Contains(told, finding.ToString(), StringComparison.Ordinal);
+        Assert.Contains(reported, finding.ToString(), StringComparison.Ordinal);
         Assert.Equal(isDamage, summary is null);
     }
 

@@ -98,28 +98,28 @@ internal sealed class CheckedStream(WatchHub hub, MemoryStore store, WatchLimits
             return;
         }
 
-        CheckedWatcher told = _watchers.Single(watcher => watcher.Id == response.WatchId);
+        CheckedWatcher target = _watchers.Single(watcher => watcher.Id == response.WatchId);
         if (response.CompactRevision != 0)
         {
             Lost++;
-            told.OnLost(response);
-            if (told.Request.WithPrevious)
+            target.OnLost(response);
+            if (target.Request.WithPrevious)
                 Stream.Cancel(response.WatchId); // cancel about half; the rest block progress responses
         }
         else if (response.Canceled)
         {
-            told.Id = null;
-            told.IsOver = true;
+            target.Id = null;
+            target.IsOver = true;
         }
         else if (response.Events.Count == 0)
         {
             ProgressHeard++;
-            Assert.True(told.Request.ProgressNotify);
-            told.OnProgress(response.Header.Revision);
+            Assert.True(target.Request.ProgressNotify);
+            target.OnProgress(response.Header.Revision);
         }
         else
         {
-            told.OnEvents(response);
+            target.OnEvents(response);
             Told += response.Events.Count;
         }
     }

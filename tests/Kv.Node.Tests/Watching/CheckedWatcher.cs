@@ -43,10 +43,10 @@ internal sealed class CheckedWatcher(WatchCreate request, MemoryStore store, Wat
         Assert.False(IsOver);
         Assert.True(response.CalculateSize() < limits.FragmentBytes
             || !Request.Fragment || response.Events.Count == 1 || !response.Fragment);
-        foreach (Event told in response.Events)
+        foreach (Event change in response.Events)
         {
             Change expected = Expected(_next, _subNext).First();
-            CheckEvent(expected, told);
+            CheckEvent(expected, change);
             (_next, _subNext) = (expected.Revision.Main, (int)expected.Revision.Sub + 1);
         }
 
@@ -90,18 +90,18 @@ internal sealed class CheckedWatcher(WatchCreate request, MemoryStore store, Wat
         && MemoryStore.IsIn(MemoryStore.Text(change.Key.Span), _key, _end)
         && !Request.Filters.HasFlag(change.IsDelete ? WatchFilters.NoDelete : WatchFilters.NoPut));
 
-    private void CheckEvent(Change expected, Event told)
+    private void CheckEvent(Change expected, Event watchEvent)
     {
         KeyValue keyValue = KeyValue.Parser.ParseFrom(expected.KeyValue.Span);
-        Assert.Equal(keyValue, told.Kv);
-        Assert.Equal(expected.IsDelete ? Event.Types.EventType.Delete : Event.Types.EventType.Put, told.Type);
+        Assert.Equal(keyValue, watchEvent.Kv);
+        Assert.Equal(expected.IsDelete ? Event.Types.EventType.Delete : Event.Types.EventType.Put, watchEvent.Type);
 
         Change previous = store.Changes.LastOrDefault(change =>
             change.Revision.Main < expected.Revision.Main && change.Key.Span.SequenceEqual(expected.Key.Span));
         bool hadPrevious = previous.Revision.Main != 0 && !previous.IsDelete;
         if (!Request.WithPrevious || !hadPrevious)
-            Assert.Null(told.PrevKv);
-        else if (told.PrevKv is not null || store.CompactRevision < expected.Revision.Main)
-            Assert.Equal(KeyValue.Parser.ParseFrom(previous.KeyValue.Span), told.PrevKv);
+            Assert.Null(watchEvent.PrevKv);
+        else if (watchEvent.PrevKv is not null || store.CompactRevision < expected.Revision.Main)
+            Assert.Equal(KeyValue.Parser.ParseFrom(previous.KeyValue.Span), watchEvent.PrevKv);
     }
 }

@@ -11,10 +11,10 @@ public sealed class LargeRevisionTests : IDisposable
 {
     private static readonly WatchCreate All = new(WatchRange.Of("key"u8, "kez"u8));
 
-    private readonly StoreHarness _world = new();
+    private readonly StoreHarness _harness = new();
     private readonly QueueLane _lane = new();
 
-    public void Dispose() => _world.Dispose();
+    public void Dispose() => _harness.Dispose();
 
     [Theory]
     [InlineData(false, false, WatchFilters.None)]
@@ -22,9 +22,9 @@ public sealed class LargeRevisionTests : IDisposable
     [InlineData(true, true, WatchFilters.None)]
     public void A_streamed_revision_arrives_as_a_buffered_one_does(bool previous, bool fragment, WatchFilters filters)
     {
-        _world.Apply(Some.Txn(Some.Puts(5000)));
-        _world.Settle();
-        _world.Apply(Some.Txn(["+key0", "+other", "-key1 kez"]));
+        _harness.Apply(Some.Txn(Some.Puts(5000)));
+        _harness.Settle();
+        _harness.Apply(Some.Txn(["+key0", "+other", "-key1 kez"]));
         WatchCreate request = All with { WithPrevious = previous, Fragment = fragment, Filters = filters };
         var limits = new WatchLimits { FragmentBytes = 100_000, CatchUpRevisionsMax = 1, ResponseRevisionsMax = 1 };
 
@@ -40,12 +40,12 @@ public sealed class LargeRevisionTests : IDisposable
     [InlineData(20_000)] // read from history
     public void A_large_deletion_is_not_buffered_and_stays_in_order(int keys)
     {
-        _world.Apply(Some.Txn(Some.Puts(keys)));
+        _harness.Apply(Some.Txn(Some.Puts(keys)));
         WatchHub hub = Open(WatchLimits.Default);
         WatchClient client = Watch(hub, All);
-        _world.Put("key-before");
-        _world.Apply(Some.Delete("key", "kez"));
-        _world.Put("key-after");
+        _harness.Put("key-before");
+        _harness.Apply(Some.Delete("key", "kez"));
+        _harness.Put("key-after");
         _lane.RunAll();
 
         Assert.InRange(hub.Counters.PendingBytes, 1, 1000);
@@ -59,10 +59,10 @@ public sealed class LargeRevisionTests : IDisposable
     [InlineData(4, true)]
     public void A_compaction_never_leaves_a_revision_incomplete(long revision, bool isBeforeStart)
     {
-        _world.Apply(Some.Txn(Some.Puts(10_000)));
+        _harness.Apply(Some.Txn(Some.Puts(10_000)));
         WatchClient client = Watch(Open(WatchLimits.Default), All with { WithPrevious = true });
-        _world.Apply(Some.Delete("key", "kez"));
-        _world.Put("other");
+        _harness.Apply(Some.Delete("key", "kez"));
+        _harness.Put("other");
         _lane.RunAll();
         if (isBeforeStart)
             Compact(revision);
@@ -90,8 +90,8 @@ public sealed class LargeRevisionTests : IDisposable
     [Fact]
     public void Catching_up_continues_after_two_billion_steps()
     {
-        _world.Put("key");
-        var catchUp = new CatchUp(_world.Store, WatchLimits.Default);
+        _harness.Put("key");
+        var catchUp = new CatchUp(_harness.Store, WatchLimits.Default);
         typeof(CatchUp).GetField("_turn", BindingFlags.Instance | BindingFlags.NonPublic)!
             .SetValue(catchUp, int.MaxValue);
         WatchHub hub = Open(WatchLimits.Default);
@@ -103,14 +103,14 @@ public sealed class LargeRevisionTests : IDisposable
 
     private void Compact(long revision)
     {
-        _world.Apply(new CompactionRequest { Revision = revision });
-        _world.Settle();
+        _harness.Apply(new CompactionRequest { Revision = revision });
+        _harness.Settle();
     }
 
     private WatchHub Open(WatchLimits limits)
     {
-        var hub = new WatchHub(_world.Store, _lane, new WatchIdentity(1, 2, () => 3), limits, new Random(1));
-        _world.Store.Changes = hub;
+        var hub = new WatchHub(_harness.Store, _lane, new WatchIdentity(1, 2, () => 3), limits, new Random(1));
+        _harness.Store.Changes = hub;
         return hub;
     }
 

@@ -6,7 +6,7 @@ namespace Kv.Node.Tests.Watching;
 /// <summary>A store in memory that one thread may change while another reads.</summary>
 internal sealed class LockedHistory(MemoryStore store) : IHistory
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     public long CurrentRevision => Locked(() => store.CurrentRevision);
 
@@ -14,7 +14,7 @@ internal sealed class LockedHistory(MemoryStore store) : IHistory
 
     public void Do(Action change)
     {
-        lock (_gate)
+        lock (_lock)
             change();
     }
 
@@ -25,13 +25,13 @@ internal sealed class LockedHistory(MemoryStore store) : IHistory
 
     public bool TryGetAt(ReadOnlySpan<byte> key, long revision, out ReadOnlyMemory<byte> keyValue)
     {
-        lock (_gate)
+        lock (_lock)
             return store.TryGetAt(key, revision, out keyValue);
     }
 
     private T Locked<T>(Func<T> read)
     {
-        lock (_gate)
+        lock (_lock)
             return read();
     }
 }

@@ -10,10 +10,10 @@ namespace Kv.Node.Tests.Watching;
 /// <summary>Mirrors the in-memory store's changes into a real store, whose lanes run at random times.</summary>
 internal sealed class MirroredStore(int seed) : IHistory, IChangeSink, IDisposable
 {
-    private readonly StoreHarness _world = new(seed);
+    private readonly StoreHarness _harness = new(seed);
     private readonly Random _random = new(seed);
 
-    public MvccStore Store => _world.Store;
+    public MvccStore Store => _harness.Store;
 
     public Action? OnRead { get; set; }
 
@@ -26,7 +26,7 @@ internal sealed class MirroredStore(int seed) : IHistory, IChangeSink, IDisposab
         var txn = new TxnRequest();
         foreach (Change change in changes)
             txn.Success.Add(ToRequest(change));
-        Assert.Equal(KvError.None, _world.Apply(txn).Error);
+        Assert.Equal(KvError.None, _harness.Apply(txn).Error);
         Assert.Equal(revision, Store.CurrentRevision);
         Work();
     }
@@ -35,7 +35,7 @@ internal sealed class MirroredStore(int seed) : IHistory, IChangeSink, IDisposab
 
     public void Compact(long revision)
     {
-        _world.Apply(new CompactionRequest { Revision = revision }); // fails if already compacted
+        _harness.Apply(new CompactionRequest { Revision = revision }); // fails if already compacted
         Work();
     }
 
@@ -50,7 +50,7 @@ internal sealed class MirroredStore(int seed) : IHistory, IChangeSink, IDisposab
     public bool TryGetAt(ReadOnlySpan<byte> key, long revision, out ReadOnlyMemory<byte> keyValue) =>
         Store.TryGetAt(key, revision, out keyValue);
 
-    public void Dispose() => _world.Dispose();
+    public void Dispose() => _harness.Dispose();
 
     private static RequestOp ToRequest(Change change)
     {
@@ -64,10 +64,10 @@ internal sealed class MirroredStore(int seed) : IHistory, IChangeSink, IDisposab
     private void Work()
     {
         if (_random.Next(3) == 0)
-            _world.Tick();
+            _harness.Tick();
         if (_random.Next(3) == 0)
-            _world.CommitLane.RunOne();
+            _harness.CommitLane.RunOne();
         if (_random.Next(3) == 0)
-            _world.CompactionLane.RunOne();
+            _harness.CompactionLane.RunOne();
     }
 }

@@ -52,7 +52,7 @@ public sealed class PendingTotalTests
             client.ReadAll();
             Assert.Equal(
                 Enumerable.Range(2, Revisions),
-                client.Received.SelectMany(response => response.Events).Select(told => (int)told.Kv.ModRevision));
+                client.Received.SelectMany(response => response.Events).Select(change => (int)change.Kv.ModRevision));
         }
     }
 

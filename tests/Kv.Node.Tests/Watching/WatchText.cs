@@ -21,19 +21,19 @@ internal static class WatchText
             line.Append(": ").Append(response.CancelReason);
         if (response.Fragment)
             line.Append(" fragment");
-        foreach (Event told in response.Events)
-            line.Append(' ').Append(Describe(told));
+        foreach (Event change in response.Events)
+            line.Append(' ').Append(Describe(change));
         if (response.Events.Count == 0 && !response.Created && !response.Canceled)
             line.Append(" progress");
         return line.Append('\n').ToString();
     }
 
-    private static string Describe(Event told)
+    private static string Describe(Event change)
     {
-        string was = told.PrevKv is null ? "" : $", was {Value(told.PrevKv)}";
-        return told.Type == Event.Types.EventType.Delete
-            ? $"[{told.Kv.ModRevision} delete {told.Kv.Key.ToStringUtf8()}{was}]"
-            : $"[{told.Kv.ModRevision} put {told.Kv.Key.ToStringUtf8()}={Value(told.Kv)}{was}]";
+        string was = change.PrevKv is null ? "" : $", was {Value(change.PrevKv)}";
+        return change.Type == Event.Types.EventType.Delete
+            ? $"[{change.Kv.ModRevision} delete {change.Kv.Key.ToStringUtf8()}{was}]"
+            : $"[{change.Kv.ModRevision} put {change.Kv.Key.ToStringUtf8()}={Value(change.Kv)}{was}]";
     }
 
     // Long values repeat one letter, and are abbreviated as in "v*100".

@@ -15,7 +15,7 @@ public sealed class WatchThreadTests
     [Fact]
     public async Task Readers_on_threads_of_their_own_miss_nothing()
     {
-        CancellationToken stop = TestContext.Current.CancellationToken;
+        CancellationToken cancellationToken = TestContext.Current.CancellationToken;
         var store = new MemoryStore();
         using var lane = new ThreadLane();
         WatchLimits limits = WatchLimits.Default with { StreamPendingBytesMax = 2000, PublishedChangesMax = 100 };
@@ -24,16 +24,17 @@ public sealed class WatchThreadTests
         store.Sink = hub;
 
         Task<List<long>>[] readers =
-            [.. Enumerable.Range(0, Readers).Select(reader => Task.Run(() => ReadAsync(hub, reader), stop))];
+            [.. Enumerable.Range(0, Readers)
+                .Select(reader => Task.Run(() => ReadAsync(hub, reader), cancellationToken))];
         await Task.Run(() =>
         {
             for (int change = 0; change < Revisions; change++)
                 locked.Do(() => store.Put("k", "v"));
-        }, stop);
+        }, cancellationToken);
 
         foreach (Task<List<long>> reader in readers)
         {
-            List<long> revisions = await reader.WaitAsync(Deadline, stop);
+            List<long> revisions = await reader.WaitAsync(Deadline, cancellationToken);
             Assert.Equal(Enumerable.Range(2, Revisions).Select(revision => (long)revision), revisions);
         }
     }
@@ -54,7 +55,7 @@ public sealed class WatchThreadTests
                 buffer.ResetWrittenCount();
                 output.WriteTo(buffer);
                 WatchResponse response = WatchResponse.Parser.ParseFrom(buffer.WrittenSpan);
-                revisions.AddRange(response.Events.Select(told => told.Kv.ModRevision));
+                revisions.AddRange(response.Events.Select(change => change.Kv.ModRevision));
             }
         }
 

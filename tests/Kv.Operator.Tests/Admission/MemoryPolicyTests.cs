@@ -33,7 +33,7 @@ public sealed class MemoryPolicyTests(ApiServerFixture fixture) : IClassFixture<
         using var folder = new TempDirectory();
         Kubeconfig.Write(folder["config"], fixture.Server.Url, fixture.Server.AuthorityPem, SharedApiServer.AdminToken);
         using var metrics = new RuntimeMetrics();
-        using var client = new KubernetesClient(
+        using var client = new KubernetesApiClient(
             KubernetesClientConfiguration.BuildConfigFromConfigFile(folder["config"]), metrics);
         await Eventually.IsAsync(async () =>
             (await client.ListAsync<V1ResourceQuota>(space)).All(quota => quota.Status.Used is not null));

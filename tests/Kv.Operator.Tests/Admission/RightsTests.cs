@@ -118,9 +118,9 @@ public sealed class RightsTests : IAsyncLifetime
                 Log = _log.Enqueue,
             },
             TestContext.Current.CancellationToken);
-        _sandbox.Server.Parts.Access.OnDecision = (who, question, isAllowed) =>
+        _sandbox.Server.Parts.Access.OnDecision = (identity, question, isAllowed) =>
         {
-            if (who.Name == User && question.Resource.Length > 0)
+            if (identity.Name == User && question.Resource.Length > 0)
                 Hear(question, isAllowed);
         };
         foreach (string file in Directory.EnumerateFiles(Path.Combine(AppContext.BaseDirectory, "crds")))

@@ -78,10 +78,10 @@ public sealed class TroubleTests(ScenarioFixture site)
             Labels = new Dictionary<string, string> { ["team"] = "not a label" },
         });
 
-        V1KvCluster told = await cluster.UntilAsync(
-            "be told invalid", found => Is(found, "SpecValid", "False", "InvalidSpec"), Soon);
-        Assert.Contains("not a label", told.Status.Message, StringComparison.Ordinal);
-        Assert.Equal("Invalid", told.Status.Phase);
+        V1KvCluster reported = await cluster.UntilAsync(
+            "be told invalid", current => Is(current, "SpecValid", "False", "InvalidSpec"), Soon);
+        Assert.Contains("not a label", reported.Status.Message, StringComparison.Ordinal);
+        Assert.Equal("Invalid", reported.Status.Phase);
         await cluster.ChangeAsync("""{"podMetadata":{"labels":{"team":"a-label"}}}""");
 
         V1KvCluster ready = await cluster.UntilReadyAsync();
@@ -135,7 +135,7 @@ public sealed class TroubleTests(ScenarioFixture site)
         await ToldThenGoneAsync<V1PersistentVolumeClaim>(
             cluster, theirs[2], $"The PersistentVolumeClaim for {cluster.Name}-0 already exists");
         await ToldThenGoneAsync<V1Pod>(cluster, theirs[3], $"The Pod {cluster.Name}-0 already exists");
-        await cluster.UntilAsync("be ready", found => ScenarioCluster.IsTrue(found, "Ready"));
+        await cluster.UntilAsync("be ready", current => ScenarioCluster.IsTrue(current, "Ready"));
     }
 
     [Fact]
@@ -176,7 +176,7 @@ public sealed class TroubleTests(ScenarioFixture site)
     private static Task<V1KvCluster> UntilDegradedAsync(ScenarioCluster cluster, string reason, string text) =>
         cluster.UntilAsync(
             $"say {reason}: {text}",
-            found => found.Status.Conditions?.Any(each =>
+            current => current.Status.Conditions?.Any(each =>
                 each is { Type: "Degraded", Status: "True" } && each.Reason == reason
                 && each.Message?.Contains(text, StringComparison.Ordinal) == true) == true,
             Soon);
@@ -186,11 +186,11 @@ public sealed class TroubleTests(ScenarioFixture site)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
         await UntilDegradedAsync(cluster, "ForeignObject", text);
-        TEntity there = (await site.Client.GetAsync<TEntity>(theirs.Name(), site.Space))!;
-        Assert.Equal(theirs.Uid(), there.Uid());
-        Assert.Null(there.DeletionTimestamp());
-        Assert.Null(there.GetAnnotation(Names.ClusterUid));
-        Assert.Empty(there.OwnerReferences() ?? []);
+        TEntity existing = (await site.Client.GetAsync<TEntity>(theirs.Name(), site.Space))!;
+        Assert.Equal(theirs.Uid(), existing.Uid());
+        Assert.Null(existing.DeletionTimestamp());
+        Assert.Null(existing.GetAnnotation(Names.ClusterUid));
+        Assert.Empty(existing.OwnerReferences() ?? []);
         await site.Client.DeleteAsync<TEntity>(theirs.Name(), site.Space);
     }
 

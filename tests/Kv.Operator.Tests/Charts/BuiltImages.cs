@@ -14,7 +14,7 @@ public sealed class BuiltImages : IAsyncLifetime
 {
     private const string Registry = "localhost";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(20);
 
     private static readonly string? Kept = Environment.GetEnvironmentVariable("KV_IMAGE_STORAGE");
 
@@ -27,7 +27,7 @@ public sealed class BuiltImages : IAsyncLifetime
     internal async Task<JsonObject> InspectAsync(string name)
     {
         JsonObject found = JsonFields.ParseObject(
-            await Tool.RunAsync(Buildah("inspect", "--type", "image", ImageOf(name)), Patience));
+            await Tool.RunAsync(Buildah("inspect", "--type", "image", ImageOf(name)), WaitTimeout));
         return found.Map("Docker", "config") ?? [];
     }
 
@@ -36,8 +36,8 @@ public sealed class BuiltImages : IAsyncLifetime
     {
         if (_mounted.TryGetValue(name, out string? known))
             return known;
-        string container = await Tool.RunAsync(Buildah("from", "--pull-never", ImageOf(name)), Patience);
-        return _mounted[name] = (await Tool.RunAsync(Buildah("mount", container.Trim()), Patience)).Trim();
+        string container = await Tool.RunAsync(Buildah("from", "--pull-never", ImageOf(name)), WaitTimeout);
+        return _mounted[name] = (await Tool.RunAsync(Buildah("mount", container.Trim()), WaitTimeout)).Trim();
     }
 
     /// <summary>Builds a command that runs in an image as non-root, with a read-only root file system.</summary>
@@ -72,14 +72,14 @@ public sealed class BuiltImages : IAsyncLifetime
         await Tool.RunAsync(
             new ProcessStartInfo(
                 "bash", [Path.Combine(ChartFiles.Root, "tests", "tools", "build-images.sh"), Storage]),
-            Patience);
+            WaitTimeout);
     }
 
     public async ValueTask DisposeAsync()
     {
-        await Tool.TryAsync(Buildah("rm", "--all"), Patience);
+        await Tool.TryAsync(Buildah("rm", "--all"), WaitTimeout);
         if (Kept is null)
-            await Tool.TryAsync(Buildah("rmi", "--all", "--force"), Patience);
+            await Tool.TryAsync(Buildah("rmi", "--all", "--force"), WaitTimeout);
         _own.Dispose();
     }
 

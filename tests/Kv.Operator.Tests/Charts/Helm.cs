@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.Charts;
 /// <summary>Runs the real helm, isolated from the machine's settings.</summary>
 internal sealed class Helm : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(120);
 
     private readonly TempDirectory _home = new();
     private readonly string? _kubeconfig;
@@ -27,12 +27,12 @@ internal sealed class Helm : IDisposable
     public static TheoryData<string> Programs => ["helm", "helm3"];
 
     /// <summary>Runs helm and asserts that it succeeds.</summary>
-    public Task<string> RunAsync(params string[] arguments) => Tool.RunAsync(Start(arguments), Patience);
+    public Task<string> RunAsync(params string[] arguments) => Tool.RunAsync(Start(arguments), WaitTimeout);
 
     /// <summary>Runs helm, asserts that it fails, and returns its output.</summary>
     public async Task<string> FailAsync(params string[] arguments)
     {
-        (int code, string output, string error) = await Tool.TryAsync(Start(arguments), Patience);
+        (int code, string output, string error) = await Tool.TryAsync(Start(arguments), WaitTimeout);
         Assert.True(code != 0, $"{_program} {string.Join(' ', arguments)} was to fail:\n{output}{error}");
         return output + error;
     }

@@ -143,13 +143,13 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
     [Fact]
     public async Task The_operator_of_the_image_knows_time_zones()
     {
-        string told = await Tool.RunAsync(
+        string reported = await Tool.RunAsync(
             BuiltImages.Command(
                 await images.MountAsync("operator"), null,
                 "/app/kv-operator", "schedule", "30 3 * * *", "Asia/Tokyo"),
             TimeSpan.FromSeconds(20));
 
-        Assert.Equal(3, told.Split("T18:30:00Z\n").Length - 1);
+        Assert.Equal(3, reported.Split("T18:30:00Z\n").Length - 1);
     }
 
     [GeneratedRegex("(?i)token|secret|password|key")]

@@ -122,9 +122,9 @@ public sealed partial class InstallTests : IAsyncLifetime
                 Log = _log.Enqueue,
             },
             TestContext.Current.CancellationToken);
-        _sandbox.Server.Parts.Access.OnDecision = (who, question, isAllowed) =>
+        _sandbox.Server.Parts.Access.OnDecision = (identity, question, isAllowed) =>
         {
-            if (who.Name.StartsWith("system:serviceaccount:kv-operator:", StringComparison.Ordinal) && !isAllowed)
+            if (identity.Name.StartsWith("system:serviceaccount:kv-operator:", StringComparison.Ordinal) && !isAllowed)
                 _refused[$"{question.Verb} {question.Group}/{question.Resource}"] = true;
         };
         _helm = new Helm(_sandbox.KubeconfigPath);

@@ -18,7 +18,7 @@ internal sealed class SandboxProgram : IDisposable
         spec: { replicas: 1, storage: { size: 100Mi } }
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(120);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
     private readonly TempDirectory _work = new();
@@ -47,7 +47,7 @@ internal sealed class SandboxProgram : IDisposable
         Task<string> output = ReadAsync(process);
         try
         {
-            await process.WaitForExitAsync().WaitAsync(Patience);
+            await process.WaitForExitAsync().WaitAsync(WaitTimeout);
         }
         catch (TimeoutException)
         {
@@ -79,7 +79,7 @@ internal sealed class SandboxProgram : IDisposable
     public static async Task<string> ReadUntilAsync(Process process, string wanted)
     {
         var seen = new StringBuilder();
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         while (await process.StandardOutput.ReadLineAsync(limit.Token) is { } line)
         {
             seen.AppendLine(line);
@@ -103,7 +103,7 @@ internal sealed class SandboxProgram : IDisposable
     public async Task UntilNoProcessAsync()
     {
         using var timer = new PeriodicTimer(Interval);
-        DateTime end = DateTime.UtcNow + Patience;
+        DateTime end = DateTime.UtcNow + WaitTimeout;
         while (Processes() is { Count: > 0 } left)
         {
             Assert.True(DateTime.UtcNow < end, $"Left: {string.Join(", ", left.Select(Describe))}");

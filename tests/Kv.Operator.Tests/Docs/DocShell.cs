@@ -10,14 +10,14 @@ internal static class DocShell
     /// <param name="commands">Each command as written, and with its placeholders replaced.</param>
     /// <param name="prelude">Shell code to run first.</param>
     /// <param name="variables">Environment variables.</param>
-    /// <param name="patience">The total timeout.</param>
+    /// <param name="timeout">The total timeout.</param>
     /// <param name="own">Flags for <c>unshare</c>; empty for no isolation.</param>
     /// <returns>The output.</returns>
     public static async Task<string> RunAsync(
         IEnumerable<(string AsWritten, string AsRun)> commands,
         string prelude,
         IReadOnlyDictionary<string, string> variables,
-        TimeSpan patience,
+        TimeSpan timeout,
         params string[] own)
     {
         string script = string.Join('\n', commands.Select(command =>
@@ -31,7 +31,7 @@ internal static class DocShell
         var start = new ProcessStartInfo(line[0], line[1..]) { WorkingDirectory = ChartFiles.Root };
         foreach ((string name, string value) in variables)
             start.Environment[name] = value;
-        (int code, string output, string error) = await Tool.TryAsync(start, patience);
+        (int code, string output, string error) = await Tool.TryAsync(start, timeout);
         Assert.True(code == 0, output + error);
         return output;
     }

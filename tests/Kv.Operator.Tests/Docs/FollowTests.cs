@@ -75,7 +75,7 @@ public sealed class FollowTests : IAsyncLifetime
     private static readonly string[] TaskPages =
         ["docs/connect.md", "docs/backup.md", "docs/troubleshooting.md", "docs/upgrade.md", "docs/operations.md"];
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(170);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(170);
 
     private readonly TempDirectory _folder = new();
     private readonly ConcurrentQueue<string> _log = new();
@@ -256,7 +256,7 @@ public sealed class FollowTests : IAsyncLifetime
         foreach (string name in new[] { "HELM_CACHE_HOME", "HELM_CONFIG_HOME", "HELM_DATA_HOME" })
             variables[name] = _folder[name];
         return DocShell.RunAsync(
-            commands.Select(each => (each.Text, In(each.Text))), OnCluster, variables, Patience, "--mount");
+            commands.Select(each => (each.Text, In(each.Text))), OnCluster, variables, WaitTimeout, "--mount");
     }
 
     /// <summary>Crashes a member, so that <c>kubectl logs --previous</c> has output.</summary>
@@ -266,7 +266,7 @@ public sealed class FollowTests : IAsyncLifetime
         static JsonObject ContainerOf(JsonObject pod) => pod.Items("status", "containerStatuses").Single();
         string id = ContainerOf(await _sandbox.Client.GetAsync(path)).Text("containerID")!;
         SystemCalls.Send(int.Parse(id["process://".Length..], CultureInfo.InvariantCulture), SystemCalls.Kill);
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         while (ContainerOf(await _sandbox.Client.GetAsync(path, limit.Token)) is var container
             && !(container.Number("restartCount") > 0 && container.Flag("ready")))
         {

@@ -31,7 +31,7 @@ public sealed class QuickStartTests : IDisposable
         }
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(170);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(170);
 
     private readonly TempDirectory _folder = new();
 
@@ -78,6 +78,6 @@ public sealed class QuickStartTests : IDisposable
             ["ETCDCTL_API"] = "3",
         };
         return DocShell.RunAsync(
-            commands.Select(each => (each.Text, each.Text)), prelude, variables, Patience, namespaces);
+            commands.Select(each => (each.Text, each.Text)), prelude, variables, WaitTimeout, namespaces);
     }
 }

@@ -50,15 +50,15 @@ internal sealed class FakeFleet : IAsyncDisposable
     private IPAddress AddressOf(int number) =>
         new([127, (byte)_net, (byte)(1 + (number / 200)), (byte)(1 + (number % 200))]);
 
-    private async Task RunAsync(CancellationToken stop)
+    private async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(Interval);
         try
         {
-            while (await timer.WaitForNextTickAsync(stop))
+            while (await timer.WaitForNextTickAsync(cancellationToken))
             {
-                await BindAsync(stop);
-                await PlaceAsync(stop);
+                await BindAsync(cancellationToken);
+                await PlaceAsync(cancellationToken);
             }
         }
         catch (OperationCanceledException)
@@ -67,9 +67,10 @@ internal sealed class FakeFleet : IAsyncDisposable
         }
     }
 
-    private async Task BindAsync(CancellationToken stop)
+    private async Task BindAsync(CancellationToken cancellationToken)
     {
-        JsonObject claims = await _client.GetAsync(ObjectPath.Core("persistentvolumeclaims", _space), stop);
+        JsonObject claims =
+            await _client.GetAsync(ObjectPath.Core("persistentvolumeclaims", _space), cancellationToken);
         foreach (JsonObject claim in claims.Items("items").Where(each => each.Text("status", "phase") != "Bound"))
         {
             string path = ObjectPath.Core("persistentvolumeclaims", _space, claim.Text("metadata", "name")!);
@@ -80,13 +81,13 @@ internal sealed class FakeFleet : IAsyncDisposable
                     ["phase"] = "Bound",
                     ["capacity"] = claim["spec"]!["resources"]!["requests"]!.DeepClone(),
                 },
-            }, stop);
+            }, cancellationToken);
         }
     }
 
-    private async Task PlaceAsync(CancellationToken stop)
+    private async Task PlaceAsync(CancellationToken cancellationToken)
     {
-        JsonObject pods = await _client.GetAsync(ObjectPath.Core("pods", _space), stop);
+        JsonObject pods = await _client.GetAsync(ObjectPath.Core("pods", _space), cancellationToken);
         foreach (JsonObject pod in pods.Items("items").Where(each => each.Text("status", "podIP") is null))
         {
             string name = pod.Text("metadata", "name")!;
@@ -105,7 +106,7 @@ internal sealed class FakeFleet : IAsyncDisposable
                         ["lastTransitionTime"] = now,
                     }),
                 },
-            }, stop);
+            }, cancellationToken);
         }
     }
 

@@ -27,7 +27,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
     private const long ResidentMax = 150L << 20;
     private const double RequestsPerSecondMax = 2;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(20);
     private static readonly string[] Kinds =
         ["pods", "persistentvolumeclaims", "services", "secrets", "events"];
@@ -106,7 +106,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
         long start = Stopwatch.GetTimestamp();
         while (true)
         {
-            bool isInTime = !process.HasExited && Stopwatch.GetElapsedTime(start) < Patience;
+            bool isInTime = !process.HasExited && Stopwatch.GetElapsedTime(start) < WaitTimeout;
             Assert.True(isInTime, string.Join('\n', _log.TakeLast(20)));
             try
             {
@@ -172,7 +172,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
         {
             JsonObject list = await fixture.Client.GetAsync(ObjectPath.Of(ApiVersion, "kvclusters", space));
             running = list.Items("items").Count(each => each.Text("status", "phase") == "Running");
-            bool isInTime = !process.HasExited && Stopwatch.GetElapsedTime(start) < Patience;
+            bool isInTime = !process.HasExited && Stopwatch.GetElapsedTime(start) < WaitTimeout;
             Assert.True(isInTime, $"{running} run.\n{string.Join('\n', _log.TakeLast(20))}");
         }
     }

@@ -37,7 +37,7 @@ public sealed partial class HostTests : IAsyncLifetime
         "/apis/policy/v1/poddisruptionbudgets", "/apis/batch/v1/jobs",
     ];
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly TempDirectory _folder = new();
     private readonly HttpClient _http = new();
@@ -58,7 +58,7 @@ public sealed partial class HostTests : IAsyncLifetime
         // A series appears with its first measurement.
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
         var waited = Stopwatch.StartNew();
-        while (!found.SequenceEqual(expected) && waited.Elapsed < Patience && await timer.WaitForNextTickAsync())
+        while (!found.SequenceEqual(expected) && waited.Elapsed < WaitTimeout && await timer.WaitForNextTickAsync())
         {
             IEnumerable<string> exported = collector.Points.Select(point =>
                 Describe($"otlp {point.Metric} {point.Type}", point.Tags.Keys, point.Histogram?.Bounds ?? []));
@@ -83,7 +83,7 @@ public sealed partial class HostTests : IAsyncLifetime
 
         using var signal = Process.Start("sh", ["-c", $"kill -TERM {_process!.Id}"]);
 
-        await _process.WaitForExitAsync().WaitAsync(Patience);
+        await _process.WaitForExitAsync().WaitAsync(WaitTimeout);
         Assert.True(_process.ExitCode == 0, await _output);
         Assert.Contains(_server.Requests, each => each.Body.Contains("Identity\":\"\"", StringComparison.Ordinal));
     }
@@ -91,7 +91,7 @@ public sealed partial class HostTests : IAsyncLifetime
     [Fact]
     public async Task It_prints_its_release() => Assert.Equal(
         $"kv-operator release: {Releases.Current}",
-        (await Tool.RunAsync(new ProcessStartInfo(OperatorRun.Program, ["--version"]), Patience)).Trim());
+        (await Tool.RunAsync(new ProcessStartInfo(OperatorRun.Program, ["--version"]), WaitTimeout)).Trim());
 
     [Fact]
     public async Task After_its_start_it_uses_less_than_110_MB()
@@ -111,7 +111,7 @@ public sealed partial class HostTests : IAsyncLifetime
         _server.On($"GET {Leases}/kv-operator", Lease("another"));
         _server.On($"PATCH {Leases}/kv-operator", Answers.Status(409, "Conflict", "modified"));
 
-        await _process!.WaitForExitAsync().WaitAsync(Patience);
+        await _process!.WaitForExitAsync().WaitAsync(WaitTimeout);
         Assert.Equal(1, _process.ExitCode);
         Assert.Contains("Exiting because of an error", await _output, StringComparison.Ordinal);
     }

@@ -14,7 +14,7 @@ internal sealed class ClientFixture : IAsyncDisposable
     private ClientFixture(FakeApiServer server)
     {
         Server = server;
-        Client = new KubernetesClient(new KubernetesClientConfiguration { Host = server.Url }, Metrics, Time);
+        Client = new KubernetesApiClient(new KubernetesClientConfiguration { Host = server.Url }, Metrics, Time);
     }
 
     public ManualTime Time { get; } = new();
@@ -23,11 +23,12 @@ internal sealed class ClientFixture : IAsyncDisposable
 
     public FakeApiServer Server { get; }
 
-    public KubernetesClient Client { get; }
+    public KubernetesApiClient Client { get; }
 
-    public CancellationToken Stop => _stop.Token;
+    public CancellationToken CancellationToken => _stop.Token;
 
-    /// <summary>The background task. On disposal it is cancelled through <see cref="Stop"/> and awaited.</summary>
+    /// <summary>The background task. On disposal it is cancelled through <see cref="CancellationToken"/> and
+    /// awaited.</summary>
     public Task Running { get; set; } = Task.CompletedTask;
 
     public static async Task<ClientFixture> StartAsync() => new(await FakeApiServer.StartAsync());

@@ -15,12 +15,12 @@ public sealed class ClientTests : IAsyncLifetime
 
     private readonly RuntimeMetrics _metrics = new();
     private FakeApiServer _server = null!;
-    private KubernetesClient _client = null!;
+    private KubernetesApiClient _client = null!;
 
     public async ValueTask InitializeAsync()
     {
         _server = await FakeApiServer.StartAsync();
-        _client = new KubernetesClient(Configuration(), _metrics);
+        _client = new KubernetesApiClient(Configuration(), _metrics);
     }
 
     public async ValueTask DisposeAsync()
@@ -278,7 +278,7 @@ public sealed class ClientTests : IAsyncLifetime
         {
             Impersonation = [("Impersonate-User", "jane"), ("Impersonate-Group", "a")],
         };
-        using var client = new KubernetesClient(config, _metrics);
+        using var client = new KubernetesApiClient(config, _metrics);
         _server.On($"GET {Pods}/a", Answers.Json(Answers.Pod("a", "7")));
 
         await client.GetAsync<V1Pod>("a", "n");

@@ -18,19 +18,19 @@ public sealed class ControllerTests : IAsyncLifetime
 
     private readonly PetController _controller = new();
     private readonly WatchFeed _feed = new();
-    private ClientFixture _bench = null!;
+    private ClientFixture _fixture = null!;
     private OperatorRuntime _runtime = null!;
 
     public async ValueTask InitializeAsync()
     {
-        _bench = await ClientFixture.StartAsync();
-        _bench.Server.On($"WATCH {Pets}", _feed.Answer);
+        _fixture = await ClientFixture.StartAsync();
+        _fixture.Server.On($"WATCH {Pets}", _feed.Answer);
         var settings = new OperatorSettings { Name = "test" };
         _runtime = new OperatorRuntime(
-            _bench.Client, settings, _bench.Metrics, NullLoggerFactory.Instance, _bench.Time);
+            _fixture.Client, settings, _fixture.Metrics, NullLoggerFactory.Instance, _fixture.Time);
     }
 
-    public ValueTask DisposeAsync() => _bench.DisposeAsync();
+    public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
     [Fact]
     public async Task Each_object_is_reconciled_at_startup_and_on_spec_changes()
@@ -98,8 +98,8 @@ public sealed class ControllerTests : IAsyncLifetime
         await Soon.IsTrueAsync(() => Text().Contains(
             "controller_runtime_terminal_reconcile_errors_total{controller=\"pets\"} 1\n", StringComparison.Ordinal));
 
-        await _bench.Time.WaitForTimerAsync(TimeSpan.FromSeconds(325), TimeSpan.FromSeconds(635)); // the watch is up
-        _bench.Time.Advance(TimeSpan.FromMinutes(4));
+        await _fixture.Time.WaitForTimerAsync(TimeSpan.FromSeconds(325), TimeSpan.FromSeconds(635)); // the watch is up
+        _fixture.Time.Advance(TimeSpan.FromMinutes(4));
         Assert.Equal(0, _controller.Waiting);
         _feed.Send(Answers.Event("MODIFIED", Pet("rex", "5", meta => meta["generation"] = 2)));
 
@@ -114,11 +114,11 @@ public sealed class ControllerTests : IAsyncLifetime
         Start(pets: [Pet("rex", "1")]);
         await _controller.CallAsync();
         await WaitForPauseAsync(Pause);
-        _bench.Time.Advance(TimeSpan.FromSeconds(20));
+        _fixture.Time.Advance(TimeSpan.FromSeconds(20));
         _feed.Send(Answers.Event("MODIFIED", Pet("rex", "2", meta => meta["generation"] = 2)));
         Assert.Equal("reconcile rex 2", await _controller.CallAsync());
 
-        _bench.Time.Advance(Pause - TimeSpan.FromSeconds(19.9));
+        _fixture.Time.Advance(Pause - TimeSpan.FromSeconds(19.9));
 
         Assert.Equal("reconcile rex 2", await _controller.CallAsync());
     }
@@ -140,15 +140,15 @@ public sealed class ControllerTests : IAsyncLifetime
     [Fact]
     public async Task A_reconcile_that_times_out_is_cancelled_and_retried()
     {
-        _controller.OnReconcile = async (pet, cancelled) =>
+        _controller.OnReconcile = async (pet, cancellationToken) =>
         {
-            await new TaskCompletionSource().Task.WaitAsync(cancelled);
+            await new TaskCompletionSource().Task.WaitAsync(cancellationToken);
             return ReconciliationResult<Pet>.Success(pet);
         };
         Start(pets: [Pet("rex", "1")]);
         await _controller.CallAsync();
 
-        _bench.Time.Advance(TimeSpan.FromMinutes(2));
+        _fixture.Time.Advance(TimeSpan.FromMinutes(2));
         await PassAsync(TimeSpan.FromMilliseconds(5));
 
         await _controller.CallAsync();
@@ -200,7 +200,7 @@ public sealed class ControllerTests : IAsyncLifetime
         var steps = new Queue<TimeSpan?>([TimeSpan.FromSeconds(5), null]);
         finalizer.OnFinalizeAsync = pet => Task.FromResult(ReconciliationResult<Pet>.Success(pet, steps.Dequeue()));
         static void Held(JsonObject meta) => meta["finalizers"] = new JsonArray("other/one", "example.io/pet");
-        _bench.Server.On(Patch, Answers.Json(Pet("rex", "9")));
+        _fixture.Server.On(Patch, Answers.Json(Pet("rex", "9")));
         Start(pets: [Pet("rex", "2", Held)], configure: builder =>
             builder.AddFinalizer("example.io/pet", finalizer));
 
@@ -216,7 +216,7 @@ public sealed class ControllerTests : IAsyncLifetime
 
         Assert.Equal(
             """{"metadata":{"finalizers":["other/one"],"resourceVersion":"8"}}""",
-            (await _bench.Server.RequestAsync(Patch)).Body);
+            (await _fixture.Server.RequestAsync(Patch)).Body);
     }
 
     [Fact]
@@ -224,8 +224,8 @@ public sealed class ControllerTests : IAsyncLifetime
     {
         const string Pods = "/api/v1/pods";
         var pods = new WatchFeed();
-        _bench.Server.On($"GET {Pods}", Answers.Json(Answers.PodList("9", "")));
-        _bench.Server.On($"WATCH {Pods}", pods.Answer);
+        _fixture.Server.On($"GET {Pods}", Answers.Json(Answers.PodList("9", "")));
+        _fixture.Server.On($"WATCH {Pods}", pods.Answer);
         Start(pets: [Pet("rex", "1"), Pet("tom", "2")], configure: builder =>
             builder.Owns<V1Pod>(new InformerOptions()));
         await _controller.CallAsync();
@@ -250,8 +250,8 @@ public sealed class ControllerTests : IAsyncLifetime
     {
         const string Secrets = "/api/v1/secrets";
         var secrets = new WatchFeed();
-        _bench.Server.On($"GET {Secrets}", Answers.Json("""{"metadata":{"resourceVersion":"3"},"items":[]}"""));
-        _bench.Server.On($"WATCH {Secrets}", secrets.Answer);
+        _fixture.Server.On($"GET {Secrets}", Answers.Json("""{"metadata":{"resourceVersion":"3"},"items":[]}"""));
+        _fixture.Server.On($"WATCH {Secrets}", secrets.Answer);
         Start(pets: [Pet("rex", "1")], configure: builder => builder.Watches<V1Secret>(
             new InformerOptions { MetadataOnly = true },
             secret => secret.Name() == "food" ? [new ObjectKey(secret.Namespace(), "rex")] : []));
@@ -261,28 +261,28 @@ public sealed class ControllerTests : IAsyncLifetime
         secrets.Send(Answers.Event("ADDED", Answers.Pod("food", "5")));
 
         Assert.Equal("reconcile rex 1", await _controller.CallAsync());
-        string accept = (await _bench.Server.RequestAsync($"WATCH {Secrets}")).Header("Accept");
+        string accept = (await _fixture.Server.RequestAsync($"WATCH {Secrets}")).Header("Accept");
         Assert.Equal("application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1", accept);
     }
 
     private void Start(string[] pets, Action<ControllerBuilder<Pet>>? configure = null)
     {
-        _bench.Server.On($"GET {Pets}", Answers.Json(
+        _fixture.Server.On($"GET {Pets}", Answers.Json(
             $$$"""{"kind":"PetList","metadata":{"resourceVersion":"9"},"items":[{{{string.Join(',', pets)}}}]}"""));
         _runtime.AddController(_controller, new ControllerOptions { Name = "pets" }, configure);
-        _bench.Running = _runtime.RunAsync(electionClient: null, _bench.Stop);
+        _fixture.Running = _runtime.RunAsync(electionClient: null, _fixture.CancellationToken);
     }
 
     private async Task PassAsync(TimeSpan pause)
     {
         await WaitForPauseAsync(pause);
-        _bench.Time.Advance(pause + TimeSpan.FromMilliseconds(1));
+        _fixture.Time.Advance(pause + TimeSpan.FromMilliseconds(1));
     }
 
     private Task<TimeSpan> WaitForPauseAsync(TimeSpan pause) =>
-        _bench.Time.WaitForTimerAsync(pause, pause + TimeSpan.FromMilliseconds(1.5));
+        _fixture.Time.WaitForTimerAsync(pause, pause + TimeSpan.FromMilliseconds(1.5));
 
-    private string Text() => _bench.Metrics.Exporter.Write();
+    private string Text() => _fixture.Metrics.Exporter.Write();
 
     private static string Count(string result, int count) =>
         $"controller_runtime_reconcile_total{{controller=\"pets\",result=\"{result}\"}} {count}\n";

@@ -18,7 +18,7 @@ internal sealed class ElectionFixture : IAsyncDisposable
         Server = server;
         Leases.Attach(server);
         var config = new KubernetesClientConfiguration { Host = server.Url };
-        Client = new KubernetesClient(config, Metrics, Time);
+        Client = new KubernetesApiClient(config, Metrics, Time);
     }
 
     public ManualTime Time { get; } = new();
@@ -29,9 +29,9 @@ internal sealed class ElectionFixture : IAsyncDisposable
 
     public FakeApiServer Server { get; }
 
-    public KubernetesClient Client { get; }
+    public KubernetesApiClient Client { get; }
 
-    public CancellationToken Stop => _stop.Token;
+    public CancellationToken CancellationToken => _stop.Token;
 
     public static async Task<ElectionFixture> StartAsync() => new(await FakeApiServer.StartAsync());
 

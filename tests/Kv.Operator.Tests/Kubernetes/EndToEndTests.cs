@@ -25,14 +25,14 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
 
     private readonly RuntimeMetrics _metrics = new();
     private readonly TempDirectory _folder = new();
-    private KubernetesClient _client = null!;
+    private KubernetesApiClient _client = null!;
     private string _space = "";
 
     public async ValueTask InitializeAsync()
     {
         string path = _folder["kubeconfig"];
         Kubeconfig.Write(path, fixture.Server.Url, fixture.Server.AuthorityPem, "admin-of-the-tests");
-        _client = new KubernetesClient(KubernetesClientConfiguration.BuildConfigFromConfigFile(path), _metrics);
+        _client = new KubernetesApiClient(KubernetesClientConfiguration.BuildConfigFromConfigFile(path), _metrics);
         _space = await fixture.NamespaceAsync();
         await DefinePetsAsync();
     }
@@ -192,7 +192,8 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         var runtime = new OperatorRuntime(_client, settings, _metrics, NullLoggerFactory.Instance);
         var events = new EventRecorder(_client, "example.io/pets", "test", NullLogger.Instance);
         recorder = events;
-        var controller = new PetController { OnReconcile = (pet, stop) => FeedAsync(pet, events, stop) };
+        var controller =
+            new PetController { OnReconcile = (pet, cancellationToken) => FeedAsync(pet, events, cancellationToken) };
         var finalizer = new PetFinalizer(controller)
         {
             OnFinalizeAsync = async pet =>
@@ -207,7 +208,8 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         return runtime;
     }
 
-    private async Task<ReconciliationResult<Pet>> FeedAsync(Pet pet, EventRecorder events, CancellationToken stop)
+    private async Task<ReconciliationResult<Pet>> FeedAsync(
+        Pet pet, EventRecorder events, CancellationToken cancellationToken)
     {
         var bowl = new V1ConfigMap
         {
@@ -215,10 +217,10 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
             Data = new Dictionary<string, string> { ["food"] = pet.Spec.Food! },
         };
         bowl.AddOwnerReference(pet.MakeOwnerReference());
-        await _client.ApplyAsync(bowl, "pets", stop);
+        await _client.ApplyAsync(bowl, "pets", cancellationToken);
         Pet read = KubernetesJson.Clone(pet);
         pet.Status.Mood = $"fed with {pet.Spec.Food}";
-        await _client.PatchStatusAsync(read, pet, stop);
+        await _client.PatchStatusAsync(read, pet, cancellationToken);
         events.Publish(pet, "Fed", pet.Status.Mood);
         return ReconciliationResult<Pet>.Success(pet);
     }

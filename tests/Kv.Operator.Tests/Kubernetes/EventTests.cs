@@ -17,7 +17,7 @@ public sealed class EventTests : IAsyncLifetime
     private readonly ManualTime _time = new();
     private readonly RuntimeMetrics _metrics = new();
     private FakeApiServer _server = null!;
-    private KubernetesClient _client = null!;
+    private KubernetesApiClient _client = null!;
     private EventRecorder _recorder = null!;
 
     public async ValueTask InitializeAsync()
@@ -26,7 +26,7 @@ public sealed class EventTests : IAsyncLifetime
         _server.On(Post, Answers.Json(
             """{"kind":"Event","apiVersion":"events.k8s.io/v1","metadata":{"name":"a.1","namespace":"n"}}""", 201));
         var config = new KubernetesClientConfiguration { Host = _server.Url, Burst = 1000 };
-        _client = new KubernetesClient(config, _metrics, _time);
+        _client = new KubernetesApiClient(config, _metrics, _time);
         _recorder = new EventRecorder(_client, "kvoperator.io/kv-operator", "pod-1", NullLogger.Instance, _time);
     }
 

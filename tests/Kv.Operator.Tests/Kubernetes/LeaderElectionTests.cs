@@ -9,23 +9,23 @@ public sealed class LeaderElectionTests : IAsyncLifetime
 {
     private static readonly TimeSpan Deadline = ElectionFixture.Deadline;
 
-    private ElectionFixture _bench = null!;
+    private ElectionFixture _fixture = null!;
 
-    private ManualTime Time => _bench.Time;
+    private ManualTime Time => _fixture.Time;
 
-    private LeaseServer Leases => _bench.Leases;
+    private LeaseServer Leases => _fixture.Leases;
 
-    public async ValueTask InitializeAsync() => _bench = await ElectionFixture.StartAsync();
+    public async ValueTask InitializeAsync() => _fixture = await ElectionFixture.StartAsync();
 
-    public ValueTask DisposeAsync() => _bench.DisposeAsync();
+    public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
     [Fact]
     public async Task The_first_candidate_acquires_and_renews_the_lease()
     {
         var elector = Elector("a");
-        await elector.AcquireAsync(_bench.Stop).WaitAsync(Deadline);
+        await elector.AcquireAsync(_fixture.CancellationToken).WaitAsync(Deadline);
         var acquired = Leases.Spec!;
-        var holding = elector.HoldAsync(_bench.Stop);
+        var holding = elector.HoldAsync(_fixture.CancellationToken);
         await TurnAsync(2);
         await TurnAsync(3);
 
@@ -36,7 +36,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
         Assert.Equal((string?)acquired["acquireTime"], (string?)renewed["acquireTime"]);
         Assert.NotEqual((string?)acquired["renewTime"], (string?)renewed["renewTime"]);
         Assert.Equal(0, (int?)renewed["leaseTransitions"]);
-        string text = _bench.Metrics.Exporter.Write();
+        string text = _fixture.Metrics.Exporter.Write();
         Assert.Contains("leader_election_master_status{name=\"kv\"} 1\n", text, StringComparison.Ordinal);
         Assert.False(holding.IsCompleted);
     }
@@ -44,10 +44,10 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     [Fact]
     public async Task A_standby_takes_over_after_the_lease_duration_by_its_own_clock()
     {
-        await Elector("a").AcquireAsync(_bench.Stop).WaitAsync(Deadline);
+        await Elector("a").AcquireAsync(_fixture.CancellationToken).WaitAsync(Deadline);
         var b = Elector("b", new ManualTimeAhead(Time)); // its wall clock is a day ahead
 
-        var acquiring = b.AcquireAsync(_bench.Stop);
+        var acquiring = b.AcquireAsync(_fixture.CancellationToken);
         for (int turn = 0; turn < 5; turn++)
         {
             await WaitForPauseAsync();
@@ -67,8 +67,8 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     public async Task A_leader_detects_a_lost_lease_at_its_next_renewal()
     {
         var a = Elector("a");
-        await a.AcquireAsync(_bench.Stop).WaitAsync(Deadline);
-        var holding = a.HoldAsync(_bench.Stop);
+        await a.AcquireAsync(_fixture.CancellationToken).WaitAsync(Deadline);
+        var holding = a.HoldAsync(_fixture.CancellationToken);
         await WaitForPauseAsync();
         Leases.Seize("b");
 
@@ -83,8 +83,8 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     public async Task A_leader_that_cannot_renew_gives_up_before_the_others_may_take_over()
     {
         var a = Elector("a");
-        await a.AcquireAsync(_bench.Stop).WaitAsync(Deadline);
-        var holding = a.HoldAsync(_bench.Stop);
+        await a.AcquireAsync(_fixture.CancellationToken).WaitAsync(Deadline);
+        var holding = a.HoldAsync(_fixture.CancellationToken);
         long start = Time.GetTimestamp();
         Leases.IsDown = true;
 
@@ -103,7 +103,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
         var answered = new TaskCompletionSource();
         Leases.MayAnswer = answered.Task;
         var a = Elector("a");
-        var acquiring = a.AcquireAsync(_bench.Stop);
+        var acquiring = a.AcquireAsync(_fixture.CancellationToken);
         await Soon.IsTrueAsync(() => Leases.Writes == 1);
         Time.Advance(TimeSpan.FromSeconds(4));
         answered.SetResult();
@@ -119,8 +119,8 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     public async Task A_standby_retries_after_a_request_times_out()
     {
         Leases.IsDown = true;
-        var acquiring = Elector("a").AcquireAsync(_bench.Stop);
-        await _bench.Server.RequestAsync("GET /apis/coordination.k8s.io/v1/namespaces/n/leases/kv");
+        var acquiring = Elector("a").AcquireAsync(_fixture.CancellationToken);
+        await _fixture.Server.RequestAsync("GET /apis/coordination.k8s.io/v1/namespaces/n/leases/kv");
 
         Time.Advance(TimeSpan.FromSeconds(5));
         await WaitForPauseAsync();
@@ -137,7 +137,7 @@ public sealed class LeaderElectionTests : IAsyncLifetime
         Time.Advance(TimeSpan.FromMinutes(5));
         Assert.Equal(TimeSpan.Zero, a.SinceAttempt);
 
-        await a.AcquireAsync(_bench.Stop).WaitAsync(Deadline);
+        await a.AcquireAsync(_fixture.CancellationToken).WaitAsync(Deadline);
         Time.Advance(TimeSpan.FromMinutes(1));
 
         Assert.Equal(TimeSpan.FromMinutes(1), a.SinceAttempt);
@@ -147,12 +147,12 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     public async Task A_released_lease_is_taken_at_once()
     {
         var a = Elector("a");
-        await a.AcquireAsync(_bench.Stop).WaitAsync(Deadline);
+        await a.AcquireAsync(_fixture.CancellationToken).WaitAsync(Deadline);
         await a.ReleaseAsync(default);
         Assert.Equal(("", 1), ((string?)Leases.Spec!["holderIdentity"], (int?)Leases.Spec!["leaseDurationSeconds"]));
         Assert.False(a.IsLeader);
 
-        await Elector("b").AcquireAsync(_bench.Stop).WaitAsync(Deadline);
+        await Elector("b").AcquireAsync(_fixture.CancellationToken).WaitAsync(Deadline);
 
         var taken = Leases.Spec!;
         Assert.Equal(("b", 15), ((string?)taken["holderIdentity"], (int?)taken["leaseDurationSeconds"]));
@@ -161,20 +161,21 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     [Fact]
     public async Task Exactly_one_concurrent_candidate_becomes_leader()
     {
-        var acquiring = Enumerable.Range(0, 8).Select(each => Elector($"e{each}").AcquireAsync(_bench.Stop)).ToList();
+        var acquiring = Enumerable.Range(0, 8)
+            .Select(each => Elector($"e{each}").AcquireAsync(_fixture.CancellationToken)).ToList();
 
         await Task.WhenAny(acquiring).WaitAsync(Deadline);
         await Soon.IsTrueAsync(() => // every candidate has tried once
-            _bench.Server.Requests.Count(each => each.Route.StartsWith("GET", StringComparison.Ordinal)) >= 8);
+            _fixture.Server.Requests.Count(each => each.Route.StartsWith("GET", StringComparison.Ordinal)) >= 8);
 
         Assert.Equal(1, acquiring.Count(each => each.IsCompleted));
         Assert.Equal((1, 0), (Leases.Writes, (int?)Leases.Spec?["leaseTransitions"]));
     }
 
     private LeaderElector Elector(string identity, TimeProvider? time = null) => new(
-        _bench.Client,
+        _fixture.Client,
         new LeaderElectionConfig { LeaseNamespace = "n", LeaseName = "kv", Identity = identity },
-        _bench.Metrics,
+        _fixture.Metrics,
         NullLogger.Instance,
         time ?? Time,
         new Jitter(new Random(1)));

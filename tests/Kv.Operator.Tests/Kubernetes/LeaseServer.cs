@@ -7,7 +7,7 @@ namespace Kv.Operator.Tests.Kubernetes;
 /// <summary>A fake Lease endpoint. Every write must carry the current resource version.</summary>
 internal sealed class LeaseServer
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private JsonNode? _lease;
     private int _version;
 
@@ -21,7 +21,7 @@ internal sealed class LeaseServer
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _lease?["spec"]?.DeepClone();
         }
     }
@@ -30,7 +30,7 @@ internal sealed class LeaseServer
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _version;
         }
     }
@@ -38,7 +38,7 @@ internal sealed class LeaseServer
     /// <summary>Simulates another candidate taking the Lease.</summary>
     public void Seize(string holder)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _lease!["spec"]!["holderIdentity"] = holder;
             _lease["metadata"]!["resourceVersion"] = $"{++_version}";
@@ -61,7 +61,7 @@ internal sealed class LeaseServer
         if (IsDown)
             return Answers.Silence()(context);
         var request = (RecordedRequest)context.Items["request"]!;
-        lock (_gate)
+        lock (_lock)
         {
             bool isRead = request.Body.Length == 0;
             if (isRead && _lease is null)

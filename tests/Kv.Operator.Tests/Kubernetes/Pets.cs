@@ -47,14 +47,14 @@ internal sealed class PetController : IEntityController<Pet>
         await _calls.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(20));
 }
 
-internal sealed class PetFinalizer(PetController told) : IEntityFinalizer<Pet>
+internal sealed class PetFinalizer(PetController reported) : IEntityFinalizer<Pet>
 {
     public Func<Pet, Task<ReconciliationResult<Pet>>> OnFinalizeAsync { get; set; } =
         pet => Task.FromResult(ReconciliationResult<Pet>.Success(pet));
 
     public Task<ReconciliationResult<Pet>> FinalizeAsync(Pet entity, CancellationToken cancellationToken)
     {
-        told.Tell($"finalize {entity.Name()} {entity.ResourceVersion()}");
+        reported.Tell($"finalize {entity.Name()} {entity.ResourceVersion()}");
         return OnFinalizeAsync(entity);
     }
 }

@@ -34,7 +34,7 @@ public sealed class ReconcileSpanTests
         using (TelemetryExport export = Start(collector))
         {
             using var metrics = new RuntimeMetrics();
-            using var client = new KubernetesClient(
+            using var client = new KubernetesApiClient(
                 new KubernetesClientConfiguration { Host = server.Url }, metrics, TimeProvider.System);
             var runtime = new OperatorRuntime(
                 client, new OperatorSettings { Name = "test" }, metrics, NullLoggerFactory.Instance);

@@ -144,14 +144,14 @@ public sealed class RetryTests : IAsyncLifetime
         await waiting[1];
     }
 
-    private KubernetesClient Client(KubernetesClientConfiguration? config = null) =>
+    private KubernetesApiClient Client(KubernetesClientConfiguration? config = null) =>
         new(config ?? new KubernetesClientConfiguration { Host = _server.Url }, _metrics, _time);
 
     private sealed class CountingCredential : ICredential
     {
         private int _current = 1;
 
-        public ValueTask<ClientIdentity> GetAsync(CancellationToken cancelled) =>
+        public ValueTask<ClientIdentity> GetAsync(CancellationToken cancellationToken) =>
             ValueTask.FromResult(new ClientIdentity(new AuthenticationHeaderValue("Bearer", $"t{_current}"), null));
 
         public void Reject(ClientIdentity identity) => _current++;

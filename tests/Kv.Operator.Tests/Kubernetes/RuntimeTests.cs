@@ -17,19 +17,19 @@ public sealed class RuntimeTests : IAsyncLifetime
     private static readonly TimeSpan Deadline = ElectionFixture.Deadline;
 
     private readonly PetController _controller = new();
-    private ElectionFixture _bench = null!;
+    private ElectionFixture _fixture = null!;
 
-    private FakeApiServer Server => _bench.Server;
+    private FakeApiServer Server => _fixture.Server;
 
-    private LeaseServer Leases => _bench.Leases;
+    private LeaseServer Leases => _fixture.Leases;
 
     public async ValueTask InitializeAsync()
     {
-        _bench = await ElectionFixture.StartAsync();
+        _fixture = await ElectionFixture.StartAsync();
         Server.On("WATCH /apis/example.io/v1/pets", new WatchFeed().Answer);
     }
 
-    public ValueTask DisposeAsync() => _bench.DisposeAsync();
+    public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
     [Fact]
     public async Task Nothing_is_reconciled_before_the_caches_are_filled_and_this_process_leads()
@@ -41,7 +41,7 @@ public sealed class RuntimeTests : IAsyncLifetime
             await Answers.Json(OnePet)(context);
         });
         var runtime = Runtime();
-        var running = runtime.RunAsync(_bench.Client, _bench.Stop);
+        var running = runtime.RunAsync(_fixture.Client, _fixture.CancellationToken);
         await Server.RequestAsync(List);
         Assert.False(runtime.Ready.Run().IsHealthy);
         Assert.Null(Leases.Spec);
@@ -51,7 +51,7 @@ public sealed class RuntimeTests : IAsyncLifetime
 
         Assert.True(runtime.Ready.Run().IsHealthy);
         Assert.Equal("me", (string?)Leases.Spec?["holderIdentity"]);
-        await _bench.StopAsync();
+        await _fixture.StopAsync();
         await running.WaitAsync(Deadline);
         Assert.Equal("", (string?)Leases.Spec?["holderIdentity"]); // released after all work stopped
     }
@@ -60,15 +60,15 @@ public sealed class RuntimeTests : IAsyncLifetime
     public async Task A_standby_is_ready_and_does_nothing()
     {
         await new LeaderElector(
-            _bench.Client,
+            _fixture.Client,
             new LeaderElectionConfig { LeaseNamespace = "n", LeaseName = "kv", Identity = "other" },
-            _bench.Metrics,
+            _fixture.Metrics,
             NullLogger.Instance,
-            _bench.Time,
+            _fixture.Time,
             new Kv.Kubernetes.Client.Jitter(new Random(1))).AcquireAsync(default).WaitAsync(Deadline);
         Server.On(List, Answers.Json(OnePet));
         var runtime = Runtime();
-        var running = runtime.RunAsync(_bench.Client, _bench.Stop);
+        var running = runtime.RunAsync(_fixture.Client, _fixture.CancellationToken);
 
         await Server.RequestAsync("GET /apis/coordination.k8s.io/v1/namespaces/n/leases/kv", 2);
 
@@ -76,8 +76,8 @@ public sealed class RuntimeTests : IAsyncLifetime
         Assert.False(runtime.Working.IsCompleted);
         Assert.Equal(0, _controller.Waiting);
         Assert.Matches( // a standby queues no work either
-            "(?m)^workqueue_depth\\{[^}]*name=\"pets\"[^}]*\\} 0$", _bench.Metrics.Exporter.Write());
-        await _bench.StopAsync();
+            "(?m)^workqueue_depth\\{[^}]*name=\"pets\"[^}]*\\} 0$", _fixture.Metrics.Exporter.Write());
+        await _fixture.StopAsync();
         await running.WaitAsync(Deadline);
         Assert.Equal("other", (string?)Leases.Spec?["holderIdentity"]);
     }
@@ -87,15 +87,15 @@ public sealed class RuntimeTests : IAsyncLifetime
     public async Task Without_an_election_it_works_at_once_and_says_that_it_leads()
     {
         Server.On(List, Answers.Json(OnePet));
-        var running = Runtime(elects: false).RunAsync(null, _bench.Stop);
+        var running = Runtime(elects: false).RunAsync(null, _fixture.CancellationToken);
 
         Assert.Equal("reconcile rex 1", await _controller.CallAsync());
 
         Assert.Contains(
-            "\nleader_election_master_status{name=\"test\"} 1\n", _bench.Metrics.Exporter.Write(),
+            "\nleader_election_master_status{name=\"test\"} 1\n", _fixture.Metrics.Exporter.Write(),
             StringComparison.Ordinal);
         Assert.Null(Leases.Spec);
-        await _bench.StopAsync();
+        await _fixture.StopAsync();
         await running.WaitAsync(Deadline);
     }
 
@@ -103,20 +103,20 @@ public sealed class RuntimeTests : IAsyncLifetime
     public async Task Losing_leadership_stops_the_workers_and_leaves_the_lease_unchanged()
     {
         var cancelled = new TaskCompletionSource();
-        _controller.OnReconcile = async (pet, token) =>
+        _controller.OnReconcile = async (pet, cancellationToken) =>
         {
-            await using var registered = token.Register(cancelled.SetResult);
+            await using var registered = cancellationToken.Register(cancelled.SetResult);
             await cancelled.Task;
-            token.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             return ReconciliationResult<Pet>.Success(pet);
         };
         Server.On(List, Answers.Json(OnePet));
-        var running = Runtime().RunAsync(_bench.Client, _bench.Stop);
+        var running = Runtime().RunAsync(_fixture.Client, _fixture.CancellationToken);
         await _controller.CallAsync();
 
-        await _bench.Time.WaitForTimerAsync(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2.5));
+        await _fixture.Time.WaitForTimerAsync(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(2.5));
         Leases.Seize("another");
-        _bench.Time.Advance(TimeSpan.FromSeconds(2.5));
+        _fixture.Time.Advance(TimeSpan.FromSeconds(2.5));
 
         await Assert.ThrowsAsync<LeadershipLostException>(() => running.WaitAsync(Deadline));
         Assert.True(cancelled.Task.IsCompleted);
@@ -127,11 +127,11 @@ public sealed class RuntimeTests : IAsyncLifetime
     public async Task Caches_that_cannot_be_filled_fail_the_start_and_are_named()
     {
         Server.On(List, Answers.Status(403, "Forbidden", "pets is forbidden"));
-        var running = Runtime().RunAsync(_bench.Client, _bench.Stop);
-        await _bench.Time.WaitForTimerAsync(TimeSpan.FromSeconds(110), TimeSpan.FromSeconds(121));
+        var running = Runtime().RunAsync(_fixture.Client, _fixture.CancellationToken);
+        await _fixture.Time.WaitForTimerAsync(TimeSpan.FromSeconds(110), TimeSpan.FromSeconds(121));
 
         for (int step = 0; step < 30 && !running.IsCompleted; step++)
-            _bench.Time.Advance(TimeSpan.FromSeconds(5));
+            _fixture.Time.Advance(TimeSpan.FromSeconds(5));
 
         var failure = await Assert.ThrowsAsync<TimeoutException>(() => running.WaitAsync(Deadline));
         Assert.Contains("pets.example.io", failure.Message, StringComparison.Ordinal);
@@ -144,10 +144,10 @@ public sealed class RuntimeTests : IAsyncLifetime
         string? finding = "not yet";
         ready.Add("caches", () => finding);
         live.Add("lane", () => null);
-        _bench.Metrics.Meter.CreateCounter<long>("kv_test_total", description: "A \"test\"\nof two lines").Add(
+        _fixture.Metrics.Meter.CreateCounter<long>("kv_test_total", description: "A \"test\"\nof two lines").Add(
             3, new KeyValuePair<string, object?>("name", "a\"b\\c"));
         await using var site = await LocalWebApplication.StartAsync(app =>
-            app.UseChecks("/healthz", live).UseChecks("/readyz", ready).UseMetrics(_bench.Metrics));
+            app.UseChecks("/healthz", live).UseChecks("/readyz", ready).UseMetrics(_fixture.Metrics));
         using var http = new HttpClient { BaseAddress = new Uri(site.Urls.Single()) };
 
         Assert.Equal("ok", await http.GetStringAsync("/healthz"));
@@ -172,17 +172,17 @@ public sealed class RuntimeTests : IAsyncLifetime
     {
         Thread? other = null;
         using var isRead = new ManualResetEventSlim();
-        _bench.Metrics.Meter.CreateObservableGauge("kv_test_first", () =>
+        _fixture.Metrics.Meter.CreateObservableGauge("kv_test_first", () =>
         {
             if (Thread.CurrentThread == other)
                 isRead.Wait(Deadline);
             return 1;
         });
-        _bench.Metrics.Meter.CreateObservableGauge("kv_test_second", () =>
+        _fixture.Metrics.Meter.CreateObservableGauge("kv_test_second", () =>
         {
             if (other is null)
             {
-                other = new Thread(() => _bench.Metrics.Exporter.Write());
+                other = new Thread(() => _fixture.Metrics.Exporter.Write());
                 other.Start();
                 SpinWait.SpinUntil(() => other.ThreadState.HasFlag(ThreadState.WaitSleepJoin), Deadline);
             }
@@ -190,7 +190,7 @@ public sealed class RuntimeTests : IAsyncLifetime
             return 1;
         });
 
-        string text = _bench.Metrics.Exporter.Write();
+        string text = _fixture.Metrics.Exporter.Write();
         isRead.Set();
         other!.Join();
 
@@ -201,7 +201,7 @@ public sealed class RuntimeTests : IAsyncLifetime
     [Fact]
     public void Histograms_are_written_with_their_buckets()
     {
-        var histogram = _bench.Metrics.Meter.CreateHistogram(
+        var histogram = _fixture.Metrics.Meter.CreateHistogram(
             "kv_seconds",
             advice: new System.Diagnostics.Metrics.InstrumentAdvice<double> { HistogramBucketBoundaries = [0.5, 1] });
         foreach (double value in (double[])[0.1, 0.5, 0.7, 9])
@@ -211,16 +211,16 @@ public sealed class RuntimeTests : IAsyncLifetime
             "# TYPE kv_seconds histogram\nkv_seconds_sum 10.3\nkv_seconds_count 4\n" +
             "kv_seconds_bucket{le=\"0.5\"} 2\nkv_seconds_bucket{le=\"1\"} 3\n" +
             "kv_seconds_bucket{le=\"+Inf\"} 4\n",
-            _bench.Metrics.Exporter.Write(),
+            _fixture.Metrics.Exporter.Write(),
             StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Requests_are_counted_under_the_names_of_client_go()
     {
-        await _bench.Client.GetAsync<Pet>("rex", "n");
+        await _fixture.Client.GetAsync<Pet>("rex", "n");
 
-        string text = _bench.Metrics.Exporter.Write();
+        string text = _fixture.Metrics.Exporter.Write();
         string host = Server.Url.Authority;
         Assert.Contains(
             $"rest_client_requests_total{{code=\"404\",host=\"{host}\",method=\"GET\"}} 1\n",
@@ -243,7 +243,7 @@ public sealed class RuntimeTests : IAsyncLifetime
                 : null,
         };
         var runtime = new OperatorRuntime(
-            _bench.Client, settings, _bench.Metrics, NullLoggerFactory.Instance, _bench.Time);
+            _fixture.Client, settings, _fixture.Metrics, NullLoggerFactory.Instance, _fixture.Time);
         runtime.AddController(_controller, new ControllerOptions { Name = "pets" });
         return runtime;
     }

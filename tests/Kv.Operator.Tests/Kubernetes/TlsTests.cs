@@ -56,7 +56,7 @@ public sealed class TlsTests : IDisposable
         File.WriteAllBytes(path, _authority.Pem);
         await using var server = await ServerAsync(next, Address);
         var config = new KubernetesClientConfiguration { Host = server.Url, Authorities = TrustRoots.OfFile(path) };
-        using var client = new KubernetesClient(config, _metrics);
+        using var client = new KubernetesApiClient(config, _metrics);
         await Assert.ThrowsAsync<HttpRequestException>(() => client.GetAsync<V1Namespace>("n"));
 
         File.WriteAllBytes(path, next.Pem);
@@ -76,7 +76,7 @@ public sealed class TlsTests : IDisposable
             Authorities = TrustRoots.OfPem(_authority.Pem),
             Credential = new CertificateFileCredential(() => pair, time),
         };
-        using var client = new KubernetesClient(config, _metrics);
+        using var client = new KubernetesApiClient(config, _metrics);
 
         await client.GetAsync<V1Namespace>("n");
         pair = _authority.Issue("second");
@@ -109,7 +109,7 @@ public sealed class TlsTests : IDisposable
             Host = server.Url,
             Authorities = authority is null ? null : TrustRoots.OfPem(authority.Pem),
         };
-        using var client = new KubernetesClient(change is null ? config : change(config), _metrics);
+        using var client = new KubernetesApiClient(change is null ? config : change(config), _metrics);
         try
         {
             return await client.GetAsync<V1Namespace>("n") is not null;

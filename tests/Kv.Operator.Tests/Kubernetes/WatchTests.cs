@@ -8,15 +8,15 @@ public sealed class WatchTests : IAsyncLifetime
     private const string Route = "WATCH /api/v1/namespaces/n/pods";
 
     private readonly WatchFeed _feed = new();
-    private ClientFixture _bench = null!;
+    private ClientFixture _fixture = null!;
 
     public async ValueTask InitializeAsync()
     {
-        _bench = await ClientFixture.StartAsync();
-        _bench.Server.On(Route, _feed.Answer);
+        _fixture = await ClientFixture.StartAsync();
+        _fixture.Server.On(Route, _feed.Answer);
     }
 
-    public ValueTask DisposeAsync() => _bench.DisposeAsync();
+    public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
     [Fact]
     public async Task Events_come_as_they_happen_until_the_server_ends_the_watch()
@@ -39,7 +39,7 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.Equal((WatchEventType.Deleted, "10"), await NextAsync(events));
         Assert.False(await events.MoveNextAsync());
 
-        var request = await _bench.Server.RequestAsync(Route);
+        var request = await _fixture.Server.RequestAsync(Route);
         Assert.Equal(
             "/api/v1/namespaces/n/pods?watch=true&resourceVersion=3&allowWatchBookmarks=true" +
             "&timeoutSeconds=321&labelSelector=app%3Dkv",
@@ -79,7 +79,7 @@ public sealed class WatchTests : IAsyncLifetime
     [Fact]
     public async Task A_forbidden_watch_throws_the_server_status()
     {
-        _bench.Server.On("WATCH /api/v1/pods", Answers.Status(403, "Forbidden", "pods is forbidden"));
+        _fixture.Server.On("WATCH /api/v1/pods", Answers.Status(403, "Forbidden", "pods is forbidden"));
         await using var events = Watch(new WatchOptions());
 
         var refusal = await Assert.ThrowsAsync<KubernetesException>(async () => await events.MoveNextAsync());
@@ -130,10 +130,10 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.Equal((WatchEventType.Added, "4"), await NextAsync(events));
 
         var next = events.MoveNextAsync();
-        await _bench.Time.WaitForTimerAsync(TimeSpan.FromSeconds(35), TimeSpan.FromSeconds(41));
-        _bench.Time.Advance(TimeSpan.FromSeconds(39));
+        await _fixture.Time.WaitForTimerAsync(TimeSpan.FromSeconds(35), TimeSpan.FromSeconds(41));
+        _fixture.Time.Advance(TimeSpan.FromSeconds(39));
         Assert.False(next.IsCompleted);
-        _bench.Time.Advance(TimeSpan.FromSeconds(2));
+        _fixture.Time.Advance(TimeSpan.FromSeconds(2));
 
         var silence = await Assert.ThrowsAnyAsync<IOException>(async () => await next);
         Assert.Contains("40 s", silence.Message, StringComparison.Ordinal);
@@ -144,17 +144,17 @@ public sealed class WatchTests : IAsyncLifetime
     {
         using var stop = new CancellationTokenSource();
         var options = new WatchOptions { Namespace = "n" };
-        await using var events = _bench.Client.WatchAsync<V1Pod>(options, stop.Token).GetAsyncEnumerator(stop.Token);
+        await using var events = _fixture.Client.WatchAsync<V1Pod>(options, stop.Token).GetAsyncEnumerator(stop.Token);
 
         var next = events.MoveNextAsync();
-        await _bench.Server.RequestAsync(Route);
+        await _fixture.Server.RequestAsync(Route);
         await stop.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await next);
     }
 
     private IAsyncEnumerator<(WatchEventType Type, V1Pod Entity)> Watch(WatchOptions options) =>
-        _bench.Client.WatchAsync<V1Pod>(options).GetAsyncEnumerator();
+        _fixture.Client.WatchAsync<V1Pod>(options).GetAsyncEnumerator();
 
     private static async Task<(WatchEventType, string?)> NextAsync(
         IAsyncEnumerator<(WatchEventType Type, V1Pod Entity)> events)

@@ -32,10 +32,10 @@ public sealed class AdoptionRangeTests
             Spec = new KvClusterSpec { Bootstrap = new BootstrapSpec { FromEtcd = etcd } },
         };
         var options = OperatorOptions.Parse([$"--adoption-ranges={ranges}"], _ => null, out _);
-        using var world = new SnapshotHarness();
+        using var harness = new SnapshotHarness();
         using var channels = new MemberChannels(TimeProvider.System);
         var reader = new AdoptionSourceReader(
-            world.Api, new GrpcMemberClient(channels, TimeProvider.System), new ClusterAccess());
+            harness.Api, new GrpcMemberClient(channels, TimeProvider.System), new ClusterAccess());
         var layout = new ClusterLayout(cluster, options.Defaults);
 
         SourceObservation? look = await reader.LookAsync(

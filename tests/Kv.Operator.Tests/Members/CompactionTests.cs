@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.Members;
 /// <summary>Tests how the operator compacts a full database.</summary>
 public sealed class CompactionTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
     public async Task Compaction_is_physical_and_at_the_current_revision()
@@ -70,7 +70,7 @@ public sealed class CompactionTests
         await server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
         using var channels = new MemberChannels(TimeProvider.System);
         var member = new MemberEndpoint("demo-0", new Uri($"http://{server.EndPoints[0]}"), "demo-0");
-        using var over = new CancellationTokenSource(Patience);
+        using var over = new CancellationTokenSource(WaitTimeout);
 
         await new GrpcMemberClient(channels, TimeProvider.System).CompactAsync(member, over.Token);
     }

@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.Members;
 /// <summary>Tests the error messages for an external etcd that does not respond.</summary>
 public sealed class ForeignCallTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
 
@@ -28,7 +28,7 @@ public sealed class ForeignCallTests
     {
         using var listener = new TcpListener(IPAddress.Parse("127.91.7.2"), port: 0);
         listener.Start();
-        using var over = new CancellationTokenSource(Patience);
+        using var over = new CancellationTokenSource(WaitTimeout);
         Task serving = ServeAsync(listener, over.Token);
 
         MemberCallException fault = await AskAsync(((IPEndPoint)listener.LocalEndpoint).Port);
@@ -64,7 +64,7 @@ public sealed class ForeignCallTests
     }
 
     // Completes each TLS handshake, then closes the connection without an alert.
-    private static async Task ServeAsync(TcpListener listener, CancellationToken stop)
+    private static async Task ServeAsync(TcpListener listener, CancellationToken cancellationToken)
     {
         using var certificate = X509Certificate2.CreateFromPem(Leaf.Certificate, Leaf.Key);
         var options = new SslServerAuthenticationOptions
@@ -78,9 +78,9 @@ public sealed class ForeignCallTests
         {
             while (true)
             {
-                using TcpClient accepted = await listener.AcceptTcpClientAsync(stop);
+                using TcpClient accepted = await listener.AcceptTcpClientAsync(cancellationToken);
                 await using var stream = new SslStream(accepted.GetStream());
-                await stream.AuthenticateAsServerAsync(options, stop);
+                await stream.AuthenticateAsServerAsync(options, cancellationToken);
             }
         }
         catch (OperationCanceledException)

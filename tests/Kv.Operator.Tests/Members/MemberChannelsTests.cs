@@ -15,7 +15,7 @@ public sealed class MemberChannelsTests
 {
     private const string Host = "demo-0.demo-peers.space.svc.cluster.local";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Pods are called by IP address, but their certificates contain DNS names.</summary>
     [Fact]
@@ -52,7 +52,7 @@ public sealed class MemberChannelsTests
         {
             Trust = new TlsCredentials(authority.Certificate, leaf.Certificate, leaf.Key),
         };
-        using var over = new CancellationTokenSource(Patience);
+        using var over = new CancellationTokenSource(WaitTimeout);
         using var call = new Maintenance.MaintenanceClient(channels.For(endpoint)).StatusAsync(
             new StatusRequest(), cancellationToken: over.Token);
         try
@@ -61,7 +61,7 @@ public sealed class MemberChannelsTests
         }
         catch (IOException ended)
         {
-            var why = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(Patience));
+            var why = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(WaitTimeout));
 
             // The server's exception lacks the cause, so add the client's.
             throw new IOException(why.Status.Detail, ended);
@@ -74,9 +74,9 @@ public sealed class MemberChannelsTests
     }
 
     private static async Task<(string? Asked, bool HasShown)> AcceptAsync(
-        TcpListener listener, IssuedCertificate leaf, CancellationToken cancelled)
+        TcpListener listener, IssuedCertificate leaf, CancellationToken cancellationToken)
     {
-        using TcpClient accepted = await listener.AcceptTcpClientAsync(cancelled);
+        using TcpClient accepted = await listener.AcceptTcpClientAsync(cancellationToken);
         await using var stream = new SslStream(accepted.GetStream());
         using var certificate = X509Certificate2.CreateFromPem(leaf.Certificate, leaf.Key);
         await stream.AuthenticateAsServerAsync(
@@ -88,11 +88,11 @@ public sealed class MemberChannelsTests
                     shown is null || shown.GetRawCertDataString() == certificate.GetRawCertDataString(),
                 ApplicationProtocols = [SslApplicationProtocol.Http2],
             },
-            cancelled);
+            cancellationToken);
 
         // The client sends the HTTP/2 preface only if it accepted the certificate.
         byte[] preface = new byte[3];
-        await stream.ReadExactlyAsync(preface, cancelled);
+        await stream.ReadExactlyAsync(preface, cancellationToken);
         Assert.Equal("PRI"u8.ToArray(), preface);
         return (stream.TargetHostName, stream.RemoteCertificate is not null);
     }

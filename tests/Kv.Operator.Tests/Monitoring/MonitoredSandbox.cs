@@ -17,7 +17,7 @@ namespace Kv.Operator.Tests.Monitoring;
 /// alerts fire without their "for" delays, which their unit tests cover.</summary>
 public sealed class MonitoredSandbox : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(250);
 
     private static readonly string[] Values =
@@ -54,7 +54,7 @@ public sealed class MonitoredSandbox : IAsyncLifetime
             if (await missing() is not { } left)
                 return;
             Assert.True(
-                Stopwatch.GetElapsedTime(start) < Patience,
+                Stopwatch.GetElapsedTime(start) < WaitTimeout,
                 $"Not {what}: {left}\n{string.Join('\n', _log.TakeLast(20))}\n{Prometheus.Log}");
             await timer.WaitForNextTickAsync();
         }

@@ -155,11 +155,11 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
 
     private async Task<IReadOnlyList<string>> MissingForAlertsAsync()
     {
-        IReadOnlyList<string> told = await site.Prometheus.NamesAsync();
+        IReadOnlyList<string> reported = await site.Prometheus.NamesAsync();
         string[] used =
             [.. site.Rules.SelectMany(rule => AlertTests.MetricsOf(rule.Text("expr")!)).Distinct()];
         Assert.InRange(used.Length, 20, 100);
-        return [.. used.Except(NotWhileWell).Except(told)];
+        return [.. used.Except(NotWhileWell).Except(reported)];
     }
 
     private static string? Lines(IReadOnlyList<string> lines) => lines.Count == 0 ? null : string.Join('\n', lines);

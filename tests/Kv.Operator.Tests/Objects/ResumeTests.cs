@@ -84,9 +84,9 @@ public sealed class ResumeTests : IDisposable
         try
         {
             Task<string> log = process.StandardError.ReadToEndAsync();
-            Task<string> told = process.StandardOutput.ReadToEndAsync();
+            Task<string> reported = process.StandardOutput.ReadToEndAsync();
             await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(60));
-            return (process.ExitCode, await log + await told);
+            return (process.ExitCode, await log + await reported);
         }
         finally
         {

@@ -50,8 +50,8 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
     [MemberData(nameof(Scenes))]
     public async Task Each_scene_can_be_read_in_light_and_dark_and_on_a_narrow_screen(string name)
     {
-        (PageData scene, string says) = PageSamples.All[name];
-        await using PageServer site = await PageServer.StartAsync(scene);
+        (PageData data, string says) = PageSamples.All[name];
+        await using PageServer site = await PageServer.StartAsync(data);
         foreach (bool isDark in new[] { false, true })
         {
             await using BrowserTab tab = await browser.OpenAsync(Width, Height, isDark);
@@ -168,7 +168,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
     [Fact]
     public async Task Without_scripts_all_is_there_and_the_page_reloads_itself()
     {
-        await using PageServer site = await PageServer.StartAsync(PageSamples.All["degraded"].Scene);
+        await using PageServer site = await PageServer.StartAsync(PageSamples.All["degraded"].Data);
         await using BrowserTab tab = await browser.OpenAsync(Width, Height, isDark: false);
         await tab.ForbidScriptsAsync();
         await tab.GoAsync(site.Address);
@@ -191,7 +191,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
     [Fact]
     public async Task Keyboard_focus_is_visible()
     {
-        await using PageServer site = await PageServer.StartAsync(PageSamples.All["snapshot"].Scene);
+        await using PageServer site = await PageServer.StartAsync(PageSamples.All["snapshot"].Data);
         await using BrowserTab tab = await browser.OpenAsync(Width, Height, isDark: false);
         await tab.GoAsync(site.Address);
         var reached = new List<string>();

@@ -12,7 +12,7 @@ internal static class PageSamples
     private static readonly DateTime Now = DateTime.UtcNow;
 
     /// <summary>All samples by name, each with a text that its page must contain.</summary>
-    public static IReadOnlyDictionary<string, (PageData Scene, string Says)> All { get; } =
+    public static IReadOnlyDictionary<string, (PageData Data, string Says)> All { get; } =
         new Dictionary<string, (PageData, string)>
         {
             ["empty"] = (new PageData { Leads = true, DefaultVersion = "3.7.1" }, "There are no clusters yet"),

@@ -9,10 +9,10 @@ internal sealed class PageServer : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
     private WebApplication _site = null!;
-    private PageData _scene;
+    private PageData _data;
     private int _reads;
 
-    private PageServer(PageData scene) => _scene = scene;
+    private PageServer(PageData data) => _data = data;
 
     public PageStreams Streams { get; private set; } = null!;
 
@@ -26,9 +26,9 @@ internal sealed class PageServer : IAsyncDisposable
     private PageCache Feed { get; set; } = null!;
 
     public static async Task<PageServer> StartAsync(
-        PageData scene, TimeProvider? time = null, TimeSpan? writeMax = null)
+        PageData data, TimeProvider? time = null, TimeSpan? writeMax = null)
     {
-        var site = new PageServer(scene);
+        var site = new PageServer(data);
         TimeProvider clock = time ?? TimeProvider.System;
         site.Feed = new PageCache(site.Read, clock);
         site.Streams = new PageStreams(site.Feed, clock, site._stop.Token)
@@ -43,9 +43,9 @@ internal sealed class PageServer : IAsyncDisposable
     }
 
     /// <summary>Replaces the data and signals the change.</summary>
-    public void Show(PageData scene)
+    public void Show(PageData data)
     {
-        Volatile.Write(ref _scene, scene);
+        Volatile.Write(ref _data, data);
         Feed.OnChange();
     }
 
@@ -63,6 +63,6 @@ internal sealed class PageServer : IAsyncDisposable
     private PageData Read()
     {
         Interlocked.Increment(ref _reads);
-        return Volatile.Read(ref _scene);
+        return Volatile.Read(ref _data);
     }
 }

@@ -30,7 +30,7 @@ public sealed partial class PageTests
     [Fact]
     public void Every_state_has_a_scene_of_its_own()
     {
-        IEnumerable<ClusterState> shown = PageSamples.All.Values.Select(each => each.Scene.Clusters)
+        IEnumerable<ClusterState> shown = PageSamples.All.Values.Select(each => each.Data.Clusters)
             .Where(clusters => clusters.Count == 1).Select(clusters => ClusterStates.Of(clusters[0]));
 
         Assert.Equal(Enum.GetValues<ClusterState>(), shown.Distinct().Order());
@@ -40,8 +40,8 @@ public sealed partial class PageTests
     [MemberData(nameof(Scenes))]
     public void Each_scene_renders_well_formed_HTML_with_unique_ids(string name)
     {
-        (PageData scene, string says) = PageSamples.All[name];
-        string html = Write(scene);
+        (PageData data, string says) = PageSamples.All[name];
+        string html = Write(data);
 
         Assert.Contains(says, WebUtility.HtmlDecode(html), StringComparison.Ordinal);
         Assert.Empty(Unclosed(html));
@@ -53,7 +53,7 @@ public sealed partial class PageTests
     [MemberData(nameof(Scenes))]
     public void Tables_have_a_caption_and_heads_for_columns_and_rows(string name)
     {
-        string html = Write(PageSamples.All[name].Scene);
+        string html = Write(PageSamples.All[name].Data);
 
         int tables = Count(html, "<table>");
         Assert.Equal(tables, Count(html, "<caption>"));
@@ -66,7 +66,7 @@ public sealed partial class PageTests
     [Fact]
     public void Text_of_objects_never_becomes_markup()
     {
-        string html = Write(PageSamples.All["hostile"].Scene);
+        string html = Write(PageSamples.All["hostile"].Data);
 
         Assert.DoesNotContain("<img", html, StringComparison.OrdinalIgnoreCase);
         Assert.Equal(1, Count(html, "<script"));
@@ -79,9 +79,9 @@ public sealed partial class PageTests
     [Fact]
     public void The_current_action_and_its_reason_are_shown()
     {
-        string degraded = Write(PageSamples.All["degraded"].Scene);
-        string upgrade = Write(PageSamples.All["upgrade"].Scene);
-        string adoption = Write(PageSamples.All["adoption"].Scene);
+        string degraded = Write(PageSamples.All["degraded"].Data);
+        string upgrade = Write(PageSamples.All["upgrade"].Data);
+        string adoption = Write(PageSamples.All["adoption"].Data);
 
         Assert.Contains("<strong>Repairing</strong>", degraded, StringComparison.Ordinal);
         Assert.Contains("Waiting for demo-2 to recover.", degraded, StringComparison.Ordinal);
@@ -95,9 +95,9 @@ public sealed partial class PageTests
     [Fact]
     public void A_snapshot_under_way_comes_first_and_others_of_the_namespace_are_not_shown()
     {
-        PageData scene = PageSamples.All["snapshot"].Scene;
+        PageData data = PageSamples.All["snapshot"].Data;
         V1KvSnapshot foreign = PageSamples.Running("another");
-        string html = Write(scene with { Snapshots = [foreign, .. scene.Snapshots] });
+        string html = Write(data with { Snapshots = [foreign, .. data.Snapshots] });
 
         string[] rows = [.. Rows().Matches(html).Select(match => match.Groups[1].Value)];
         Assert.Equal(["nightly-8", "nightly-7", "nightly-6"], rows.Where(row => row.StartsWith('n')));
@@ -159,7 +159,7 @@ public sealed partial class PageTests
         Assert.NotEqual(before.Parts[1].Mark, after.Parts[1].Mark);
     }
 
-    private static string Write(PageData scene) => PageView.Of(scene).Write().ToString();
+    private static string Write(PageData data) => PageView.Of(data).Write().ToString();
 
     private static int Count(string html, string part) => html.Split(part).Length - 1;
 

@@ -60,8 +60,8 @@ public sealed class StreamTests
 
         Assert.Equal(1, site.Reads);
         time.Advance(PageCache.Pause);
-        JsonNode told = await MessageAsync(stream);
-        Assert.Contains("Degraded", Texts(told["changed"])[1], StringComparison.Ordinal);
+        JsonNode message = await MessageAsync(stream);
+        Assert.Contains("Degraded", Texts(message["changed"])[1], StringComparison.Ordinal);
         Assert.Equal(2, site.Reads);
 
         // Without further changes, the stream sends a keep-alive comment.

@@ -18,8 +18,8 @@ public sealed class PlanTranscripts
     private readonly List<ObservedVolume> _volumes = [];
     private readonly List<MemberEntry> _entries = [];
     private readonly List<ObservedMemberStatus> _answers = [];
-    private DesiredCluster _wanted = new() { Name = "demo", Template = "new" };
-    private ObservedCluster _found = new() { Now = Now, Record = new ClusterRecord() };
+    private DesiredCluster _desired = new() { Name = "demo", Template = "new" };
+    private ObservedCluster _observed = new() { Now = Now, Record = new ClusterRecord() };
     private bool _isListKnown = true;
     private ulong _leader;
 
@@ -41,7 +41,8 @@ public sealed class PlanTranscripts
                 return "";
             case "alarm":
                 ulong id = command.Has("id") ? command.Number("id") : IdOf(command.Words[1]);
-                _found = _found with { Alarms = [.. _found.Alarms, new ObservedAlarm(id, KindOf(command.Words[0]))] };
+                _observed =
+                    _observed with { Alarms = [.. _observed.Alarms, new ObservedAlarm(id, KindOf(command.Words[0]))] };
                 return "";
             case "plan":
                 return Plan();
@@ -54,7 +55,7 @@ public sealed class PlanTranscripts
     {
         Clear();
         _isListKnown = !command.Has("unlisted");
-        _wanted = new DesiredCluster
+        _desired = new DesiredCluster
         {
             Name = "demo",
             Template = "new",
@@ -80,7 +81,7 @@ public sealed class PlanTranscripts
             IsAdoptionFinal = command.Has("final"),
             Problem = command.Has("problem") ? command.Text("problem") : null,
         };
-        _found = new ObservedCluster
+        _observed = new ObservedCluster
         {
             Now = Now,
             HasFinalizer = !command.Has("new"),
@@ -137,7 +138,7 @@ public sealed class PlanTranscripts
     private void AddMember(Command command)
     {
         string name = command.Words[0];
-        int serial = _wanted.SerialOf(name);
+        int serial = _desired.SerialOf(name);
         if (command.Has("leader"))
             _leader = IdOf(name);
         if (serial >= 0 && !command.Has("unrecorded"))
@@ -162,7 +163,7 @@ public sealed class PlanTranscripts
 
     private void Record(Command command, string name, int serial)
     {
-        ClusterRecord record = _found.Record.With(new MemberRecord(name, serial)
+        ClusterRecord record = _observed.Record.With(new MemberRecord(name, serial)
         {
             Phase = Enum.Parse<MemberPhase>(command.Text("phase", "Ready"), ignoreCase: true),
             Cause = command.Text("phase", "") == "replacing" && command.Text("cause", "") != "none"
@@ -177,7 +178,7 @@ public sealed class PlanTranscripts
             DefragmentedAt = Ago(command, "defragmented"),
             Reason = "(as recorded)",
         });
-        _found = _found with { Record = record with { NextSerial = Math.Max(record.NextSerial, serial + 1) } };
+        _observed = _observed with { Record = record with { NextSerial = Math.Max(record.NextSerial, serial + 1) } };
     }
 
     private void AddVolume(Command command, string name)
@@ -252,7 +253,7 @@ public sealed class PlanTranscripts
 
     private string Plan()
     {
-        ObservedCluster found = _found with
+        ObservedCluster observed = _observed with
         {
             Pods = [.. _pods],
             Volumes = [.. _volumes],
@@ -262,7 +263,7 @@ public sealed class PlanTranscripts
                 .. _answers.Select(each => each.LeaderId == 0 ? each : each with { LeaderId = _leader }),
             ],
         };
-        (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(_wanted, found);
+        (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(_desired, observed);
         IEnumerable<string> details = action.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Where(property => !Hidden.Contains(property.Name))
             .Select(property => (property.Name, Value: $"{property.GetValue(action)}"))

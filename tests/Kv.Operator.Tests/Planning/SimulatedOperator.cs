@@ -21,13 +21,13 @@ public sealed class SimulatedOperator(SimulatedCluster world, Random random)
     public ClusterAction Step()
     {
         bool isStale = !_isReliable && random.Next(4) == 0;
-        ObservedCluster found = Look(isStale);
-        ClusterAction action = ClusterPlan.Explain(world.Desired, found).Action;
+        ObservedCluster observed = Look(isStale);
+        ClusterAction action = ClusterPlan.Explain(world.Desired, observed).Action;
         if (!action.IsPassive && isStale)
         {
             // Act only on fresh state.
-            found = Look(isStale: false);
-            action = ClusterPlan.Explain(world.Desired, found).Action;
+            observed = Look(isStale: false);
+            action = ClusterPlan.Explain(world.Desired, observed).Action;
         }
 
         Remember(action);
@@ -44,10 +44,10 @@ public sealed class SimulatedOperator(SimulatedCluster world, Random random)
 
     private ObservedCluster Look(bool isStale)
     {
-        ObservedCluster found = world.Look(isStale, _earlier);
-        _earlier = found;
-        world.Record = RecordTimers.Refresh(world.Desired, found);
-        return found with { Record = world.Record };
+        ObservedCluster observed = world.Look(isStale, _earlier);
+        _earlier = observed;
+        world.Record = RecordTimers.Refresh(world.Desired, observed);
+        return observed with { Record = world.Record };
     }
 
     private bool Dies() => !_isReliable && random.Next(10) == 0;

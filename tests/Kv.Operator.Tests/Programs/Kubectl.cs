@@ -5,7 +5,7 @@ namespace Kv.Operator.Tests.Programs;
 /// <summary>The real kubectl.</summary>
 internal sealed class Kubectl(string kubeconfig, string cache)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Runs kubectl and asserts that it succeeds.</summary>
     public async Task<string> RunAsync(params string[] arguments)
@@ -50,7 +50,7 @@ internal sealed class Kubectl(string kubeconfig, string cache)
         Task<string> error = process.StandardError.ReadToEndAsync();
         try
         {
-            await process.WaitForExitAsync().WaitAsync(Patience);
+            await process.WaitForExitAsync().WaitAsync(WaitTimeout);
         }
         catch (TimeoutException)
         {

@@ -5,7 +5,7 @@ namespace Kv.Operator.Tests.Programs;
 /// <summary>The cluster of <c>tests/tools/cluster.sh</c>, whose <c>run</c> sets the variables read here.</summary>
 internal static class RealCluster
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(4);
 
     /// <summary>The address at which pods reach the test process; null if there is no such cluster.</summary>
     public static string? Gateway => Environment.GetEnvironmentVariable("KV_CLUSTER_GATEWAY");
@@ -22,14 +22,14 @@ internal static class RealCluster
 
     public static string DiskOf(string node) => Path.Combine(Folder, "nodes", node);
 
-    public static Task<string> RunAsync(params string[] arguments) => Tool.RunAsync(Command(arguments), Patience);
+    public static Task<string> RunAsync(params string[] arguments) => Tool.RunAsync(Command(arguments), WaitTimeout);
 
     /// <summary>Writes the events, pod statuses and logs of a namespace to the current test's output.</summary>
     public static async Task ReportAsync(string space)
     {
         if (!IsPresent || TestContext.Current.TestOutputHelper is not { } output)
             return;
-        (_, string report, string error) = await Tool.TryAsync(Command(["report", space]), Patience);
+        (_, string report, string error) = await Tool.TryAsync(Command(["report", space]), WaitTimeout);
         output.WriteLine(report + error);
     }
 

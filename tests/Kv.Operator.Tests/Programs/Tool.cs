@@ -6,15 +6,15 @@ namespace Kv.Operator.Tests.Programs;
 internal static class Tool
 {
     /// <summary>Runs the program and asserts that it succeeds.</summary>
-    public static async Task<string> RunAsync(ProcessStartInfo start, TimeSpan patience)
+    public static async Task<string> RunAsync(ProcessStartInfo start, TimeSpan timeout)
     {
-        (int code, string output, string error) = await TryAsync(start, patience);
+        (int code, string output, string error) = await TryAsync(start, timeout);
         Assert.True(code == 0, $"{Line(start)} ended with {code}:\n{output}{error}");
         return output;
     }
 
     public static async Task<(int Code, string Output, string Error)> TryAsync(
-        ProcessStartInfo start, TimeSpan patience)
+        ProcessStartInfo start, TimeSpan timeout)
     {
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;
@@ -25,7 +25,7 @@ internal static class Tool
         Task<string> error = process.StandardError.ReadToEndAsync();
         try
         {
-            await process.WaitForExitAsync().WaitAsync(patience);
+            await process.WaitForExitAsync().WaitAsync(timeout);
         }
         catch (TimeoutException)
         {

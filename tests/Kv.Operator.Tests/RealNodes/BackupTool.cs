@@ -46,7 +46,8 @@ internal static class BackupTool
             await UntilBoundAsync(site, target);
             string[] folders = [$"{await original.Site.VolumeOfAsync(source)}/.", await site.VolumeOfAsync(target)];
             await original.WhileSuspendedAsync(
-                member, () => Tool.RunAsync(new ProcessStartInfo("cp", ["-a", .. folders]), ScenarioCluster.Patience));
+                member,
+                () => Tool.RunAsync(new ProcessStartInfo("cp", ["-a", .. folders]), ScenarioCluster.WaitTimeout));
         }
     }
 

@@ -47,12 +47,12 @@ public abstract class BackupToolScenario : RealNodeTest
     private protected async Task<V1KvSnapshot> UntilScheduledAsync(ScenarioCluster cluster)
     {
         string uid = (await cluster.GetAsync()).Uid();
-        V1KvSnapshot? found = null;
+        V1KvSnapshot? snapshot = null;
         await UntilAsync("a scheduled snapshot", async () =>
-            (found = (await Site.Client.ListAsync<V1KvSnapshot>(Site.Space))
+            (snapshot = (await Site.Client.ListAsync<V1KvSnapshot>(Site.Space))
                 .FirstOrDefault(each => each.GetAnnotation(Names.ClusterUid) == uid)) is not null &&
-            await IsDoneAsync(found.Name()));
-        return await Site.UntilOverAsync(found!.Name());
+            await IsDoneAsync(snapshot.Name()));
+        return await Site.UntilOverAsync(snapshot!.Name());
     }
 
     private protected async Task<V1KvSnapshot> TakeAsync(ScenarioCluster cluster, string name, SnapshotDestination to)
@@ -73,13 +73,13 @@ public abstract class BackupToolScenario : RealNodeTest
 
     private protected static Task<PutResponse> PutAsync(ScenarioCluster cluster) => cluster.AskAsync(
         member => new KV.KVClient(member).PutAsync(new PutRequest { Key = Key, Value = Key }),
-        ScenarioCluster.Patience);
+        ScenarioCluster.WaitTimeout);
 
     private protected static async Task MustServeKeyAsync(ScenarioCluster cluster)
     {
         await cluster.UntilReadyAsync();
         RangeResponse read = await cluster.AskAsync(
-            member => new KV.KVClient(member).RangeAsync(new RangeRequest { Key = Key }), ScenarioCluster.Patience);
+            member => new KV.KVClient(member).RangeAsync(new RangeRequest { Key = Key }), ScenarioCluster.WaitTimeout);
         Assert.Equal(Key, Assert.Single(read.Kvs).Value);
     }
 }
@@ -106,7 +106,7 @@ public sealed class RestoredSnapshotScenarios : BackupToolScenario
         await using ScenarioCluster second = await CreateScheduledAsync(to, VolumeRetention.Delete);
         await Site.Client.CreateAsync(SnapshotCopies.CopyOf(manual));
         await Site.Client.CreateAsync(SnapshotCopies.CopyOf(scheduled, hasRecord: false));
-        await using ScenarioCluster heir =
+        await using ScenarioCluster successor =
             await CreateAsync(1, spec => spec.Bootstrap = new() { FromSnapshot = new() { Name = "manual" } });
         Site.Operator.Start();
 
@@ -116,7 +116,7 @@ public sealed class RestoredSnapshotScenarios : BackupToolScenario
             Assert.Equal(SnapshotCopies.FactsOf(before), SnapshotCopies.FactsOf(after));
         }
 
-        await MustServeKeyAsync(heir);
+        await MustServeKeyAsync(successor);
         await UntilScheduledAsync(second);
 
         string volume = await Site.VolumeOfAsync(to.PersistentVolumeClaim!.ClaimName);
@@ -180,16 +180,16 @@ public sealed class MistypedRestoreScenarios : BackupToolScenario
 
         var file = new ClaimLocation { ClaimName = to.PersistentVolumeClaim!.ClaimName, Path = "mondya.db" };
         var source = new SnapshotSource { Location = new() { PersistentVolumeClaim = file } };
-        await using ScenarioCluster heir =
+        await using ScenarioCluster successor =
             await CreateAsync(1, spec => spec.Bootstrap = new() { FromSnapshot = source });
-        await heir.UntilAsync("fail", found => ConditionOf(found, "Ready")?.Reason == "RestoreFailed");
+        await successor.UntilAsync("fail", current => ConditionOf(current, "Ready")?.Reason == "RestoreFailed");
 
-        Task CorrectAsync(string text) => heir.ChangeAsync($$"""
+        Task CorrectAsync(string text) => successor.ChangeAsync($$"""
             { "bootstrap": { "fromSnapshot": { "location": { "persistentVolumeClaim": { "path": "{{text}}" } } } } }
             """);
         await CorrectAsync(path);
 
-        await MustServeKeyAsync(heir);
+        await MustServeKeyAsync(successor);
         await Assert.ThrowsAsync<KubernetesException>(() => CorrectAsync("tuesday.db"));
     }
 }

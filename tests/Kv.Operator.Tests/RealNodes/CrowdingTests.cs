@@ -32,8 +32,8 @@ public sealed class CrowdingTests : RealNodeTest
 
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1, clientRate: 10);
         await cluster.ChangeAsync("""{"repair":{"moveAfterSeconds":1}}""");
-        V1KvCluster spread = await cluster.UntilAsync("be spread", found =>
-            ScenarioCluster.IsReady(found) && ToleranceOf(found)?.Status == "True");
+        V1KvCluster spread = await cluster.UntilAsync("be spread", current =>
+            ScenarioCluster.IsReady(current) && ToleranceOf(current)?.Status == "True");
 
         Assert.Equal(3, spread.Status.Members!.DistinctBy(line => line.Node).Count());
         await load.MustHoldAsync();

@@ -90,7 +90,7 @@ public sealed class EtcdImageTests : RealNodeTest
             KUBEADM_INIT_DRYRUN_DIR=$PWD kubeadm init phase etcd local --config kubeadm.yaml --dry-run
             """;
         await Tool.RunAsync(
-            new ProcessStartInfo("bash", ["-ec", script]) { WorkingDirectory = folder }, ScenarioCluster.Patience);
+            new ProcessStartInfo("bash", ["-ec", script]) { WorkingDirectory = folder }, ScenarioCluster.WaitTimeout);
         return await File.ReadAllTextAsync(Path.Combine(folder, "etcd.yaml"));
     }
 }

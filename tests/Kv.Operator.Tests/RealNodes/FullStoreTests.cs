@@ -18,7 +18,7 @@ public sealed class FullStoreTests : RealNodeTest
             Assert.True(number < PutsMax, "The database does not fill up.");
         await cluster.UntilAsync(
             "ask for the deletion of keys",
-            found => found.Status.Message!.Contains("Delete keys", StringComparison.Ordinal));
+            current => current.Status.Message!.Contains("Delete keys", StringComparison.Ordinal));
 
         var all = new DeleteRangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) };
         await AskAsync(cluster, invoker => new KV.KVClient(invoker).DeleteRangeAsync(all, deadline: Deadline));
@@ -48,5 +48,6 @@ public sealed class FullStoreTests : RealNodeTest
     }
 
     private static Task<T> AskAsync<T>(ScenarioCluster cluster, Func<CallInvoker, AsyncUnaryCall<T>> ask) =>
-        cluster.AskAsync(ask, ScenarioCluster.Patience, failure => failure.StatusCode != StatusCode.ResourceExhausted);
+        cluster.AskAsync(
+            ask, ScenarioCluster.WaitTimeout, failure => failure.StatusCode != StatusCode.ResourceExhausted);
 }

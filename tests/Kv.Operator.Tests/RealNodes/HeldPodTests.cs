@@ -44,7 +44,7 @@ public sealed class HeldPodTests : RealNodeTest
         await PodMutation.AddAsync(Site, "1", patch);
         await KubectlAsync("delete", "pod", member);
         V1KvCluster held = await cluster.UntilAsync(
-            "quote the kubelet", found => found.Status.Message!.Contains(cause, StringComparison.Ordinal), Report);
+            "quote the kubelet", current => current.Status.Message!.Contains(cause, StringComparison.Ordinal), Report);
         Assert.Contains(held.Status.Conditions!, each => each is { Type: "Degraded", Reason: "PodNotStarting" });
 
         await PodMutation.RemoveAsync(Site, "1");

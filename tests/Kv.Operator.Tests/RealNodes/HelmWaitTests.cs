@@ -50,7 +50,7 @@ public sealed class OperatorOutageScenarios : RealNodeTest
         Assert.Matches(@"(?s)OBSERVED\n.* Running .* \d+y\w*\s*$", await KubectlAsync("get", "kvc"));
 
         Site.Operator.Start();
-        await cluster.UntilAsync("be observed", found => found.Status.ObservedAt >= ready.CreationTimestamp());
+        await cluster.UntilAsync("be observed", current => current.Status.ObservedAt >= ready.CreationTimestamp());
         await cluster.UntilPodsAsync("serve", pods => pods.Any(ScenarioCluster.IsServing));
     }
 }

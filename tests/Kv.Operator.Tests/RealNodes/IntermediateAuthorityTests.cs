@@ -25,8 +25,8 @@ public sealed class IntermediateAuthorityTests : RealNodeTest
             spec.Tls.Client.RequireClientCertificate = true;
         });
 
-        V1KvCluster stuck = await cluster.UntilAsync("report the TLS error", found =>
-            found.Status.Conditions?.Any(each => each is { Type: "MemberUnreachable", Reason: "TlsError" }) == true);
+        V1KvCluster stuck = await cluster.UntilAsync("report the TLS error", current =>
+            current.Status.Conditions?.Any(each => each is { Type: "MemberUnreachable", Reason: "TlsError" }) == true);
         Assert.Equal("Forming", stuck.Status.Phase);
         Assert.Contains("certificate signed by unknown authority", stuck.Status.Message, StringComparison.Ordinal);
         await WriteAsync("clients", "R|LIU");

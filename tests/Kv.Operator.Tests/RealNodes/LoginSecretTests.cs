@@ -20,7 +20,7 @@ public sealed class LoginSecretTests : RealNodeTest
         await source.ChangeAsync("""{"auth":{"secretName":"login"}}""");
 
         // The second cluster logs in to the first as it would to an etcd. Its peer TLS rules out a real adoption.
-        await using ScenarioCluster heir = await CreateAsync(replicas: 1, spec =>
+        await using ScenarioCluster successor = await CreateAsync(replicas: 1, spec =>
         {
             spec.Auth = new AuthSpec { SecretName = "login" };
             spec.Tls = new TlsSpec { Peer = new() };
@@ -36,10 +36,11 @@ public sealed class LoginSecretTests : RealNodeTest
 
         await Task.WhenAll(
             source.UntilAsync("be ready", ScenarioCluster.IsReady, Soon),
-            heir.UntilAsync("log in", found => !Says(found, "denied"), Soon));
+            successor.UntilAsync("log in", current => !Says(current, "denied"), Soon));
 
         Task UntilBothSayAsync(string text) => Task.WhenAll(
-            new[] { source, heir }.Select(each => each.UntilAsync($"say: {text}", found => Says(found, text), Soon)));
+            new[] { source, successor }.Select(
+                each => each.UntilAsync($"say: {text}", current => Says(current, text), Soon)));
     }
 
     private static bool Says(V1KvCluster cluster, string text) =>

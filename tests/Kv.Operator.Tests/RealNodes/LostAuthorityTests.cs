@@ -41,9 +41,9 @@ public sealed class LostAuthorityTests : RealNodeTest
 
     private static Task<V1KvCluster> UntilReasonAsync(ScenarioCluster cluster, string reason) => cluster.UntilAsync(
         $"report {reason}",
-        found => found.Status.Conditions!.Any(each => each.Type == "AuthorityLost" && each.Reason == reason));
+        current => current.Status.Conditions!.Any(each => each.Type == "AuthorityLost" && each.Reason == reason));
 
     private static Task<PutResponse> PutAsync(ScenarioCluster cluster) => cluster.AskAsync(
         member => new KV.KVClient(member).PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("key") }),
-        ScenarioCluster.Patience);
+        ScenarioCluster.WaitTimeout);
 }

@@ -67,14 +67,15 @@ public sealed class NamespacePolicyTests : RealNodeTest
         await cluster.UntilReadyAsync();
         var key = ByteString.CopyFromUtf8("key");
         await cluster.AskAsync(
-            invoker => new KV.KVClient(invoker).PutAsync(new PutRequest { Key = key }), ScenarioCluster.Patience);
+            invoker => new KV.KVClient(invoker).PutAsync(new PutRequest { Key = key }), ScenarioCluster.WaitTimeout);
         string snapshot = await StartSnapshotAsync(cluster);
         await UntilAsync("the snapshot", () => IsDoneAsync(snapshot));
         await using ScenarioCluster restored = await CreateAsync(1, spec =>
             spec.Bootstrap = new BootstrapSpec { FromSnapshot = new SnapshotSource { Name = snapshot } });
         await restored.UntilReadyAsync();
-        RangeResponse found = await restored.AskAsync(
-            invoker => new KV.KVClient(invoker).RangeAsync(new RangeRequest { Key = key }), ScenarioCluster.Patience);
-        Assert.Single(found.Kvs);
+        RangeResponse response = await restored.AskAsync(
+            invoker => new KV.KVClient(invoker).RangeAsync(new RangeRequest { Key = key }),
+            ScenarioCluster.WaitTimeout);
+        Assert.Single(response.Kvs);
     }
 }

@@ -49,8 +49,8 @@ public sealed class NodeLossTests : RealNodeTest
         await UntilAsync("the replacement, or the end of the pod's grace period", async () =>
             await IsReplacedAsync(cluster, lost.Name())
             || cluster.Pods.Any(pod => pod.Uid() == lost.Uid() && pod.DeletionTimestamp() < DateTime.UtcNow));
-        await load.MoreAsync(50, ScenarioCluster.Patience);
-        await cluster.UntilAsync("be available", found => ScenarioCluster.IsTrue(found, "Available"));
+        await load.MoreAsync(50, ScenarioCluster.WaitTimeout);
+        await cluster.UntilAsync("be available", current => ScenarioCluster.IsTrue(current, "Available"));
         bool isReplaced = await IsReplacedAsync(cluster, lost.Name());
         if (isReplaced)
             await cluster.UntilReadyAsync();

@@ -58,9 +58,9 @@ public abstract class RealNodeTest : IAsyncLifetime
     /// <summary>Fails the test if the snapshot has failed.</summary>
     private protected async Task<bool> IsDoneAsync(string snapshot)
     {
-        V1KvSnapshot found = (await Site.Client.GetAsync<V1KvSnapshot>(snapshot, Site.Space))!;
-        bool isDone = SnapshotReport.IsGood(found);
-        Assert.True(isDone || !SnapshotReport.IsOver(found), KubernetesJson.Serialize(found.Status));
+        V1KvSnapshot current = (await Site.Client.GetAsync<V1KvSnapshot>(snapshot, Site.Space))!;
+        bool isDone = SnapshotReport.IsGood(current);
+        Assert.True(isDone || !SnapshotReport.IsOver(current), KubernetesJson.Serialize(current.Status));
         return isDone;
     }
 
@@ -70,7 +70,7 @@ public abstract class RealNodeTest : IAsyncLifetime
 
     private protected async Task UntilAsync(string what, Func<Task<bool>> isSo)
     {
-        if (!await HappensWithinAsync(ScenarioCluster.Patience, isSo))
+        if (!await HappensWithinAsync(ScenarioCluster.WaitTimeout, isSo))
             Assert.Fail($"Timed out waiting for {what}.\n{Site.Log}");
     }
 

@@ -156,7 +156,7 @@ public abstract class RestoreDrill : RealNodeTest
             RangeEnd = ByteString.CopyFrom(0),
             Revision = revision,
         };
-        return cluster.AskAsync(member => new KV.KVClient(member).RangeAsync(all), ScenarioCluster.Patience);
+        return cluster.AskAsync(member => new KV.KVClient(member).RangeAsync(all), ScenarioCluster.WaitTimeout);
     }
 }
 

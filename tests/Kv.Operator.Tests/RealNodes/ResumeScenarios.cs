@@ -24,7 +24,7 @@ public sealed class ResumeScenarios : RealNodeTest
             first.Trust = trust = new TlsCredentials(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
             await first.AskAsync(
                 member => new KV.KVClient(member).PutAsync(new PutRequest { Key = key, Value = key }),
-                ScenarioCluster.Patience);
+                ScenarioCluster.WaitTimeout);
         }
 
         await using (ScenarioCluster second = await ApplyAsync(VolumeRetention.Delete))
@@ -32,7 +32,8 @@ public sealed class ResumeScenarios : RealNodeTest
             second.Trust = trust;
             Assert.Equal(id, (await second.UntilReadyAsync()).Status.ClusterId);
             RangeResponse read = await second.AskAsync(
-                member => new KV.KVClient(member).RangeAsync(new RangeRequest { Key = key }), ScenarioCluster.Patience);
+                member => new KV.KVClient(member).RangeAsync(new RangeRequest { Key = key }),
+                ScenarioCluster.WaitTimeout);
             Assert.Equal(key, Assert.Single(read.Kvs).Value);
         }
 

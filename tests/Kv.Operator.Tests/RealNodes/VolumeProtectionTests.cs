@@ -14,11 +14,11 @@ public sealed class VolumeProtectionTests : RealNodeTest
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1, clientRate: 10);
 
         await KubectlAsync("delete", "pvc", "--all", "--wait=false");
-        await cluster.UntilAsync("replace all members", found =>
+        await cluster.UntilAsync("replace all members", current =>
         {
-            int voters = found.Status.Members!.Count(line => line.Role is "Leader" or "Voter");
-            Assert.True(voters >= 3 || !ScenarioCluster.IsTrue(found, "Available"), cluster.Describe(found));
-            return ScenarioCluster.IsReady(found) && !found.Status.Members!.Any(line => old.Contains(line.Name));
+            int voters = current.Status.Members!.Count(line => line.Role is "Leader" or "Voter");
+            Assert.True(voters >= 3 || !ScenarioCluster.IsTrue(current, "Available"), cluster.Describe(current));
+            return ScenarioCluster.IsReady(current) && !current.Status.Members!.Any(line => old.Contains(line.Name));
         });
 
         await load.MustHoldAsync();
@@ -34,10 +34,10 @@ public sealed class VolumeProtectionTests : RealNodeTest
         await KubectlAsync("delete", $"pvc/data-{member}", $"pod/{member}", "--wait=false");
         await UntilAsync("the replacement", () => IsReplacedAsync(cluster, member));
 
-        await cluster.UntilAsync("have three members again", found =>
+        await cluster.UntilAsync("have three members again", current =>
         {
-            bool isComplete = found.Status.Members!.Count(line => line.Phase == "Ready") == 3;
-            Assert.True(isComplete || ScenarioCluster.IsTrue(found, "Degraded"), cluster.Describe(found));
+            bool isComplete = current.Status.Members!.Count(line => line.Phase == "Ready") == 3;
+            Assert.True(isComplete || ScenarioCluster.IsTrue(current, "Degraded"), cluster.Describe(current));
             return isComplete;
         });
         Assert.False(ScenarioCluster.IsTrue(await cluster.UntilReadyAsync(), "Degraded"));

@@ -11,8 +11,8 @@ public sealed class VolumeTests : RealNodeTest
     public async Task An_unwritable_volume_is_reported_in_words_and_used_once_it_is_writable()
     {
         await using ScenarioCluster cluster = await CreateAsync(1, spec => spec.Storage.StorageClassName = "root-only");
-        V1KvCluster failing = await cluster.UntilAsync("name the path that it cannot write", found =>
-            CrashMessageOf(found).Contains("/var/lib/kv", StringComparison.Ordinal));
+        V1KvCluster failing = await cluster.UntilAsync("name the path that it cannot write", current =>
+            CrashMessageOf(current).Contains("/var/lib/kv", StringComparison.Ordinal));
         Assert.False(ScenarioCluster.IsTrue(failing, "Available"));
 
         string folder = await Site.VolumeOfAsync($"data-{cluster.Name}-0");
@@ -29,7 +29,8 @@ public sealed class VolumeTests : RealNodeTest
         string folder;
         await using (ScenarioCluster cluster = await CreateAsync(1, spec => spec.Storage.StorageClassName = "typo"))
         {
-            await cluster.UntilAsync("report the unbound claim", found => ScenarioCluster.IsTrue(found, "Degraded"));
+            await cluster.UntilAsync(
+                "report the unbound claim", current => ScenarioCluster.IsTrue(current, "Degraded"));
             await cluster.ChangeAsync("""{"storage":{"storageClassName":"standard"}}""");
             await cluster.UntilReadyAsync();
             string pod = cluster.Pods.Single().Uid();
@@ -45,8 +46,8 @@ public sealed class VolumeTests : RealNodeTest
             Assert.Equal(pod, cluster.Pods.Single().Uid());
 
             await cluster.ChangeAsync("""{"storage":{"size":"1Gi"}}""");
-            await cluster.UntilAsync("report that the volume cannot shrink", found =>
-                found.Status.Conditions!.Any(each => each.Reason == "CannotShrink"));
+            await cluster.UntilAsync("report that the volume cannot shrink", current =>
+                current.Status.Conditions!.Any(each => each.Reason == "CannotShrink"));
         }
 
         await UntilAsync("the volume to be deleted", () => Task.FromResult(!Directory.Exists(folder)));

@@ -31,12 +31,12 @@ public sealed class AdoptionTests
 
     [Theory]
     [MemberData(nameof(BadSecrets))]
-    public async Task An_unusable_Secret_is_reported(string[] keys, string told)
+    public async Task An_unusable_Secret_is_reported(string[] keys, string reported)
     {
         using Harness harness = Adopting("https", Secured, SecretName);
         harness.Api.Add(Secret(keys));
 
-        await MustBlockAsync(harness, told);
+        await MustBlockAsync(harness, reported);
     }
 
     [Fact]
@@ -58,11 +58,11 @@ public sealed class AdoptionTests
     [Theory]
     [InlineData("https", false, "uses TLS. Recreate this KvCluster with spec.tls.peer")]
     [InlineData("http", true, "does not use TLS. Recreate this KvCluster without")]
-    public async Task Mismatched_peer_TLS_blocks_adoption(string scheme, bool isSecured, string told)
+    public async Task Mismatched_peer_TLS_blocks_adoption(string scheme, bool isSecured, string reported)
     {
         using Harness harness = Adopting(scheme, isSecured ? Secured : null, secretName: null);
 
-        await MustBlockAsync(harness, told);
+        await MustBlockAsync(harness, reported);
     }
 
     [Theory]
@@ -97,14 +97,14 @@ public sealed class AdoptionTests
         return harness;
     }
 
-    private static async Task MustBlockAsync(Harness harness, string told)
+    private static async Task MustBlockAsync(Harness harness, string reported)
     {
         for (int step = 0; step < 20; step++)
             await harness.StepAsync();
 
         V1Condition degraded = harness.Cluster!.Status.Conditions!.Single(each => each.Type == "Degraded");
         Assert.Equal(("True", nameof(Obstacle.EtcdUntrusted)), (degraded.Status, degraded.Reason));
-        Assert.Contains(told, degraded.Message, StringComparison.Ordinal);
+        Assert.Contains(reported, degraded.Message, StringComparison.Ordinal);
         Assert.Null(harness.Cluster.Status.ClusterId);
         Assert.Empty(harness.Api.All<V1Pod>());
         Assert.Empty(harness.Api.All<V1PersistentVolumeClaim>());

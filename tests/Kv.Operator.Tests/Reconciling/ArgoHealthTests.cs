@@ -47,14 +47,14 @@ public sealed class ArgoHealthTests
     [InlineData(true, "Degraded: The snapshot failed: the disk is on fire")]
     public async Task A_snapshot_progresses_until_it_is_done_or_has_failed(bool fails, string health)
     {
-        using var world = new SnapshotHarness { DoJobsFail = fails };
-        world.AddClaim();
-        world.AddSnapshot(SnapshotHarness.ToClaim());
-        Assert.StartsWith("Progressing: ", await HealthOfAsync(world.Only), StringComparison.Ordinal);
+        using var harness = new SnapshotHarness { DoJobsFail = fails };
+        harness.AddClaim();
+        harness.AddSnapshot(SnapshotHarness.ToClaim());
+        Assert.StartsWith("Progressing: ", await HealthOfAsync(harness.Only), StringComparison.Ordinal);
 
-        await world.StepAsync();
+        await harness.StepAsync();
 
-        Assert.Equal(health, await HealthOfAsync(world.Only));
+        Assert.Equal(health, await HealthOfAsync(harness.Only));
     }
 
     private static async Task<string> HealthOfAsync<TEntity>(TEntity entity)

@@ -45,13 +45,13 @@ public sealed class CallFaultInjector
     {
         if (Forbid?.Invoke(call) == true)
             throw Refusal(HttpStatusCode.Forbidden, StatusReason.Forbidden, call);
-        CallFault blow = Strike?.Invoke(call) ?? CallFault.None;
-        Die(blow == CallFault.DiesBefore, call, "before");
-        if (blow is CallFault.Conflict or CallFault.ServerFault or CallFault.Busy or CallFault.LostBefore)
-            throw FailureOf(call, blow);
+        CallFault fault = Strike?.Invoke(call) ?? CallFault.None;
+        Die(fault == CallFault.DiesBefore, call, "before");
+        if (fault is CallFault.Conflict or CallFault.ServerFault or CallFault.Busy or CallFault.LostBefore)
+            throw FailureOf(call, fault);
         T answer = effect();
-        Die(blow == CallFault.DiesAfter, call, "after");
-        return blow == CallFault.LostAfter ? throw FailureOf(call, blow) : answer;
+        Die(fault == CallFault.DiesAfter, call, "after");
+        return fault == CallFault.LostAfter ? throw FailureOf(call, fault) : answer;
     }
 
     private static void Die(bool isDying, Call call, string when)
@@ -60,9 +60,9 @@ public sealed class CallFaultInjector
             throw new OperatorDiedException($"{call.What}, {when}");
     }
 
-    private static Exception FailureOf(Call call, CallFault blow) => (call.IsToMember, blow) switch
+    private static Exception FailureOf(Call call, CallFault fault) => (call.IsToMember, fault) switch
     {
-        (true, _) => new MemberCallException($"{call.What}: {blow}"),
+        (true, _) => new MemberCallException($"{call.What}: {fault}"),
         (_, CallFault.Conflict) => Refusal(HttpStatusCode.Conflict, StatusReason.Conflict, call),
         (_, CallFault.ServerFault) => Refusal(HttpStatusCode.InternalServerError, StatusReason.InternalError, call),
         (_, CallFault.Busy) => Refusal(HttpStatusCode.TooManyRequests, StatusReason.TooManyRequests, call),

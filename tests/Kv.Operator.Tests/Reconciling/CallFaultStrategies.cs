@@ -27,7 +27,7 @@ internal static class CallFaultStrategies
     };
 
     /// <summary>Injects a fault into the first matching call only.</summary>
-    public static Func<Call, CallFault> Once(Func<Call, bool> isIt, CallFault blow)
+    public static Func<Call, CallFault> Once(Func<Call, bool> isIt, CallFault fault)
     {
         bool isOver = false;
         return call =>
@@ -35,14 +35,14 @@ internal static class CallFaultStrategies
             if (isOver || !isIt(call))
                 return CallFault.None;
             isOver = true;
-            return blow;
+            return fault;
         };
     }
 
     /// <summary>Injects a fault into the nth write only, counting from 1.</summary>
-    public static Func<Call, CallFault> AtWrite(int number, CallFault blow)
+    public static Func<Call, CallFault> AtWrite(int number, CallFault fault)
     {
         int count = 0;
-        return call => call.IsWrite && ++count == number ? blow : CallFault.None;
+        return call => call.IsWrite && ++count == number ? fault : CallFault.None;
     }
 }

@@ -74,17 +74,17 @@ public sealed class CrashTests
 
     public static MatrixTheoryData<string, CallFault> PointsAndBlows { get; } =
         new([.. Points.Select(point => point.Name)],
-            [.. Enum.GetValues<CallFault>().Where(blow => blow != CallFault.None)]);
+            [.. Enum.GetValues<CallFault>().Where(fault => fault != CallFault.None)]);
 
     public static TheoryData<string> PointNames => [.. Points.Select(point => point.Name)];
 
     [Theory]
     [MemberData(nameof(PointsAndBlows))]
-    public async Task A_change_completes_exactly_once_despite_a_fault_in_any_call(string point, CallFault blow)
+    public async Task A_change_completes_exactly_once_despite_a_fault_in_any_call(string point, CallFault fault)
     {
         (_, string scenario, Func<Call, bool> isIt) = Points.Single(each => each.Name == point);
 
-        await RunAsync(Scenario.Named(scenario), isIt, blow, isCacheBehind: false, passes: 1);
+        await RunAsync(Scenario.Named(scenario), isIt, fault, isCacheBehind: false, passes: 1);
     }
 
     /// <summary>Adds a redundant reconcile and a cache that is one event behind.</summary>
@@ -120,12 +120,12 @@ public sealed class CrashTests
     }
 
     private static async Task RunAsync(
-        Scenario scenario, Func<Call, bool> isIt, CallFault blow, bool isCacheBehind, int passes)
+        Scenario scenario, Func<Call, bool> isIt, CallFault fault, bool isCacheBehind, int passes)
     {
         using Harness harness = await scenario.PrepareAsync(isCacheBehind);
         harness.Cache.Lag = 1;
         bool isHit = false;
-        harness.CallFaultInjector.Strike = CallFaultStrategies.Once(call => isIt(call) && (isHit = true), blow);
+        harness.CallFaultInjector.Strike = CallFaultStrategies.Once(call => isIt(call) && (isHit = true), fault);
 
         await scenario.RunAsync(harness, passes);
 

@@ -204,10 +204,10 @@ internal static class FailureScenarios
         return harness;
     }
 
-    private static Task<Harness> TroubledAsync(PodProblem trouble, int steps = Awhile) =>
+    private static Task<Harness> TroubledAsync(PodProblem problem, int steps = Awhile) =>
         AfterAsync(3, steps, harness =>
         {
-            harness.Kubelet.Troubles["demo-1"] = trouble;
+            harness.Kubelet.Troubles["demo-1"] = problem;
             harness.Api.MarkDeleted<V1Pod>("demo-1");
         });
 

@@ -29,22 +29,25 @@ public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
 
     public void Relist() => Follow(api.Journal.Count);
 
-    public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken stop) =>
+    public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken) =>
         Task.FromResult(All<V1KvCluster>().Find(cluster => cluster.Name() == name));
 
-    public Task<IReadOnlyList<V1Pod>> PodsOfAsync(string @namespace, string cluster, CancellationToken stop) =>
+    public Task<IReadOnlyList<V1Pod>> PodsOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
         OfAsync<V1Pod>(cluster);
 
     public Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
-        string @namespace, string cluster, CancellationToken stop) => OfAsync<V1PersistentVolumeClaim>(cluster);
+        string @namespace,
+        string cluster,
+        CancellationToken cancellationToken) => OfAsync<V1PersistentVolumeClaim>(cluster);
 
     public bool IsServiceGone(string @namespace, string name) => !All<V1Service>().Exists(each => each.Name() == name);
 
     public bool IsBudgetGone(string @namespace, string name) =>
         !All<V1PodDisruptionBudget>().Exists(each => each.Name() == name);
 
-    public Task<bool?> CanGrowAsync(string? storageClass, CancellationToken stop) =>
-        _live.CanGrowAsync(storageClass, stop);
+    public Task<bool?> CanGrowAsync(string? storageClass, CancellationToken cancellationToken) =>
+        _live.CanGrowAsync(storageClass, cancellationToken);
 
     private Task<IReadOnlyList<TEntity>> OfAsync<TEntity>(string cluster)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>

@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.Reconciling;
 /// <summary>An in-memory API server with the features that the reconciler uses: resource versions, preconditions, the
 /// status subresource, finalizers, apply (as a merge) and dry runs. Deleted pods and claims remain until the simulated
 /// kubelet removes them.</summary>
-public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKubernetesClient
+public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IKubernetesClient
 {
     private readonly Dictionary<object, byte[]> _json = new(ReferenceEqualityComparer.Instance);
     private SortedDictionary<string, object> _objects = new(StringComparer.Ordinal);
@@ -80,12 +80,12 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
 
     public Task<TEntity?> GetAsync<TEntity>(string name, string? @namespace, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
-        Answer(() => fate.Read(Call<TEntity>("get"), () => Find<TEntity>(@namespace, name)));
+        Answer(() => faults.Read(Call<TEntity>("get"), () => Find<TEntity>(@namespace, name)));
 
     public Task<KubernetesList<TEntity>> ListPageAsync<TEntity>(
         ListOptions options, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
-        Answer(() => fate.Read(Call<TEntity>("list"), () =>
+        Answer(() => faults.Read(Call<TEntity>("list"), () =>
     {
         var list = new KubernetesList<TEntity>([], metadata: new V1ListMeta());
         foreach (TEntity entity in All<TEntity>())
@@ -112,7 +112,7 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
                 : admitted;
         }
 
-        return fate.Write(Call<TEntity>("create", after: entity), () =>
+        return faults.Write(Call<TEntity>("create", after: entity), () =>
         {
             if (Find<TEntity>(entity.Namespace(), entity.Name()) is not null)
                 throw Refusal(HttpStatusCode.Conflict, StatusReason.AlreadyExists, $"{entity.Name()} already exists");
@@ -133,16 +133,16 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
     public Task<bool> DeleteAsync<TEntity>(
         string name, string? @namespace, V1DeleteOptions options, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> => Answer(() =>
-        fate.Write(Call("delete", Find<TEntity>(@namespace, name)), () =>
+        faults.Write(Call("delete", Find<TEntity>(@namespace, name)), () =>
         {
-            if (Find<TEntity>(@namespace, name) is not { } there)
+            if (Find<TEntity>(@namespace, name) is not { } existing)
                 return false;
             V1Preconditions? conditions = options.Preconditions;
-            bool isAnother = (conditions?.Uid is { } uid && uid != there.Uid()) ||
-                (conditions?.ResourceVersion is { } version && version != there.ResourceVersion());
+            bool isAnother = (conditions?.Uid is { } uid && uid != existing.Uid()) ||
+                (conditions?.ResourceVersion is { } version && version != existing.ResourceVersion());
             if (isAnother)
                 throw Refusal(HttpStatusCode.Conflict, StatusReason.Conflict, "Precondition failed");
-            if (there is V1Pod or V1PersistentVolumeClaim || there.Metadata.Finalizers is { Count: > 0 })
+            if (existing is V1Pod or V1PersistentVolumeClaim || existing.Metadata.Finalizers is { Count: > 0 })
                 MarkDeleted<TEntity>(name);
             else
                 Remove<TEntity>(name);
@@ -159,7 +159,7 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
 
     private TEntity Apply<TEntity>(string name, string? @namespace, JsonObject fields)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
-        fate.Write(Call("apply", Find<TEntity>(@namespace, name)), () =>
+        faults.Write(Call("apply", Find<TEntity>(@namespace, name)), () =>
         {
             if (typeof(TEntity) == Unknown)
             {
@@ -167,11 +167,11 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
                     HttpStatusCode.NotFound, StatusReason.NotFound, "the server could not find the requested resource");
             }
 
-            TEntity? there = Find<TEntity>(@namespace, name);
-            JsonObject merged = there is null ? [] : KubernetesJson.SerializeToNode(there).AsObject();
+            TEntity? existing = Find<TEntity>(@namespace, name);
+            JsonObject merged = existing is null ? [] : KubernetesJson.SerializeToNode(existing).AsObject();
             Merge(merged, fields);
             TEntity entity = Read<TEntity>(merged);
-            if (there is null)
+            if (existing is null)
                 Add(entity);
             else
                 Store(entity);
@@ -181,22 +181,22 @@ public sealed class MemoryApi(CallFaultInjector fate, TimeProvider clock) : IKub
     private TEntity Patch<TEntity>(string name, string? @namespace, JsonObject patch, WriteOptions options)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        if (_objects.GetValueOrDefault(Key<TEntity>(@namespace, name)) is not TEntity there)
+        if (_objects.GetValueOrDefault(Key<TEntity>(@namespace, name)) is not TEntity existing)
             throw Refusal(HttpStatusCode.NotFound, StatusReason.NotFound, $"{name} not found");
-        JsonObject merged = JsonNode.Parse(JsonOf(there))!.AsObject();
+        JsonObject merged = JsonNode.Parse(JsonOf(existing))!.AsObject();
         Merge(merged, patch.Where(part => part.Key == "status" == (options.Subresource == "status")));
         TEntity changed = Read<TEntity>(merged);
         changed.Metadata.ResourceVersion = (string?)patch["metadata"]?["resourceVersion"]
             ?? throw new UnsafeActionException($"The patch of {name} has no resource version.");
-        return fate.Write(Call($"update {options.Subresource}".TrimEnd(), there, changed), () => Update(changed));
+        return faults.Write(Call($"update {options.Subresource}".TrimEnd(), existing, changed), () => Update(changed));
     }
 
     private TEntity Update<TEntity>(TEntity changed)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        if (_objects.GetValueOrDefault(Key<TEntity>(changed.Namespace(), changed.Name())) is not TEntity there)
+        if (_objects.GetValueOrDefault(Key<TEntity>(changed.Namespace(), changed.Name())) is not TEntity existing)
             throw Refusal(HttpStatusCode.NotFound, StatusReason.NotFound, $"{changed.Name()} not found");
-        if (changed.ResourceVersion() != there.ResourceVersion())
+        if (changed.ResourceVersion() != existing.ResourceVersion())
             throw Refusal(HttpStatusCode.Conflict, StatusReason.Conflict, "the object has been modified");
 
         bool isEnded = changed.DeletionTimestamp() is not null && changed.Metadata.Finalizers is not { Count: > 0 };

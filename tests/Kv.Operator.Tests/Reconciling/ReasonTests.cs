@@ -39,10 +39,10 @@ public sealed partial class ReasonTests
         IEnumerable<string> actions = typeof(ClusterAction).GetNestedTypes()
             .Except([typeof(ClusterAction.Nothing), typeof(ClusterAction.Wait), typeof(ClusterAction.Blocked)])
             .Select(type => EventReasons.Of((ClusterAction)RuntimeHelpers.GetUninitializedObject(type)));
-        HashSet<string> told =
+        HashSet<string> reported =
             [.. (await Worlds.Value).SelectMany(world => world.Events).Select(line => line.Split(' ')[1])];
 
-        Assert.DoesNotContain(actions.Concat(Enum.GetNames<Obstacle>()), each => !told.Contains(each));
+        Assert.DoesNotContain(actions.Concat(Enum.GetNames<Obstacle>()), each => !reported.Contains(each));
     }
 
     [Fact]

@@ -216,11 +216,11 @@ public sealed class ReconcilerTests
     [Theory]
     [InlineData(VolumeRetention.Retain, 3)]
     [InlineData(VolumeRetention.Delete, 0)]
-    public async Task Deleting_a_cluster_follows_the_volume_retention_policy(VolumeRetention fate, int left)
+    public async Task Deleting_a_cluster_follows_the_volume_retention_policy(VolumeRetention retention, int left)
     {
         using var harness = new Harness();
         await harness.SettleAsync();
-        harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Storage.Retention.WhenDeleted = fate);
+        harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Storage.Retention.WhenDeleted = retention);
 
         harness.Api.MarkDeleted<V1KvCluster>("demo");
         for (int step = 0; step < 60 && harness.Cluster is not null; step++)

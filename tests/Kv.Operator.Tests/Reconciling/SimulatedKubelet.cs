@@ -99,33 +99,33 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             return;
 
         string image = pod.Spec.Containers![0].Image!;
-        PodProblem trouble = BadImages.Contains(image)
+        PodProblem problem = BadImages.Contains(image)
             ? PodProblem.ImageMissing
             : Troubles.GetValueOrDefault(pod.Name());
         if (claim.Status.Capacity?["storage"].ToInt64() < RoomNeeded.GetValueOrDefault(pod.Name()))
-            trouble = pod.Spec.InitContainers is { Count: > 0 } ? PodProblem.InitFailing : PodProblem.Crashing;
-        if (trouble == PodProblem.InitFailing && pod.Spec.InitContainers is not { Count: > 0 })
-            trouble = PodProblem.None;
-        if (trouble == PodProblem.None && !members.Start(pod, claim))
-            trouble = PodProblem.Crashing;
-        bool runs = trouble == PodProblem.None;
+            problem = pod.Spec.InitContainers is { Count: > 0 } ? PodProblem.InitFailing : PodProblem.Crashing;
+        if (problem == PodProblem.InitFailing && pod.Spec.InitContainers is not { Count: > 0 })
+            problem = PodProblem.None;
+        if (problem == PodProblem.None && !members.Start(pod, claim))
+            problem = PodProblem.Crashing;
+        bool runs = problem == PodProblem.None;
         api.Change<V1Pod>(pod.Name(), changed =>
         {
-            if (trouble != PodProblem.Unschedulable)
+            if (problem != PodProblem.Unschedulable)
             {
                 changed.Spec.NodeName ??= Placements.GetValueOrDefault(pod.Name()) ?? Schedule(pod);
                 changed.Status.PodIP = "10.0.0.1";
             }
 
-            changed.Status.ContainerStatuses = [Container(image, trouble)];
+            changed.Status.ContainerStatuses = [Container(image, problem)];
             changed.Status.InitContainerStatuses =
-                [.. (pod.Spec.InitContainers ?? []).Select(step => Step(step, trouble))];
+                [.. (pod.Spec.InitContainers ?? []).Select(step => Step(step, problem))];
             V1PodCondition? ready = changed.Status.Conditions?.FirstOrDefault(each => each.Type == "Ready");
             DateTime? since = (ready?.Status == "True") == runs ? ready?.LastTransitionTime : null;
             changed.Status.Conditions =
             [
                 Condition("Ready", runs, since),
-                Condition("PodScheduled", trouble != PodProblem.Unschedulable, since),
+                Condition("PodScheduled", problem != PodProblem.Unschedulable, since),
             ];
         });
     }
@@ -137,13 +137,13 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         LastTransitionTime = since ?? clock.GetUtcNow().UtcDateTime,
     };
 
-    private static V1ContainerStatus Container(string image, PodProblem trouble) => new()
+    private static V1ContainerStatus Container(string image, PodProblem problem) => new()
     {
         Name = "kv-node",
         Image = image,
-        Ready = trouble == PodProblem.None,
-        RestartCount = trouble is PodProblem.Crashing or PodProblem.OutOfMemory ? 6 : 0,
-        State = trouble switch
+        Ready = problem == PodProblem.None,
+        RestartCount = problem is PodProblem.Crashing or PodProblem.OutOfMemory ? 6 : 0,
+        State = problem switch
         {
             PodProblem.None => new V1ContainerState { Running = new V1ContainerStateRunning() },
             PodProblem.ImageMissing => Waiting("ImagePullBackOff"),
@@ -152,18 +152,18 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             PodProblem.NotStarting => Waiting("ContainerCreating"),
             _ => Waiting("CrashLoopBackOff"),
         },
-        LastState = trouble == PodProblem.OutOfMemory
+        LastState = problem == PodProblem.OutOfMemory
             ? new V1ContainerState { Terminated = new V1ContainerStateTerminated { Reason = "OOMKilled" } }
             : null,
     };
 
-    private static V1ContainerStatus Step(V1Container step, PodProblem trouble) => new()
+    private static V1ContainerStatus Step(V1Container step, PodProblem problem) => new()
     {
         Name = step.Name,
-        State = trouble == PodProblem.InitFailing
+        State = problem == PodProblem.InitFailing
             ? Waiting("CrashLoopBackOff")
             : new V1ContainerState { Terminated = new V1ContainerStateTerminated { Reason = "Completed" } },
-        LastState = trouble == PodProblem.InitFailing
+        LastState = problem == PodProblem.InitFailing
             ? new V1ContainerState
             {
                 Terminated = new V1ContainerStateTerminated { ExitCode = 1, Message = "...\nError: it is damaged\n" },

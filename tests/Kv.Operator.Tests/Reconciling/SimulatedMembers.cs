@@ -8,7 +8,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Simulates a cluster's members without a Raft log: the membership, data locations, leader and each member's
 /// view. An unsafe membership change fails the test.</summary>
-public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IMemberClient
+public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : IMemberClient
 {
     private const long RoomyBytes = 20480;
     private const ulong FirstClusterId = 0xc1;
@@ -218,13 +218,13 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
         return true;
     }
 
-    public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken stop)
+    public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         if (NeedsLogin && member.Login is null && Answers(member.Member))
             return Task.FromException<MemberReport?>(new MemberCallException("etcdserver: user name is empty"));
         try
         {
-            return Task.FromResult(fate.Read(
+            return Task.FromResult(faults.Read(
                 CallOf("ask"), () => Impostors.GetValueOrDefault(member.Member) ?? Report(member.Member)));
         }
         catch (MemberCallException)
@@ -237,12 +237,12 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
         }
     }
 
-    public Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken stop)
+    public Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
         try
         {
             string host = member.Address.Host.Split('.')[0];
-            MemberReport? report = fate.Read(CallOf("ask"), () => EtcdFault is null ? Report(host) : null);
+            MemberReport? report = faults.Read(CallOf("ask"), () => EtcdFault is null ? Report(host) : null);
             return report is not null
                 ? Task.FromResult(report)
                 : Task.FromException<MemberReport>(
@@ -254,59 +254,65 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
         }
     }
 
-    public Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken stop) =>
+    public Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(
+        MemberEndpoint member, CancellationToken cancellationToken) =>
         Task.FromResult<IReadOnlyList<ObservedAlarm>>([.. Alarms]);
 
-    public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken stop) => Change("add", () =>
-    {
-        if (LearnerRefusal is { } refusal)
-            throw new MemberCallException(refusal);
-        if (_members.Exists(line => line.PeerUrl == peerUrl))
-            throw new MemberCallException("etcdserver: Peer URLs already exists");
-        Demand(!_members.Exists(line => line.IsLearner), "a second learner");
-        Demand(HasOneView(), "a change of members while another is under way");
-        Demand(_members.TrueForAll(line => IsUp(HostOf(line))), "a member more while one does not serve");
-        _members.Add(new MemberListItem(_nextId++, "", peerUrl, IsLearner: true));
-    });
+    public Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken cancellationToken) =>
+        Change("add", () =>
+        {
+            if (LearnerRefusal is { } refusal)
+                throw new MemberCallException(refusal);
+            if (_members.Exists(line => line.PeerUrl == peerUrl))
+                throw new MemberCallException("etcdserver: Peer URLs already exists");
+            Demand(!_members.Exists(line => line.IsLearner), "a second learner");
+            Demand(HasOneView(), "a change of members while another is under way");
+            Demand(_members.TrueForAll(line => IsUp(HostOf(line))), "a member more while one does not serve");
+            _members.Add(new MemberListItem(_nextId++, "", peerUrl, IsLearner: true));
+        });
 
-    public Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken stop) => Change("promote", () =>
-    {
-        int index = _members.FindIndex(line => line.Id == id);
-        if (index < 0)
-            throw new MemberCallException("etcdserver: member not found");
-        if (!_members[index].IsLearner)
-            throw new MemberCallException("etcdserver: can only promote a learner member");
-        Demand(HasOneView(), "a promotion while another change is under way");
-        _members[index] = _members[index] with { IsLearner = false };
-        Demand(HasQuorum(), "a promotion that costs the quorum");
-    });
+    public Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken) =>
+        Change("promote", () =>
+        {
+            int index = _members.FindIndex(line => line.Id == id);
+            if (index < 0)
+                throw new MemberCallException("etcdserver: member not found");
+            if (!_members[index].IsLearner)
+                throw new MemberCallException("etcdserver: can only promote a learner member");
+            Demand(HasOneView(), "a promotion while another change is under way");
+            _members[index] = _members[index] with { IsLearner = false };
+            Demand(HasQuorum(), "a promotion that costs the quorum");
+        });
 
-    public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken stop) => Change("remove", () =>
-    {
-        MemberListItem line = _members.Find(line => line.Id == id)
-            ?? throw new MemberCallException("etcdserver: member not found");
-        Demand(HasOneView(), "a removal while another change is under way");
-        if (_etcds.Contains(HostOf(line)))
-            DemandFinal(line);
-        else
-            DemandReplacement(line);
-        _members.Remove(line);
-        Demand(HasQuorum(), "a removal that costs the quorum");
-        Alarms.RemoveAll(alarm => alarm.MemberId == id);
-    });
+    public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken) =>
+        Change("remove", () =>
+        {
+            MemberListItem line = _members.Find(line => line.Id == id)
+                ?? throw new MemberCallException("etcdserver: member not found");
+            Demand(HasOneView(), "a removal while another change is under way");
+            if (_etcds.Contains(HostOf(line)))
+                DemandFinal(line);
+            else
+                DemandReplacement(line);
+            _members.Remove(line);
+            Demand(HasQuorum(), "a removal that costs the quorum");
+            Alarms.RemoveAll(alarm => alarm.MemberId == id);
+        });
 
-    public Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken stop) =>
+    public Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken) =>
         Change("move leader", () => Leader = to);
 
-    public Task CompactAsync(MemberEndpoint member, CancellationToken stop) => Change("compact", FullOfHistory.Clear);
+    public Task CompactAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
+        Change("compact", FullOfHistory.Clear);
 
-    public Task DefragmentAsync(MemberEndpoint member, CancellationToken stop) => Change("defragment", () =>
-    {
-        if (!FullStores.Contains(member.Member) && !FullOfHistory.Contains(member.Member))
-            StoreBytes.Remove(member.Member);
-    });
+    public Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
+        Change("defragment", () =>
+        {
+            if (!FullStores.Contains(member.Member) && !FullOfHistory.Contains(member.Member))
+                StoreBytes.Remove(member.Member);
+        });
 
-    public Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken stop) =>
+    public Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken cancellationToken) =>
         Change("disarm", () => Alarms.Remove(alarm));
 
     /// <summary>An original etcd member may be removed only on request, after all new members have joined, and when it
@@ -384,7 +390,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
     {
         try
         {
-            fate.Write(CallOf(what), () =>
+            faults.Write(CallOf(what), () =>
             {
                 if (!Serves())
                     throw new MemberCallException("etcdserver: no leader");
@@ -412,7 +418,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
             args.Any(arg => arg.StartsWith("--data-marker=", StringComparison.Ordinal));
         if (isMarked)
             return false;
-        string told = args.Single(arg => arg.StartsWith("--initial-cluster=", StringComparison.Ordinal));
+        string reported = args.Single(arg => arg.StartsWith("--initial-cluster=", StringComparison.Ordinal));
         if (args.Contains("--initial-cluster-state=new"))
         {
             bool isAgain = pod.Spec.InitContainers is { Count: > 0 } && api.All<V1KvCluster>().Single()
@@ -423,12 +429,13 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector fate) : IM
             _members.Clear();
             Alarms.Clear();
             id = _nextId++;
-            _members.Add(new MemberListItem(id, pod.Name(), told[(told.LastIndexOf('=') + 1)..], IsLearner: false));
+            _members.Add(
+                new MemberListItem(id, pod.Name(), reported[(reported.LastIndexOf('=') + 1)..], IsLearner: false));
         }
         else
         {
             MemberListItem? self = _members.Find(line => HostOf(line) == pod.Name());
-            bool mayJoin = self is { IsLearner: true } && HasQuorum() && told.Split(',').Length == _members.Count;
+            bool mayJoin = self is { IsLearner: true } && HasQuorum() && reported.Split(',').Length == _members.Count;
             if (!mayJoin)
                 return false;
             id = self!.Id;

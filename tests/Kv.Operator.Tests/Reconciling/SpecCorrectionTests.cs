@@ -126,9 +126,9 @@ public sealed class SpecCorrectionTests
         await harness.SettleAsync();
 
         Assert.True(harness.Clock.GetUtcNow() - start < TimeSpan.FromMinutes(2));
-        string told = Assert.Single(harness.Events, each =>
+        string reported = Assert.Single(harness.Events, each =>
             each.StartsWith($"Warning {nameof(Obstacle.StoreFull)} ", StringComparison.Ordinal));
-        Assert.Contains("Compaction failed", told, StringComparison.Ordinal);
+        Assert.Contains("Compaction failed", reported, StringComparison.Ordinal);
     }
 
     private static async Task<Harness> LostAsync()

@@ -4,16 +4,16 @@ namespace Kv.Operator.Tests.Sandbox;
 /// </summary>
 internal static class Eventually
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Polls until the condition is true.</summary>
     /// <exception cref="OperationCanceledException">It is still false after 20 s.</exception>
     public static async Task IsAsync(Func<Task<bool>> isSo)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         using var timer = new PeriodicTimer(Interval);
         while (!await isSo())
-            await timer.WaitForNextTickAsync(patience.Token);
+            await timer.WaitForNextTickAsync(timeout.Token);
     }
 }

@@ -14,7 +14,7 @@ namespace Kv.Operator.Tests.Sandbox;
 /// <summary>One lazily started sandbox for all tests in this assembly.</summary>
 public sealed class SharedSandbox : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
     private readonly TempDirectory _folder = new();
@@ -44,7 +44,7 @@ public sealed class SharedSandbox : IAsyncDisposable
     internal async Task<JsonObject> UntilAsync(string path, Func<JsonObject, bool> isSo)
     {
         using var timer = new PeriodicTimer(Interval);
-        DateTime end = DateTime.UtcNow + Patience;
+        DateTime end = DateTime.UtcNow + WaitTimeout;
         JsonObject? found;
         do
         {
@@ -61,7 +61,7 @@ public sealed class SharedSandbox : IAsyncDisposable
     internal async Task UntilGoneAsync(string path)
     {
         using var timer = new PeriodicTimer(Interval);
-        DateTime end = DateTime.UtcNow + Patience;
+        DateTime end = DateTime.UtcNow + WaitTimeout;
         while (await Client.FindAsync(path) is { } found)
         {
             if (DateTime.UtcNow > end)

@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.Sandbox;
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private SandboxClient Client => fixture.Client;
 
@@ -127,7 +127,7 @@ public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServ
         throw new InvalidOperationException("The watch has ended.");
     }
 
-    private static CancellationToken Deadline() => new CancellationTokenSource(Patience).Token;
+    private static CancellationToken Deadline() => new CancellationTokenSource(WaitTimeout).Token;
 
     private static JsonObject Parse(string json) => JsonFields.ParseObject(json);
 

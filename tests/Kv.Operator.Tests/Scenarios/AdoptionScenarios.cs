@@ -91,16 +91,16 @@ public sealed class AdoptionScenarios(ScenarioFixture site, ITestOutputHelper ou
     /// <param name="notAs">The previous message, which is ignored.</param>
     private async Task<string> UntilUntrustedAsync(ScenarioCluster cluster, string notAs)
     {
-        V1KvCluster found = await cluster.UntilAsync(
+        V1KvCluster current = await cluster.UntilAsync(
             "say that certificates do not fit",
-            found => found.Status?.Conditions?.Any(each => each.Message != notAs &&
+            observed => observed.Status?.Conditions?.Any(each => each.Message != notAs &&
                 each is { Type: "Degraded", Status: "True", Reason: "EtcdUntrusted" }) == true);
-        Assert.Null(found.Status.ClusterId);
+        Assert.Null(current.Status.ClusterId);
         Assert.Empty(cluster.Pods);
         Assert.Equal(3, (await cluster.Guard.ListAsync()).Count);
-        string told = found.Status.Conditions!.Single(each => each.Type == "Degraded").Message!;
-        output.WriteLine(told);
-        return told;
+        string reported = current.Status.Conditions!.Single(each => each.Type == "Degraded").Message!;
+        output.WriteLine(reported);
+        return reported;
     }
 
     /// <summary>Under load, the new members join and are promoted; then the etcd members are removed on request.
@@ -113,12 +113,12 @@ public sealed class AdoptionScenarios(ScenarioFixture site, ITestOutputHelper ou
         for (int voters = 1; voters <= 3; voters++)
         {
             await cluster.UntilAsync(
-                $"have {voters} voters of ours", found => Voters(found) >= voters);
+                $"have {voters} voters of ours", current => Voters(current) >= voters);
             output.WriteLine($"with {voters} of ours all agree at revision {await load.MustAgreeNowAsync()}");
         }
 
         V1KvCluster joined = await cluster.UntilAsync(
-            "say that all are in", found => PhaseOf(found) == "AwaitingFinalize");
+            "say that all are in", current => PhaseOf(current) == "AwaitingFinalize");
         Assert.Equal(3, joined.Status.Adoption!.ForeignMembers!.Count);
         output.WriteLine($"joined after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
         await load.MoreAsync(100, WritesWithin);
@@ -131,11 +131,11 @@ public sealed class AdoptionScenarios(ScenarioFixture site, ITestOutputHelper ou
         {
             await cluster.UntilAsync(
                 $"have {others} members left that are not ours",
-                found => found.Status.Adoption!.ForeignMembers!.Count <= others);
+                current => current.Status.Adoption!.ForeignMembers!.Count <= others);
             await load.MustAgreeNowAsync();
         }
 
-        await cluster.UntilAsync("say that it is adopted", found => ScenarioCluster.IsTrue(found, "Adopted"));
+        await cluster.UntilAsync("say that it is adopted", current => ScenarioCluster.IsTrue(current, "Adopted"));
         V1KvCluster ready = await cluster.UntilReadyAsync();
         output.WriteLine(
             $"finalized after {Stopwatch.GetElapsedTime(finalized).TotalSeconds:f1} s, longest pause "

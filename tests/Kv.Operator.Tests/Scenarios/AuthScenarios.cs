@@ -45,7 +45,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
         site.Operator.Start();
         await cluster.AnnotateAsync(Names.Recover, $"survivor={cluster.Name}-1,confirm={ready.Uid()}");
         await cluster.UntilAsync(
-            "recover", found => found.Status.LastRecovery is not null, 2 * ScenarioCluster.Patience);
+            "recover", current => current.Status.LastRecovery is not null, 2 * ScenarioCluster.WaitTimeout);
         await UntilReadyAsync(cluster);
 
         RangeResponse kept = await new KV.KVClient(Invoker(cluster)).RangeAsync(
@@ -128,10 +128,10 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
         await EnableAsync(cluster);
 
         await cluster.ChangeAsync("""{"paused":false}""");
-        await cluster.UntilAsync("ask for credentials", found =>
-            found.Status.Message?.Contains("spec.auth.secretName", StringComparison.Ordinal) == true);
+        await cluster.UntilAsync("ask for credentials", current =>
+            current.Status.Message?.Contains("spec.auth.secretName", StringComparison.Ordinal) == true);
         await NameSecretAsync(cluster, Password);
-        await cluster.UntilAsync("be adopted", found => ScenarioCluster.IsTrue(found, "Adopted"));
+        await cluster.UntilAsync("be adopted", current => ScenarioCluster.IsTrue(current, "Adopted"));
         await UntilReadyAsync(cluster);
 
         RangeResponse kept = await new KV.KVClient(Invoker(cluster)).RangeAsync(
@@ -179,9 +179,10 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
 
     private static async Task UntilDeniedAsync(ScenarioCluster cluster, string advice)
     {
-        V1KvCluster denied = await cluster.UntilAsync($"advise: {advice}", found => found.Status.Conditions!.Any(each =>
-            each is { Type: "Degraded", Reason: "AccessDenied" } &&
-            each.Message!.Contains(advice, StringComparison.Ordinal)));
+        V1KvCluster denied = await cluster.UntilAsync(
+            $"advise: {advice}", current => current.Status.Conditions!.Any(each =>
+                each is { Type: "Degraded", Reason: "AccessDenied" } &&
+                each.Message!.Contains(advice, StringComparison.Ordinal)));
         Assert.True(ScenarioCluster.IsTrue(denied, "Available"));
     }
 

@@ -58,18 +58,18 @@ public sealed class CertManagerTests(ScenarioFixture site)
         });
         await cluster.UntilAsync(
             "miss cert-manager",
-            found => Says(found, "Install cert-manager") && found.Status.Conditions!.Any(each =>
+            current => Says(current, "Install cert-manager") && current.Status.Conditions!.Any(each =>
                 each is { Type: "Degraded", Status: "True", Reason: nameof(Obstacle.CertManagerMissing) }),
             Soon);
 
         await site.Kubectl.RunWithAsync(Definition, "apply", "-f", "-");
         await cluster.UntilAsync(
-            "wait for cert-manager", found => Says(found, $"cert-manager to issue {cluster.Name}-peer-tls"), Soon);
+            "wait for cert-manager", current => Says(current, $"cert-manager to issue {cluster.Name}-peer-tls"), Soon);
 
         using var stop = new CancellationTokenSource();
         var authority = IssuedCertificate.MakeAuthority("test", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         Task issuing = IssueAsync(site, authority, stop.Token);
-        await cluster.UntilAsync("be ready", found => ScenarioCluster.IsTrue(found, "Ready"));
+        await cluster.UntilAsync("be ready", current => ScenarioCluster.IsTrue(current, "Ready"));
         await stop.CancelAsync();
         await issuing;
 
@@ -93,18 +93,22 @@ public sealed class CertManagerTests(ScenarioFixture site)
         cluster.Status.Message?.Contains(text, StringComparison.Ordinal) == true;
 
     /// <summary>Acts as cert-manager: creates a Secret for each Certificate that has none.</summary>
-    internal static async Task IssueAsync(ScenarioFixture site, IssuedCertificate authority, CancellationToken stop)
+    internal static async Task IssueAsync(
+        ScenarioFixture site, IssuedCertificate authority, CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         try
         {
-            while (await timer.WaitForNextTickAsync(stop))
+            while (await timer.WaitForNextTickAsync(cancellationToken))
             {
                 foreach (V1Certificate each in await site.Client.ListAsync<V1Certificate>(
-                    site.Space, cancellationToken: stop))
+                    site.Space, cancellationToken: cancellationToken))
                 {
-                    if (await site.Client.GetAsync<V1Secret>(each.Spec.SecretName, site.Space, stop) is null)
-                        await site.Client.CreateAsync(SecretOf(each, authority), stop);
+                    if (await site.Client.GetAsync<V1Secret>(
+                        each.Spec.SecretName, site.Space, cancellationToken) is null)
+                    {
+                        await site.Client.CreateAsync(SecretOf(each, authority), cancellationToken);
+                    }
                 }
             }
         }

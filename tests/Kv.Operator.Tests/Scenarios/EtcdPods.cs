@@ -94,7 +94,7 @@ internal sealed class EtcdPods : IAsyncDisposable
             string answer = await response.Content.ReadAsStringAsync();
             if (response.IsSuccessStatusCode)
                 return JsonNode.Parse(answer)!;
-            Assert.True(TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.Patience, $"{method}: {answer}");
+            Assert.True(TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.WaitTimeout, $"{method}: {answer}");
             await timer.WaitForNextTickAsync();
         }
     }
@@ -114,7 +114,7 @@ internal sealed class EtcdPods : IAsyncDisposable
         while (Serving().Count != count)
         {
             Assert.True(
-                TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.Patience,
+                TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.WaitTimeout,
                 $"Of the etcds serve {Serving().Count} and not {count}.\n{_site.Log}\n" +
                 string.Join('\n', _pods.List().Select(pod => Kv.Kubernetes.Json.KubernetesJson.Serialize(pod.Status))));
             await timer.WaitForNextTickAsync();
@@ -161,7 +161,7 @@ internal sealed class EtcdPods : IAsyncDisposable
             while (await calls.AskAsync(member, CancellationToken.None) is null)
             {
                 Assert.True(
-                    TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.Patience,
+                    TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.WaitTimeout,
                     $"{member.Address} does not show a certificate for its address.\n{_site.Log}");
                 await timer.WaitForNextTickAsync();
             }

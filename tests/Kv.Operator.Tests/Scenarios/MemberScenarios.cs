@@ -29,7 +29,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
 
         await cluster.ScaleAsync(3);
-        await cluster.UntilAsync("have a learner", found => Lines(found).Any(line => line.Role == "Learner"));
+        await cluster.UntilAsync("have a learner", current => Lines(current).Any(line => line.Role == "Learner"));
         await RestartOperatorAsync(load);
         await cluster.UntilReadyAsync();
 
@@ -76,8 +76,8 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, ProcessesOutOfReach);
         ScenarioCluster cluster = await site.SharedClusterAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
-        V1KvCluster found = await cluster.GetAsync();
-        KvMemberStatus[] first = [.. Lines(found).OrderByDescending(line => line.Seed == true).Take(2)];
+        V1KvCluster current = await cluster.GetAsync();
+        KvMemberStatus[] first = [.. Lines(current).OrderByDescending(line => line.Seed == true).Take(2)];
 
         foreach (KvMemberStatus victim in first)
         {
@@ -120,7 +120,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
         await DeleteVolumeAsync(victim);
         await cluster.UntilAsync(
             $"replace {victim}",
-            found => Lines(found).Any(line => line.Name == victim && line.Phase == "Replacing"));
+            current => Lines(current).Any(line => line.Name == victim && line.Phase == "Replacing"));
         await RestartOperatorAsync(load);
         await UntilReplacedAsync(cluster, victim);
 
@@ -178,7 +178,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
         await cluster.ChangeAsync("""{"image":"kv-node-that-is-not-there:3.7.2"}""");
         V1KvCluster stalled = await cluster.UntilAsync(
             "say that the roll has stalled",
-            found => ConditionOf(found, "Degraded") is { Status: "True", Reason: "RolloutStalled" });
+            current => ConditionOf(current, "Degraded") is { Status: "True", Reason: "RolloutStalled" });
         Assert.True(ScenarioCluster.IsTrue(stalled, "Available"));
         Assert.Contains("kv-node-that-is-not-there:3.7.2", ConditionOf(stalled, "Degraded")!.Message!, Ordinal);
         Assert.Equal(2, cluster.Serving().Count);
@@ -203,7 +203,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
         });
         await stuck.UntilAsync(
             "say what it lacks",
-            found => ConditionOf(found, "Degraded") is { Status: "True", Reason: "PodImageMissing" });
+            current => ConditionOf(current, "Degraded") is { Status: "True", Reason: "PodImageMissing" });
         await using ScenarioCluster other = await ScenarioCluster.CreateAsync(site, "other", spec => spec.Replicas = 1);
         await other.UntilReadyAsync();
 
@@ -226,16 +226,16 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
 
     private static async Task<string> FindAsync(ScenarioCluster cluster, bool isLeader)
     {
-        V1KvCluster found = await cluster.UntilAsync(
-            "have a leader", found => Lines(found).Any(line => line.Role == "Leader"));
-        return Lines(found).Last(line => line.Role == "Leader" == isLeader).Name;
+        V1KvCluster current = await cluster.UntilAsync(
+            "have a leader", observed => Lines(observed).Any(line => line.Role == "Leader"));
+        return Lines(current).Last(line => line.Role == "Leader" == isLeader).Name;
     }
 
     private static async Task UntilReplacedAsync(ScenarioCluster cluster, string victim)
     {
         await cluster.UntilAsync(
             $"have replaced {victim}",
-            found => ScenarioCluster.IsReady(found) && Lines(found).All(line => line.Name != victim));
+            current => ScenarioCluster.IsReady(current) && Lines(current).All(line => line.Name != victim));
         await cluster.UntilReadyAsync();
     }
 

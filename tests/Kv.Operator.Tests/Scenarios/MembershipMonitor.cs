@@ -17,7 +17,7 @@ internal sealed class MembershipMonitor : IAsyncDisposable
 
     private readonly ScenarioCluster _cluster;
     private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<string> _findings = [];
     private readonly List<string> _story = [];
     private readonly Dictionary<ulong, ulong> _terms = [];
@@ -40,7 +40,7 @@ internal sealed class MembershipMonitor : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return string.Join('\n', _story);
         }
     }
@@ -48,13 +48,13 @@ internal sealed class MembershipMonitor : IAsyncDisposable
     /// <summary>Whether the member has answered a request sent after the given time.</summary>
     public bool HasAnsweredSince(ulong member, long time)
     {
-        lock (_gate)
+        lock (_lock)
             return _answered.GetValueOrDefault(member) > time;
     }
 
     public void MustHaveSeenNothingWrong()
     {
-        lock (_gate)
+        lock (_lock)
             Assert.True(_findings.Count == 0, $"{string.Join('\n', _findings)}\n{string.Join('\n', _story)}");
     }
 
@@ -71,7 +71,7 @@ internal sealed class MembershipMonitor : IAsyncDisposable
                     return list;
             }
         }
-        while (TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.Patience
+        while (TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.WaitTimeout
             && await timer.WaitForNextTickAsync());
         Assert.Fail($"No member of {_cluster.Name} lists the members.\n{_cluster.Site.Log}");
         return [];
@@ -144,7 +144,7 @@ internal sealed class MembershipMonitor : IAsyncDisposable
 
     private void Note(string member, long asked, StatusResponse status)
     {
-        lock (_gate)
+        lock (_lock)
         {
             ulong id = status.Header.MemberId;
             _answered[id] = asked;
@@ -173,7 +173,7 @@ internal sealed class MembershipMonitor : IAsyncDisposable
 
     private void Compare(IReadOnlyList<MemberListItem> list, long asked)
     {
-        lock (_gate)
+        lock (_lock)
         {
             var now = list.ToDictionary(each => each.Id, each => each.IsLearner);
             string text = string.Join(' ', list.OrderBy(each => each.Name, StringComparer.Ordinal).Select(each =>

@@ -91,7 +91,7 @@ public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHe
             _clusters.Add(await ScenarioCluster.CreateNamedAsync(site, name, spec => spec.Tls = tls));
         }
 
-        using var stop = new CancellationTokenSource(ScenarioCluster.Patience);
+        using var stop = new CancellationTokenSource(ScenarioCluster.WaitTimeout);
         Task issuing = CertManagerTests.IssueAsync(
             site, IssuedCertificate.MakeAuthority("test", DateTimeOffset.UtcNow, TimeSpan.FromDays(1)), stop.Token);
         await Task.WhenAll(_clusters.Select(ConnectAsync));
@@ -101,7 +101,7 @@ public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHe
 
     private async Task ConnectAsync(ScenarioCluster cluster)
     {
-        V1KvCluster begun = await cluster.UntilAsync("form", found => found.Status.ClusterId is not null);
+        V1KvCluster begun = await cluster.UntilAsync("form", current => current.Status.ClusterId is not null);
         cluster.Trust = begun.Spec.Tls?.Client switch
         {
             null => null,
@@ -143,10 +143,10 @@ public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHe
         int kept = arePeerPortsOpen && (await cluster.GetAsync()).Spec.Tls?.Peer is not null ? 0 : before.Length;
 
         await ReleaseUpgradeScenarios.UntilReconciledAgainAsync(cluster);
-        await cluster.UntilAsync($"be ready and keep {kept} of its pods", found =>
-            ScenarioCluster.IsReady(found) && found.Status.Conditions!.Any(each => each.Type == "Open") &&
+        await cluster.UntilAsync($"be ready and keep {kept} of its pods", current =>
+            ScenarioCluster.IsReady(current) && current.Status.Conditions!.Any(each => each.Type == "Open") &&
             cluster.Pods.Count(pod => before.Contains(pod.Uid())) == kept);
-        await load.MoreAsync(50, ScenarioCluster.Patience);
+        await load.MoreAsync(50, ScenarioCluster.WaitTimeout);
         Assert.Equal(kept, cluster.Pods.Count(pod => before.Contains(pod.Uid())));
 
         TimeSpan pause = load.LongestPauseSince(start);

@@ -9,12 +9,13 @@ internal static class PeerPort
     {
         using var channels = new MemberChannels(TimeProvider.System);
         MemberEndpoint peer = member with { Address = new UriBuilder(member.Address) { Port = 2380 }.Uri };
-        return (await channels.ClusterVersionAsync(peer, ScenarioCluster.Patience, CancellationToken.None)).Length > 0;
+        return (await channels.ClusterVersionAsync(
+            peer, ScenarioCluster.WaitTimeout, CancellationToken.None)).Length > 0;
     }
 
     public static async Task MustRejectClientsAsync(ScenarioCluster cluster)
     {
-        using var limit = new CancellationTokenSource(ScenarioCluster.Patience);
+        using var limit = new CancellationTokenSource(ScenarioCluster.WaitTimeout);
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
         Assert.NotEmpty(cluster.Running());
         foreach (MemberEndpoint member in cluster.Running())

@@ -104,8 +104,8 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await LoseAsync(cluster, survivor);
         V1KvCluster lost = await cluster.UntilAsync(
             "say that its quorum is lost",
-            found => found.Status.Conditions!.Any(each => each is { Type: "Available", Reason: "QuorumLost" }) &&
-                found.Status.Conditions!.Any(each => each is { Type: "Degraded", Reason: "QuorumLost" }),
+            current => current.Status.Conditions!.Any(each => each is { Type: "Available", Reason: "QuorumLost" }) &&
+                current.Status.Conditions!.Any(each => each is { Type: "Degraded", Reason: "QuorumLost" }),
             LossToldWithin);
         output.WriteLine($"told after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s: {lost.Status.Message}");
         Assert.Contains("its volume is lost", lost.Status.Message, Ordinal);
@@ -115,10 +115,10 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await UntilReportedAsync(cluster, "RecoveryRefused", $"add confirm={before.Uid()}");
         start = Stopwatch.GetTimestamp();
         await cluster.AnnotateAsync(Names.Recover, $"survivor={survivor},confirm={before.Uid()}");
-        await cluster.UntilAsync("begin", found => found.Status.Recovery is not null);
+        await cluster.UntilAsync("begin", current => current.Status.Recovery is not null);
         await site.Operator.KillAsync();
         site.Operator.Start();
-        await cluster.UntilAsync("serve again", found => ScenarioCluster.IsTrue(found, "Available"));
+        await cluster.UntilAsync("serve again", current => ScenarioCluster.IsTrue(current, "Available"));
         output.WriteLine($"serves again after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
         V1KvCluster after = await cluster.UntilReadyAsync();
         output.WriteLine($"three members after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
@@ -156,10 +156,10 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await UntilReportedAsync(cluster, "DataLost", "cluster from a snapshot");
         await cluster.AnnotateAsync(Names.Recover, $"snapshot={taken.Name()},confirm={before.Uid()}");
         await UntilReportedAsync(
-            cluster, "RestoreFailed", "its sha256 is ", ScenarioCluster.Patience);
+            cluster, "RestoreFailed", "its sha256 is ", ScenarioCluster.WaitTimeout);
         await WriteAsync(claim, taken.Status.Location!, snapshot);
         V1KvCluster after = await cluster.UntilAsync(
-            "be ready", found => ScenarioCluster.IsReady(found) && found.Status.LastRecovery is not null);
+            "be ready", current => ScenarioCluster.IsReady(current) && current.Status.LastRecovery is not null);
 
         Assert.Equal(wanted, await ReadAllAsync(cluster));
         Assert.True(await RevisionAsync(cluster) >= last + Bump);
@@ -233,7 +233,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         ScenarioCluster cluster, string reason, string text, TimeSpan? within = null) =>
         cluster.UntilAsync(
             $"say {reason} and {text}",
-            found => found.Status.Conditions?.Any(each => each is { Type: "Degraded", Status: "True" } &&
+            current => current.Status.Conditions?.Any(each => each is { Type: "Degraded", Status: "True" } &&
                 each.Reason == reason && each.Message!.Contains(text, Ordinal)) == true,
             within ?? ToldWithin);
 

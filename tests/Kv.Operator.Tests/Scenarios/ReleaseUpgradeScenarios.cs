@@ -56,7 +56,8 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
         long? generation = (await cluster.GetAsync()).Generation();
         await cluster.ChangeAsync($$"""{"upgrade":{"resources":{"requests":{"cpu":"{{generation + 10}}m"} } } }""");
         await cluster.UntilAsync(
-            "be reconciled", found => found.Status.ObservedGeneration > generation && ScenarioCluster.IsReady(found));
+            "be reconciled",
+            current => current.Status.ObservedGeneration > generation && ScenarioCluster.IsReady(current));
     }
 
     private static string[] PodUidsOf(ScenarioCluster cluster) =>
@@ -74,7 +75,7 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
 
         await RestartOperatorAsync(program);
         await UntilReconciledAgainAsync(cluster);
-        await load.MoreAsync(WritesPerStep, ScenarioCluster.Patience);
+        await load.MoreAsync(WritesPerStep, ScenarioCluster.WaitTimeout);
 
         Assert.Equal(before, PodUidsOf(cluster));
     }
@@ -82,9 +83,9 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
     private async Task ChangeVersionAsync(ScenarioCluster cluster, ScenarioLoad load, string version, string? release)
     {
         await cluster.ChangeAsync($$"""{"version":"{{version}}"}""");
-        await cluster.UntilAsync($"start the change to {version}", found => found.Status.Upgrade?.To == version);
+        await cluster.UntilAsync($"start the change to {version}", current => current.Status.Upgrade?.To == version);
         V1KvCluster ready = await cluster.UntilReadyAsync();
-        await load.MoreAsync(WritesPerStep, ScenarioCluster.Patience);
+        await load.MoreAsync(WritesPerStep, ScenarioCluster.WaitTimeout);
         await load.MustAgreeNowAsync();
 
         V1KvSnapshot snapshot = await site.UntilOverAsync($"{cluster.Name}-before-{version}");

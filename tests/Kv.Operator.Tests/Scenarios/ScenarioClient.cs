@@ -20,11 +20,11 @@ internal sealed class ScenarioClient(
     private int _made;
 
     /// <summary>Sends requests until stopped, and returns when all have completed or timed out.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(pace);
         int turn = number;
-        while (!stop.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
             IReadOnlyList<MemberEndpoint> members = cluster.Serving();
             if (members.Count > 0 && !await TryAsync(members[turn % members.Count], Choose()))

@@ -40,7 +40,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     }
 
     /// <summary>The timeout for steps whose duration is not under test.</summary>
-    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(ScenarioFixture.IsForeign ? 180 : 90);
+    public static TimeSpan WaitTimeout { get; } = TimeSpan.FromSeconds(ScenarioFixture.IsForeign ? 180 : 90);
 
     public ScenarioFixture Site { get; }
 
@@ -68,7 +68,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     public static async Task<ScenarioCluster> CreateNamedAsync(
         ScenarioFixture site, string name, Action<KvClusterSpec> change)
     {
-        var wanted = new V1KvCluster
+        var desired = new V1KvCluster
         {
             Metadata = new V1ObjectMeta { Name = name, NamespaceProperty = site.Space },
             Spec = new KvClusterSpec
@@ -76,8 +76,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
                 Storage = { Size = "1Gi", Retention = { WhenDeleted = VolumeRetention.Delete } },
             },
         };
-        change(wanted.Spec);
-        await site.Client.CreateAsync(wanted);
+        change(desired.Spec);
+        await site.Client.CreateAsync(desired);
         return new ScenarioCluster(site, name);
     }
 
@@ -112,11 +112,11 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         using var timer = new PeriodicTimer(Look);
         while (true)
         {
-            V1KvCluster found = await GetAsync();
-            if (isSo(found))
-                return found;
-            if (TimeProvider.System.GetElapsedTime(start) > (within ?? Patience))
-                Assert.Fail($"{Name} did not come to {what}.\n{Describe(found)}");
+            V1KvCluster current = await GetAsync();
+            if (isSo(current))
+                return current;
+            if (TimeProvider.System.GetElapsedTime(start) > (within ?? WaitTimeout))
+                Assert.Fail($"{Name} did not come to {what}.\n{Describe(current)}");
             await timer.WaitForNextTickAsync();
         }
     }
@@ -128,7 +128,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         using var timer = new PeriodicTimer(Look);
         while (!isSo(Pods))
         {
-            if (TimeProvider.System.GetElapsedTime(start) > (within ?? Patience))
+            if (TimeProvider.System.GetElapsedTime(start) > (within ?? WaitTimeout))
                 Assert.Fail($"The pods of {Name} did not come to {what}.\n{Describe(await GetAsync())}");
             await timer.WaitForNextTickAsync();
         }

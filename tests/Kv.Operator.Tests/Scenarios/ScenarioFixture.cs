@@ -37,7 +37,7 @@ public sealed class ScenarioFixture : IAsyncLifetime
     private readonly RuntimeMetrics _metrics = new();
     private readonly ConcurrentQueue<string> _log = new();
     private SandboxCluster? _sandbox;
-    private KubernetesClient? _client;
+    private KubernetesApiClient? _client;
     private OperatorRun? _operator;
     private ScenarioCluster? _trio;
     private int _clusters;
@@ -122,12 +122,12 @@ public sealed class ScenarioFixture : IAsyncLifetime
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         while (true)
         {
-            V1KvSnapshot? found = await Client.GetAsync<V1KvSnapshot>(name, Space);
-            if (found is not null && SnapshotReport.IsOver(found))
-                return found;
+            V1KvSnapshot? snapshot = await Client.GetAsync<V1KvSnapshot>(name, Space);
+            if (snapshot is not null && SnapshotReport.IsOver(snapshot))
+                return snapshot;
             Assert.True(
-                TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.Patience,
-                $"{name} is not over: {KubernetesJson.Serialize(found?.Status)}\n{Log}");
+                TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.WaitTimeout,
+                $"{name} is not over: {KubernetesJson.Serialize(snapshot?.Status)}\n{Log}");
             await timer.WaitForNextTickAsync();
         }
     }
@@ -142,7 +142,8 @@ public sealed class ScenarioFixture : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         string kubeconfig = IsForeign ? Foreign() : await StartSandboxAsync();
-        _client = new KubernetesClient(KubernetesClientConfiguration.BuildConfigFromConfigFile(kubeconfig), _metrics);
+        _client =
+            new KubernetesApiClient(KubernetesClientConfiguration.BuildConfigFromConfigFile(kubeconfig), _metrics);
         Kubectl = new Kubectl(kubeconfig, _folder["cache"]);
         string account = await InstallAsync(kubeconfig);
         await _client.CreateAsync(new V1Namespace { Metadata = new V1ObjectMeta { Name = Space } });

@@ -16,7 +16,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
 
     private readonly ScenarioCluster _cluster;
     private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<long> _acknowledgedAt = [];
     private readonly List<string> _failures = [];
     private readonly HashSet<(StatusCode Code, string Detail)> _refusals = [];
@@ -39,7 +39,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _acknowledgedAt.Count;
         }
     }
@@ -49,7 +49,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return $"{_failures.Count} without an answer\n{string.Join('\n', _failures.TakeLast(10))}";
         }
     }
@@ -59,7 +59,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return [.. _refusals];
         }
     }
@@ -94,13 +94,13 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         History.Return(operation, answer, now);
         if (!answer.IsWrite(operation.Request))
             return;
-        lock (_gate)
+        lock (_lock)
             _acknowledgedAt.Add(now);
     }
 
     public void Fail(Operation operation, string member, Status status)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _refusals.Add((status.StatusCode, status.Detail));
             _failures.Add(
@@ -126,7 +126,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
     /// <summary>The longest time without an acknowledged write since the given timestamp.</summary>
     public TimeSpan LongestPauseSince(long start)
     {
-        lock (_gate)
+        lock (_lock)
         {
             long longest = 0;
             long last = start;
@@ -143,7 +143,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
     /// <summary>Acknowledged writes per second since the given timestamp.</summary>
     public double RateSince(long start)
     {
-        lock (_gate)
+        lock (_lock)
             return _acknowledgedAt.Count(at => at > start) / Stopwatch.GetElapsedTime(start).TotalSeconds;
     }
 

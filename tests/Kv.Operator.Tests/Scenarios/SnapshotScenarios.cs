@@ -17,7 +17,7 @@ namespace Kv.Operator.Tests.Scenarios;
 public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper output)
     : IClassFixture<ScenarioFixture>, IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
     private static readonly ByteString Key = ByteString.CopyFromUtf8("kept in S3");
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
 
@@ -61,7 +61,7 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
         S3Destination place = await PlaceAsync(store, authority);
         ScenarioCluster cluster = await site.SharedClusterAsync();
         await cluster.AskAsync(
-            invoker => new KV.KVClient(invoker).PutAsync(new PutRequest { Key = Key, Value = Key }), Patience);
+            invoker => new KV.KVClient(invoker).PutAsync(new PutRequest { Key = Key, Value = Key }), WaitTimeout);
 
         await CreateAsync("to-s3", cluster.Name, new SnapshotDestination { S3 = place });
         await UntilRefusedAsync("to-s3", "Add it to spec.allowedSnapshotDestinations.");
@@ -77,12 +77,12 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
         {
             Location = new SnapshotLocation { S3 = LocationOf(done, place) },
         });
-        foreach (ScenarioCluster heir in new[] { byName, byPlace })
+        foreach (ScenarioCluster successor in new[] { byName, byPlace })
         {
-            await heir.UntilReadyAsync();
-            RangeResponse found = await heir.AskAsync(
-                invoker => new KV.KVClient(invoker).RangeAsync(new RangeRequest { Key = Key }), Patience);
-            Assert.Equal(Key, Assert.Single(found.Kvs).Value);
+            await successor.UntilReadyAsync();
+            RangeResponse response = await successor.AskAsync(
+                invoker => new KV.KVClient(invoker).RangeAsync(new RangeRequest { Key = Key }), WaitTimeout);
+            Assert.Equal(Key, Assert.Single(response.Kvs).Value);
         }
 
         Assert.Single(store.Objects);
@@ -180,7 +180,7 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
         while (hasFile() || await site.Client.GetAsync<V1KvSnapshot>(name, site.Space) is not null)
         {
             Assert.True(
-                TimeProvider.System.GetElapsedTime(start) < Patience,
+                TimeProvider.System.GetElapsedTime(start) < WaitTimeout,
                 $"{name} or its file is still there.\n{site.Log}");
             await timer.WaitForNextTickAsync();
         }

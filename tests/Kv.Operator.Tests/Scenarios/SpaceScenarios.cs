@@ -33,7 +33,7 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
         long start = Stopwatch.GetTimestamp();
         int puts = await FillAsync(cluster, written, number => $"few/{number % 8}");
         output.WriteLine($"full after {puts} puts of 8 keys");
-        await cluster.UntilAsync("have given up history", found => found.Status.CompactedAt is not null);
+        await cluster.UntilAsync("have given up history", current => current.Status.CompactedAt is not null);
         await UntilWrittenAsync(cluster, written, "few/0");
         V1KvCluster ready = await cluster.UntilReadyAsync();
         output.WriteLine($"writes go on after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
@@ -44,7 +44,7 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
         output.WriteLine($"full again after {puts} puts of as many keys");
         V1KvCluster full = await cluster.UntilAsync(
             "say that it is full",
-            found => found.Status.Conditions!.Any(each => each is { Type: "Degraded", Reason: "StoreFull" }));
+            current => current.Status.Conditions!.Any(each => each is { Type: "Degraded", Reason: "StoreFull" }));
         Assert.True(ScenarioCluster.IsTrue(full, "Available"));
         await MustBeThereAsync(cluster, written);
 
@@ -78,7 +78,7 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
         while (!await TryPutAsync(cluster, written, key, PutsMax + 1))
         {
             Assert.True(
-                Stopwatch.GetElapsedTime(start) < ScenarioCluster.Patience,
+                Stopwatch.GetElapsedTime(start) < ScenarioCluster.WaitTimeout,
                 cluster.Describe(await cluster.GetAsync()));
             await timer.WaitForNextTickAsync();
         }
@@ -109,9 +109,10 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
         foreach ((string key, ByteString value) in written)
         {
             var get = new RangeRequest { Key = ByteString.CopyFromUtf8(key) };
-            RangeResponse found = await AskAsync(cluster, invoker =>
+            RangeResponse response = await AskAsync(cluster, invoker =>
                 new KV.KVClient(invoker).RangeAsync(get, deadline: DateTime.UtcNow + AnswerMax));
-            Assert.True(found.Kvs.Count == 1 && found.Kvs[0].Value == value, $"{key} is not as it was acknowledged.");
+            Assert.True(
+                response.Kvs.Count == 1 && response.Kvs[0].Value == value, $"{key} is not as it was acknowledged.");
         }
     }
 
@@ -119,6 +120,6 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
     private static Task<T> AskAsync<T>(ScenarioCluster cluster, Func<CallInvoker, AsyncUnaryCall<T>> ask) =>
         cluster.AskAsync(
             ask,
-            ScenarioCluster.Patience,
+            ScenarioCluster.WaitTimeout,
             failure => failure.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded);
 }

@@ -35,7 +35,8 @@ public sealed class TrustScenarios(ScenarioFixture site, ITestOutputHelper outpu
         string old = cluster.Trust!.Authorities;
 
         await cluster.AnnotateAsync(Names.RotateAuthority, "now");
-        await cluster.UntilAsync("show the step of the rotation", found => found.Status.AuthorityRotation is not null);
+        await cluster.UntilAsync(
+            "show the step of the rotation", current => current.Status.AuthorityRotation is not null);
         await UntilAsync(cluster, "trust both", trust => Count(trust) == 2);
         await UntilAsync(cluster, "trust the new one alone", trust => Count(trust) == 1 && trust != old);
         await load.MoreAsync(200, TimeSpan.FromSeconds(20));
@@ -49,10 +50,10 @@ public sealed class TrustScenarios(ScenarioFixture site, ITestOutputHelper outpu
     }
 
     // Keeps reloading the client Secret, like a pod that mounts it.
-    private static async Task FollowAsync(ScenarioCluster cluster, CancellationToken stop)
+    private static async Task FollowAsync(ScenarioCluster cluster, CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(Look);
-        while (!stop.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
             V1Secret? secret = await cluster.Site.Client.GetAsync<V1Secret>(
                 $"{cluster.Name}-user-tls", cluster.Site.Space, CancellationToken.None);
@@ -73,7 +74,7 @@ public sealed class TrustScenarios(ScenarioFixture site, ITestOutputHelper outpu
         while (!isSo(cluster.Trust!.Authorities))
         {
             Assert.True(
-                TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.Patience,
+                TimeProvider.System.GetElapsedTime(start) < ScenarioCluster.WaitTimeout,
                 $"{cluster.Name} did not come to {what}.\n{cluster.Site.Log}");
             await timer.WaitForNextTickAsync();
         }

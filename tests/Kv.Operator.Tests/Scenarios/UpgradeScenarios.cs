@@ -35,7 +35,7 @@ public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper out
         await cluster.ChangeAsync(
             $$"""{"version":"{{OtherBuilds.NextVersion}}","upgrade":{"destination":{{destination}} } }""");
         V1KvCluster halfway = await cluster.UntilAsync(
-            "say that it is on its way", found => found.Status.Upgrade?.To == OtherBuilds.NextVersion);
+            "say that it is on its way", current => current.Status.Upgrade?.To == OtherBuilds.NextVersion);
         V1KvCluster ready = await cluster.UntilReadyAsync();
         await load.MustAgreeNowAsync();
         TimeSpan pause = load.LongestPauseSince(start);
@@ -63,7 +63,7 @@ public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper out
 
         await cluster.ChangeAsync(Version(OtherBuilds.BrokenVersion));
         V1KvCluster stalled = await cluster.UntilAsync(
-            "say that the roll has stalled", found => IsDegraded(found, "RolloutStalled"));
+            "say that the roll has stalled", current => IsDegraded(current, "RolloutStalled"));
         Assert.True(ScenarioCluster.IsTrue(stalled, "Available"));
         Assert.Equal(2, cluster.Serving().Count);
         Assert.Equal(2, cluster.Pods.Count(pod => before.Contains(pod.Uid())));
@@ -84,7 +84,7 @@ public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper out
 
         await cluster.ChangeAsync(Version("3.9.0"));
         V1KvCluster refused = await cluster.UntilAsync(
-            "refuse it", found => IsDegraded(found, "UnsupportedVersion"));
+            "refuse it", current => IsDegraded(current, "UnsupportedVersion"));
         Assert.True(ScenarioCluster.IsTrue(refused, "Available"));
         await cluster.ChangeAsync("""{"version":null}""");
         await cluster.UntilReadyAsync();

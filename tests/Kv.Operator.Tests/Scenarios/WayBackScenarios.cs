@@ -49,7 +49,7 @@ public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper out
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
         await load.MoreAsync(50, WritesWithin);
         await cluster.ChangeAsync("""{"paused":true}""");
-        await cluster.UntilAsync("be paused", found => found.Status.ObservedGeneration == found.Generation());
+        await cluster.UntilAsync("be paused", current => current.Status.ObservedGeneration == current.Generation());
         IReadOnlyList<MemberEndpoint> ours = cluster.Serving();
         MemberEndpoint[] etcds = [];
         cluster.Others = () => etcds;
@@ -105,11 +105,11 @@ public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper out
         {
             (int code, string printed, string error) = await Tool.TryAsync(
                 new ProcessStartInfo("etcdctl", [$"--endpoints={endpoints}", "--command-timeout=30s", .. words]),
-                ScenarioCluster.Patience);
+                ScenarioCluster.WaitTimeout);
             if (code == 0)
                 return printed;
             Assert.True(
-                Stopwatch.GetElapsedTime(start) < ScenarioCluster.Patience, $"{string.Join(' ', words)}: {error}");
+                Stopwatch.GetElapsedTime(start) < ScenarioCluster.WaitTimeout, $"{string.Join(' ', words)}: {error}");
             await timer.WaitForNextTickAsync();
         }
     }

@@ -18,7 +18,7 @@ public sealed class DestinationTests : IDisposable
     private const string OneClaim =
         "allowedSnapshotDestinations: [{ persistentVolumeClaim: { claimName: backups, path: a } }]";
 
-    private readonly SnapshotHarness _world = new();
+    private readonly SnapshotHarness _harness = new();
 
     [Theory]
     [InlineData("replicas: 3", "persistentVolumeClaim: { claimName: backups }", true)]
@@ -37,12 +37,12 @@ public sealed class DestinationTests : IDisposable
     [InlineData(OneClaim, "persistentVolumeClaim: { claimName: other, path: a }", false)]
     public async Task The_cluster_decides_where_its_snapshots_go(string spec, string destination, bool isAllowed)
     {
-        _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec = Read<KvClusterSpec>(spec));
+        _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec = Read<KvClusterSpec>(spec));
 
         await TakeAsync(destination);
 
-        Assert.Equal(isAllowed ? "Verified" : "DestinationNotAllowed", SnapshotReport.ReasonOf(_world.Only));
-        Assert.Equal(isAllowed, _world.Api.All<V1Job>().Count > 0);
+        Assert.Equal(isAllowed ? "Verified" : "DestinationNotAllowed", SnapshotReport.ReasonOf(_harness.Only));
+        Assert.Equal(isAllowed, _harness.Api.All<V1Job>().Count > 0);
     }
 
     [Theory]
@@ -53,7 +53,7 @@ public sealed class DestinationTests : IDisposable
     {
         await TakeAsync(destination);
 
-        Assert.Equal([folder + "demo/one.db"], _world.Written);
+        Assert.Equal([folder + "demo/one.db"], _harness.Written);
     }
 
     [Theory]
@@ -63,8 +63,8 @@ public sealed class DestinationTests : IDisposable
     {
         await TakeAsync(destination);
 
-        Assert.Contains("cannot contain '..'", _world.Only.Status.Message, StringComparison.Ordinal);
-        Assert.Empty(_world.Written);
+        Assert.Contains("cannot contain '..'", _harness.Only.Status.Message, StringComparison.Ordinal);
+        Assert.Empty(_harness.Written);
     }
 
     [Fact]
@@ -72,20 +72,20 @@ public sealed class DestinationTests : IDisposable
     {
         const string Recorded = "s3://bucket/a%20b/default/demo/one.db";
         await TakeAsync("s3: { bucket: bucket, prefix: a%20b }");
-        _world.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.Status.Location = Recorded);
+        _harness.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.Status.Location = Recorded);
 
-        Assert.Equal(Recorded, SnapshotStorage.Of(_world.Only).Url);
+        Assert.Equal(Recorded, SnapshotStorage.Of(_harness.Only).Url);
     }
 
-    public void Dispose() => _world.Dispose();
+    public void Dispose() => _harness.Dispose();
 
     private static T Read<T>(string yaml)
         where T : class => KubernetesJson.Deserialize<T>(YamlReader.Read(yaml)[0].ToJsonString());
 
     private Task TakeAsync(string destination)
     {
-        _world.AddClaim();
-        _world.AddSnapshot(Read<SnapshotDestination>(destination));
-        return _world.StepAsync();
+        _harness.AddClaim();
+        _harness.AddSnapshot(Read<SnapshotDestination>(destination));
+        return _harness.StepAsync();
     }
 }

@@ -7,9 +7,9 @@ namespace Kv.Operator.Tests.Snapshots;
 /// <summary>A cluster that starts empty where an earlier cluster of its name left backups.</summary>
 public sealed class ForeignBackupTests : IAsyncLifetime
 {
-    private readonly SnapshotHarness _world = new();
+    private readonly SnapshotHarness _harness = new();
 
-    private V1Condition? Condition => _world.ConditionOf("ForeignBackups");
+    private V1Condition? Condition => _harness.ConditionOf("ForeignBackups");
 
     [Theory]
     [InlineData(false)]
@@ -17,42 +17,43 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     public async Task It_reports_them_once_and_keeps_its_snapshots_apart(bool areObjectsLeft)
     {
         Assert.Equal("NoneFound", Condition!.Reason);
-        string[] earlier = [.. _world.Kept.Keys.Order()];
-        _world.HasEarlierImage = areObjectsLeft;
+        string[] earlier = [.. _harness.Kept.Keys.Order()];
+        _harness.HasEarlierImage = areObjectsLeft;
         StartEmpty(areObjectsLeft);
 
-        await _world.HoursAsync(4);
+        await _harness.HoursAsync(4);
 
         Assert.Equal("True", Condition.Status);
         Assert.Contains($"newest of 2 is {earlier[1]},", Condition.Message, StringComparison.Ordinal);
-        Assert.Single(_world.Events, each => each.StartsWith("ForeignBackups ", StringComparison.Ordinal));
-        string folder = $"s3://bucket/default/demo/{_world.Cluster.Status.ClusterId}/";
-        Assert.Equal(earlier, _world.Kept.Keys.Where(url => !url.StartsWith(folder, StringComparison.Ordinal)).Order());
-        Assert.Equal(4, _world.Kept.Count);
+        Assert.Single(_harness.Events, each => each.StartsWith("ForeignBackups ", StringComparison.Ordinal));
+        string folder = $"s3://bucket/default/demo/{_harness.Cluster.Status.ClusterId}/";
+        Assert.Equal(
+            earlier, _harness.Kept.Keys.Where(url => !url.StartsWith(folder, StringComparison.Ordinal)).Order());
+        Assert.Equal(4, _harness.Kept.Count);
     }
 
     [Fact]
     public async Task It_keeps_its_subfolder_after_it_is_resumed()
     {
         StartEmpty(areObjectsLeft: false);
-        await _world.HoursAsync(1);
+        await _harness.HoursAsync(1);
 
-        _world.Recreate("u-3");
-        await _world.HoursAsync(1);
+        _harness.Recreate("u-3");
+        await _harness.HoursAsync(1);
 
         Assert.Null(Condition);
-        Assert.Contains($"/{_world.Cluster.Status.ClusterId}/", _world.Written[^1], StringComparison.Ordinal);
+        Assert.Contains($"/{_harness.Cluster.Status.ClusterId}/", _harness.Written[^1], StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task The_condition_clears_a_day_after_the_files_are_deleted()
     {
         StartEmpty(areObjectsLeft: false);
-        await _world.StepAsync();
-        _world.Kept.Clear();
+        await _harness.StepAsync();
+        _harness.Kept.Clear();
 
-        _world.Clock.Advance(TimeSpan.FromDays(1));
-        await _world.StepAsync();
+        _harness.Clock.Advance(TimeSpan.FromDays(1));
+        await _harness.StepAsync();
 
         Assert.Equal("False", Condition!.Status);
     }
@@ -60,23 +61,23 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     [Fact]
     public async Task An_image_that_cannot_list_the_files_still_takes_snapshots()
     {
-        _world.HasEarlierImage = true;
+        _harness.HasEarlierImage = true;
         StartEmpty(areObjectsLeft: false);
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
         Assert.Equal(("Unknown", "CheckFailed"), (Condition!.Status, Condition.Reason));
-        Assert.Equal("Recent", _world.ConditionOf("BackupReady")!.Reason);
-        Assert.DoesNotContain(_world.Api.All<V1Job>(), job => job.Name().EndsWith("-list", StringComparison.Ordinal));
+        Assert.Equal("Recent", _harness.ConditionOf("BackupReady")!.Reason);
+        Assert.DoesNotContain(_harness.Api.All<V1Job>(), job => job.Name().EndsWith("-list", StringComparison.Ordinal));
     }
 
     [Fact]
     public async Task A_cluster_that_was_restored_from_a_snapshot_is_not_checked()
     {
         StartEmpty(areObjectsLeft: true);
-        _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Bootstrap = Disasters.Begin("daily"));
+        _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Bootstrap = Disasters.Begin("daily"));
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
         Assert.Null(Condition);
     }
@@ -84,48 +85,48 @@ public sealed class ForeignBackupTests : IAsyncLifetime
     [Fact]
     public async Task A_failed_check_is_repeated_before_the_next_run()
     {
-        _world.HasEarlierImage = true;
+        _harness.HasEarlierImage = true;
         StartEmpty(areObjectsLeft: false);
-        await _world.StepAsync();
-        _world.HasEarlierImage = false;
+        await _harness.StepAsync();
+        _harness.HasEarlierImage = false;
 
-        await _world.HoursAsync(1);
+        await _harness.HoursAsync(1);
 
-        Assert.Contains($"/{_world.Cluster.Status.ClusterId}/", _world.Written[^1], StringComparison.Ordinal);
+        Assert.Contains($"/{_harness.Cluster.Status.ClusterId}/", _harness.Written[^1], StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_copy_keeps_its_snapshots_apart_from_its_originals_even_with_a_bootstrap()
     {
         StartEmpty(areObjectsLeft: false);
-        _world.Api.Change<V1KvCluster>("demo", cluster =>
+        _harness.Api.Change<V1KvCluster>("demo", cluster =>
             (cluster.Spec.Bootstrap, cluster.Status.CopiedAt) = (Disasters.Begin("daily"), DateTime.UnixEpoch));
 
-        await _world.HoursAsync(1);
+        await _harness.HoursAsync(1);
 
         Assert.Contains("started from copied volumes", Condition!.Message, StringComparison.Ordinal);
-        Assert.Contains($"/{_world.Cluster.Status.ClusterId}/", _world.Written[^1], StringComparison.Ordinal);
+        Assert.Contains($"/{_harness.Cluster.Status.ClusterId}/", _harness.Written[^1], StringComparison.Ordinal);
     }
 
     public async ValueTask InitializeAsync()
     {
-        _world.AddSecret();
-        _world.Form("u-1");
-        _world.Schedule(keepLast: 2);
-        await _world.HoursAsync(2);
+        _harness.AddSecret();
+        _harness.Form("u-1");
+        _harness.Schedule(keepLast: 2);
+        await _harness.HoursAsync(2);
     }
 
     public ValueTask DisposeAsync()
     {
-        _world.Dispose();
+        _harness.Dispose();
         return ValueTask.CompletedTask;
     }
 
     private void StartEmpty(bool areObjectsLeft)
     {
-        foreach (V1KvSnapshot snapshot in areObjectsLeft ? [] : _world.Snapshots)
-            _world.Api.Remove<V1KvSnapshot>(snapshot.Name());
-        _world.Form("u-2");
-        _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Snapshots!.Immediate = true);
+        foreach (V1KvSnapshot snapshot in areObjectsLeft ? [] : _harness.Snapshots)
+            _harness.Api.Remove<V1KvSnapshot>(snapshot.Name());
+        _harness.Form("u-2");
+        _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Snapshots!.Immediate = true);
     }
 }

@@ -8,16 +8,16 @@ namespace Kv.Operator.Tests.Snapshots;
 /// <summary>KvSnapshots that a backup tool restores or copies.</summary>
 public sealed class RestoredSnapshotTests : IDisposable
 {
-    private readonly SnapshotHarness _world = new();
+    private readonly SnapshotHarness _harness = new();
 
     public RestoredSnapshotTests()
     {
-        _world.AddSecret();
-        _world.AddClaim();
-        _world.Form("u-1");
-        WatchedDeletions.Define(_world.Api);
-        _world.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
-        _world.StartWatching();
+        _harness.AddSecret();
+        _harness.AddClaim();
+        _harness.Form("u-1");
+        WatchedDeletions.Define(_harness.Api);
+        _harness.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
+        _harness.StartWatching();
     }
 
     [Theory]
@@ -25,20 +25,20 @@ public sealed class RestoredSnapshotTests : IDisposable
     [InlineData(false)]
     public async Task Scheduled_snapshots_are_ready_again_and_expire_in_their_order(bool hasRecord)
     {
-        _world.Schedule(keepLast: 3);
-        await _world.HoursAsync(3);
-        V1KvSnapshot[] before = [.. _world.Snapshots];
+        _harness.Schedule(keepLast: 3);
+        await _harness.HoursAsync(3);
+        V1KvSnapshot[] before = [.. _harness.Snapshots];
 
         Restore(hasRecord, uid: "u-2");
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
-        Assert.Equal(before.Select(SnapshotCopies.FactsOf), _world.Snapshots.Select(SnapshotCopies.FactsOf));
-        Assert.Equal(3, _world.Written.Count);
-        Assert.Equal("Recent", _world.ConditionOf("BackupReady")!.Reason);
+        Assert.Equal(before.Select(SnapshotCopies.FactsOf), _harness.Snapshots.Select(SnapshotCopies.FactsOf));
+        Assert.Equal(3, _harness.Written.Count);
+        Assert.Equal("Recent", _harness.ConditionOf("BackupReady")!.Reason);
 
-        await _world.HoursAsync(2);
-        Assert.Equal(before[2].Name(), _world.Snapshots[0].Name());
-        Assert.Equal(_world.Written[2..], _world.Kept.Keys.Order());
+        await _harness.HoursAsync(2);
+        Assert.Equal(before[2].Name(), _harness.Snapshots[0].Name());
+        Assert.Equal(_harness.Written[2..], _harness.Kept.Keys.Order());
     }
 
     [Theory]
@@ -46,19 +46,19 @@ public sealed class RestoredSnapshotTests : IDisposable
     [InlineData(false)]
     public async Task A_cluster_with_another_ID_neither_expires_nor_deletes_the_files(bool hasRecord)
     {
-        _world.Schedule(keepLast: 1);
-        await _world.HoursAsync(1);
-        string name = _world.Only.Name();
+        _harness.Schedule(keepLast: 1);
+        await _harness.HoursAsync(1);
+        string name = _harness.Only.Name();
         Restore(hasRecord, uid: "u-2");
-        _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.ClusterId = "def");
+        _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.ClusterId = "def");
 
-        await _world.HoursAsync(3);
-        Assert.True(SnapshotReport.IsGood(_world.Snapshots.Single(each => each.Name() == name)));
-        _world.Delete(name);
-        await _world.StepAsync();
+        await _harness.HoursAsync(3);
+        Assert.True(SnapshotReport.IsGood(_harness.Snapshots.Single(each => each.Name() == name)));
+        _harness.Delete(name);
+        await _harness.StepAsync();
 
-        Assert.Contains(_world.Written[0], _world.Kept.Keys);
-        Assert.StartsWith("SnapshotRetained ", _world.Events[^1], StringComparison.Ordinal);
+        Assert.Contains(_harness.Written[0], _harness.Kept.Keys);
+        Assert.StartsWith("SnapshotRetained ", _harness.Events[^1], StringComparison.Ordinal);
     }
 
     /// <summary>The copy's cluster even has the original's ID here.</summary>
@@ -67,40 +67,40 @@ public sealed class RestoredSnapshotTests : IDisposable
     [InlineData(false)]
     public async Task A_copy_from_another_namespace_is_ready_but_never_deletes_the_file(bool usesFinalizer)
     {
-        _world.Schedule(keepLast: 1);
-        await _world.HoursAsync(1);
-        (string name, string url) = (_world.Only.Name(), _world.Written[0].Replace("/default/", "/prod/"));
-        _world.Kept[url] = _world.Only.Uid();
+        _harness.Schedule(keepLast: 1);
+        await _harness.HoursAsync(1);
+        (string name, string url) = (_harness.Only.Name(), _harness.Written[0].Replace("/default/", "/prod/"));
+        _harness.Kept[url] = _harness.Only.Uid();
         EditRecord(name, "default", "prod");
-        _world.CallFaultInjector.Forbid = call => usesFinalizer && call.What == "get V1CustomResourceDefinition";
+        _harness.CallFaultInjector.Forbid = call => usesFinalizer && call.What == "get V1CustomResourceDefinition";
         Restore(hasRecord: true, uid: "u-2");
 
-        await _world.HoursAsync(3);
-        Assert.Equal(url, _world.Snapshots.Single(each => each.Name() == name).Status.Location);
-        _world.Delete(name);
-        await _world.StepAsync();
+        await _harness.HoursAsync(3);
+        Assert.Equal(url, _harness.Snapshots.Single(each => each.Name() == name).Status.Location);
+        _harness.Delete(name);
+        await _harness.StepAsync();
 
-        Assert.Contains(url, _world.Kept.Keys);
-        Assert.EndsWith("a copy from the namespace prod.", _world.Events[^1], StringComparison.Ordinal);
+        Assert.Contains(url, _harness.Kept.Keys);
+        Assert.EndsWith("a copy from the namespace prod.", _harness.Events[^1], StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_snapshot_of_an_earlier_release_gets_its_record_and_needs_no_cluster_or_Job_later()
     {
         await TakeAsync();
-        _world.Api.Change<V1KvSnapshot>("one", each =>
+        _harness.Api.Change<V1KvSnapshot>("one", each =>
             (each.Metadata.Annotations, each.Status.ObservedGeneration, each.Status.ClusterId) = (null, null, null));
-        await _world.StepAsync();
-        V1KvSnapshot before = _world.Only;
+        await _harness.StepAsync();
+        V1KvSnapshot before = _harness.Only;
 
         Restore(hasRecord: true);
-        _world.Api.Remove<V1KvCluster>("demo");
-        await _world.StepAsync();
+        _harness.Api.Remove<V1KvCluster>("demo");
+        await _harness.StepAsync();
 
-        Assert.Equal(SnapshotCopies.FactsOf(before), SnapshotCopies.FactsOf(_world.Only));
-        Assert.Equal(before.Status.CompletedAt, _world.Only.Status.CompletedAt);
-        Assert.NotNull(_world.Only.Status.ClusterId);
-        Assert.Empty(_world.Api.All<V1Job>());
+        Assert.Equal(SnapshotCopies.FactsOf(before), SnapshotCopies.FactsOf(_harness.Only));
+        Assert.Equal(before.Status.CompletedAt, _harness.Only.Status.CompletedAt);
+        Assert.NotNull(_harness.Only.Status.ClusterId);
+        Assert.Empty(_harness.Api.All<V1Job>());
     }
 
     [Theory]
@@ -110,22 +110,22 @@ public sealed class RestoredSnapshotTests : IDisposable
     {
         await TakeAsync();
         Restore(hasRecord: false, uid: "u-2");
-        _world.Clock.Advance(TimeSpan.FromSeconds(20));
+        _harness.Clock.Advance(TimeSpan.FromSeconds(20));
         var available = new V1Condition
         {
             Type = "Available",
             Status = "True",
-            LastTransitionTime = _world.Clock.GetUtcNow().UtcDateTime,
+            LastTransitionTime = _harness.Clock.GetUtcNow().UtcDateTime,
         };
         if (evidence == "labelled by Velero")
-            _world.Api.Change<V1KvSnapshot>("one", each => each.SetLabel("velero.io/restore-name", "drill"));
+            _harness.Api.Change<V1KvSnapshot>("one", each => each.SetLabel("velero.io/restore-name", "drill"));
         else
-            _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Conditions = [available]);
+            _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Conditions = [available]);
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
-        Assert.True(_world.Only.Status is { Verified: true, Restored: true, CompletedAt: null });
-        Assert.Single(_world.Written);
+        Assert.True(_harness.Only.Status is { Verified: true, Restored: true, CompletedAt: null });
+        Assert.Single(_harness.Written);
     }
 
     [Fact]
@@ -133,15 +133,15 @@ public sealed class RestoredSnapshotTests : IDisposable
     {
         await TakeAsync();
         Restore(hasRecord: false);
-        await _world.StepAsync();
-        Assert.Equal(["Ready False", "Stalled True"], _world.Only.Status.Conditions!.Select(Words));
-        Assert.DoesNotContain("delete", _world.Only.Status.Message, StringComparison.OrdinalIgnoreCase);
+        await _harness.StepAsync();
+        Assert.Equal(["Ready False", "Stalled True"], _harness.Only.Status.Conditions!.Select(Words));
+        Assert.DoesNotContain("delete", _harness.Only.Status.Message, StringComparison.OrdinalIgnoreCase);
 
-        _world.Api.Change<V1KvSnapshot>("one", each => each.SetAnnotation(SnapshotNames.UseExistingFile, "true"));
-        await _world.StepAsync();
+        _harness.Api.Change<V1KvSnapshot>("one", each => each.SetAnnotation(SnapshotNames.UseExistingFile, "true"));
+        await _harness.StepAsync();
 
-        Assert.Equal(["Ready True"], _world.Only.Status.Conditions!.Select(Words));
-        Assert.Single(_world.Written);
+        Assert.Equal(["Ready True"], _harness.Only.Status.Conditions!.Select(Words));
+        Assert.Single(_harness.Written);
     }
 
     [Theory]
@@ -149,19 +149,19 @@ public sealed class RestoredSnapshotTests : IDisposable
     [InlineData(false, "FileMissing")]
     public async Task A_snapshot_that_was_running_is_done_only_if_its_file_was_written(bool isWritten, string reason)
     {
-        _world.AreJobsStuck = !isWritten;
-        _world.AddSnapshot(SnapshotHarness.ToS3());
-        await _world.StepAsync(1);
-        V1Job job = Assert.Single(_world.Api.All<V1Job>());
+        _harness.AreJobsStuck = !isWritten;
+        _harness.AddSnapshot(SnapshotHarness.ToS3());
+        await _harness.StepAsync(1);
+        V1Job job = Assert.Single(_harness.Api.All<V1Job>());
         Restore(hasRecord: true);
-        _world.Api.Add(new V1Job { Metadata = SnapshotCopies.CopyOf(job.Metadata), Spec = job.Spec });
-        _world.AreJobsStuck = false;
+        _harness.Api.Add(new V1Job { Metadata = SnapshotCopies.CopyOf(job.Metadata), Spec = job.Spec });
+        _harness.AreJobsStuck = false;
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
-        Assert.Equal(reason, SnapshotReport.ReasonOf(_world.Only));
-        Assert.Equal(isWritten ? 1 : 0, _world.Written.Count);
-        Assert.Empty(_world.Api.All<V1Job>());
+        Assert.Equal(reason, SnapshotReport.ReasonOf(_harness.Only));
+        Assert.Equal(isWritten ? 1 : 0, _harness.Written.Count);
+        Assert.Empty(_harness.Api.All<V1Job>());
     }
 
     [Fact]
@@ -169,32 +169,32 @@ public sealed class RestoredSnapshotTests : IDisposable
     {
         await TakeAsync();
         Restore(hasRecord: false);
-        _world.Api.Change<V1KvSnapshot>("one", each => each.SetAnnotation(SnapshotNames.UseExistingFile, "true"));
-        await _world.StepAsync(3);
-        _world.DoJobsFail = true;
-        await _world.StepAsync();
-        Assert.True(_world.Only.Status is { Phase: SnapshotReport.Failed, Owner: not null });
+        _harness.Api.Change<V1KvSnapshot>("one", each => each.SetAnnotation(SnapshotNames.UseExistingFile, "true"));
+        await _harness.StepAsync(3);
+        _harness.DoJobsFail = true;
+        await _harness.StepAsync();
+        Assert.True(_harness.Only.Status is { Phase: SnapshotReport.Failed, Owner: not null });
 
-        _world.DoJobsFail = false;
-        _world.Delete("one");
-        await _world.StepAsync();
+        _harness.DoJobsFail = false;
+        _harness.Delete("one");
+        await _harness.StepAsync();
 
-        Assert.Single(_world.Kept);
+        Assert.Single(_harness.Kept);
     }
 
     [Fact]
     public async Task A_forced_replace_keeps_the_file_and_a_later_deletion_removes_it()
     {
         await TakeAsync();
-        V1KvSnapshot copy = SnapshotCopies.CopyOf(_world.Only);
-        _world.Delete("one");
-        _world.Api.Add(copy);
-        await _world.StepAsync();
-        Assert.Single(_world.Kept);
+        V1KvSnapshot copy = SnapshotCopies.CopyOf(_harness.Only);
+        _harness.Delete("one");
+        _harness.Api.Add(copy);
+        await _harness.StepAsync();
+        Assert.Single(_harness.Kept);
 
-        _world.Delete("one");
-        await _world.StepAsync();
-        Assert.Empty(_world.Kept);
+        _harness.Delete("one");
+        await _harness.StepAsync();
+        Assert.Empty(_harness.Kept);
     }
 
     [Theory]
@@ -207,9 +207,9 @@ public sealed class RestoredSnapshotTests : IDisposable
         EditRecord("one", text, replacement);
         Restore(hasRecord: true);
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
-        Assert.Equal(SnapshotReport.Failed, _world.Only.Status.Phase);
+        Assert.Equal(SnapshotReport.Failed, _harness.Only.Status.Phase);
     }
 
     [Theory]
@@ -221,39 +221,39 @@ public sealed class RestoredSnapshotTests : IDisposable
         await TakeAsync();
         if (isRestored)
             Restore(hasRecord: true);
-        _world.Api.Change<V1KvCluster>("demo", each => each.Spec.AllowedSnapshotDestinations = hasList ? [] : null);
-        _world.AddSnapshot(SnapshotHarness.ToS3(), name: "two");
-        _world.AddSnapshot(new SnapshotDestination { S3 = new() { Bucket = "other" } }, name: "zero");
+        _harness.Api.Change<V1KvCluster>("demo", each => each.Spec.AllowedSnapshotDestinations = hasList ? [] : null);
+        _harness.AddSnapshot(SnapshotHarness.ToS3(), name: "two");
+        _harness.AddSnapshot(new SnapshotDestination { S3 = new() { Bucket = "other" } }, name: "zero");
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
-        Assert.Equal(["Verified", reason, "DestinationNotAllowed"], _world.Snapshots.Select(SnapshotReport.ReasonOf));
+        Assert.Equal(["Verified", reason, "DestinationNotAllowed"], _harness.Snapshots.Select(SnapshotReport.ReasonOf));
     }
 
-    public void Dispose() => _world.Dispose();
+    public void Dispose() => _harness.Dispose();
 
     private static string Words(V1Condition condition) => $"{condition.Type} {condition.Status}";
 
     private Task TakeAsync()
     {
-        _world.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
-        return _world.StepAsync();
+        _harness.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
+        return _harness.StepAsync();
     }
 
     private void EditRecord(string name, string text, string replacement) =>
-        _world.Api.Change<V1KvSnapshot>(name, each => each.SetAnnotation(
+        _harness.Api.Change<V1KvSnapshot>(name, each => each.SetAnnotation(
             SnapshotNames.Record, each.GetAnnotation(SnapshotNames.Record)!.Replace(text, replacement)));
 
     /// <summary>Recreates the objects while no operator runs.</summary>
     /// <param name="uid">The KvCluster's new UID; null if it stays.</param>
     private void Restore(bool hasRecord, string? uid = null)
     {
-        foreach (V1KvSnapshot snapshot in _world.Snapshots)
-            _world.Api.Add(SnapshotCopies.CopyOf(snapshot, hasRecord));
-        foreach (V1Job job in _world.Api.All<V1Job>())
-            _world.Api.Remove<V1Job>(job.Name());
+        foreach (V1KvSnapshot snapshot in _harness.Snapshots)
+            _harness.Api.Add(SnapshotCopies.CopyOf(snapshot, hasRecord));
+        foreach (V1Job job in _harness.Api.All<V1Job>())
+            _harness.Api.Remove<V1Job>(job.Name());
         if (uid is not null)
-            _world.Recreate(uid);
-        _world.StartWatching();
+            _harness.Recreate(uid);
+        _harness.StartWatching();
     }
 }

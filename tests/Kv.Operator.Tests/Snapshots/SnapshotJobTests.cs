@@ -12,15 +12,15 @@ public sealed class SnapshotJobTests : IDisposable
 {
     private const string Large = """{"resources":{"limits":{"cpu":"2","memory":"4Gi","ephemeral-storage":"1Mi"}}}""";
 
-    private readonly SnapshotHarness _world = new();
+    private readonly SnapshotHarness _harness = new();
 
     public SnapshotJobTests()
     {
-        _world.AddSecret();
-        _world.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
+        _harness.AddSecret();
+        _harness.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
     }
 
-    private V1Job Job => Assert.Single(_world.Api.All<V1Job>());
+    private V1Job Job => Assert.Single(_harness.Api.All<V1Job>());
 
     private V1Container Container => Job.Spec.Template.Spec!.Containers![0];
 
@@ -33,7 +33,7 @@ public sealed class SnapshotJobTests : IDisposable
     {
         SetCluster(spec);
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
         Assert.Equal((requests, limits), Resources());
     }
@@ -48,12 +48,12 @@ public sealed class SnapshotJobTests : IDisposable
         string spec, long mebibytes, bool isRejected, string requests)
     {
         SetCluster(spec);
-        _world.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Members![0].DbSize = mebibytes << 20);
-        _world.Api.Forbids = entity => isRejected &&
+        _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Members![0].DbSize = mebibytes << 20);
+        _harness.Api.Forbids = entity => isRejected &&
             entity is V1Pod { Spec.Containers: [{ Resources.Requests: { } asked }] } &&
             asked.ContainsKey("ephemeral-storage") ? "quota" : null;
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
         Assert.Equal(requests, Resources().Requests);
     }
@@ -63,16 +63,16 @@ public sealed class SnapshotJobTests : IDisposable
     [InlineData("ca.crt accessKeyId", "Pending")]
     public async Task With_workload_identity_the_Secret_holds_only_the_CA(string keys, string phase)
     {
-        using var world = new SnapshotHarness();
-        world.AddSecret();
-        world.Api.Change<V1Secret>(
+        using var harness = new SnapshotHarness();
+        harness.AddSecret();
+        harness.Api.Change<V1Secret>(
             "access", secret => secret.Data = keys.Split(' ').ToDictionary(key => key, _ => new byte[1]));
-        world.AddSnapshot(SnapshotHarness.ToS3());
-        await world.StepAsync();
+        harness.AddSnapshot(SnapshotHarness.ToS3());
+        await harness.StepAsync();
 
-        Assert.Equal(phase, world.Only.Status.Phase);
+        Assert.Equal(phase, harness.Only.Status.Phase);
         Assert.DoesNotContain(
-            world.Api.All<V1Job>().SelectMany(job => job.Spec.Template.Spec!.Containers![0].Env!),
+            harness.Api.All<V1Job>().SelectMany(job => job.Spec.Template.Spec!.Containers![0].Env!),
             variable => variable.ValueFrom?.SecretKeyRef is { Optional: not true });
     }
 
@@ -80,10 +80,10 @@ public sealed class SnapshotJobTests : IDisposable
     public async Task If_small_requests_are_rejected_the_job_gets_the_resources_of_a_member()
     {
         SetCluster(Large);
-        _world.Api.Forbids = entity =>
+        _harness.Api.Forbids = entity =>
             entity is V1Pod { Spec.Containers: [{ Resources.Requests: not null }] } ? "minimum cpu is 1" : null;
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
         Assert.Equal(("", "2 4Gi"), Resources());
     }
@@ -92,12 +92,12 @@ public sealed class SnapshotJobTests : IDisposable
     public async Task A_snapshot_can_have_its_own_resources_and_workload_identity()
     {
         SetCluster(Large);
-        _world.Api.Change<V1KvSnapshot>("one", each => each.Spec = KubernetesJson.Deserialize<KvSnapshotSpec>("""
+        _harness.Api.Change<V1KvSnapshot>("one", each => each.Spec = KubernetesJson.Deserialize<KvSnapshotSpec>("""
             { "cluster": "demo", "destination": { "s3": { "bucket": "bucket" } },
               "serviceAccountName": "backup", "resources": { "requests": { "cpu": "1" } } }
             """));
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
         Assert.Equal(("1", ""), Resources());
         Assert.Equal("backup", Job.Spec.Template.Spec!.ServiceAccountName);
@@ -113,7 +113,7 @@ public sealed class SnapshotJobTests : IDisposable
                               "affinity": { "nodeAffinity": {}, "podAntiAffinity": {} } } }
             """);
 
-        await _world.StepAsync();
+        await _harness.StepAsync();
 
         (V1ObjectMeta metadata, V1PodSpec pod) = (Job.Spec.Template.Metadata!, Job.Spec.Template.Spec!);
         Assert.Equal(("a", "false"), (metadata.Labels!["team"], metadata.Annotations!["inject"]));
@@ -126,48 +126,48 @@ public sealed class SnapshotJobTests : IDisposable
     [InlineData("FailedAttachVolume", "the volume is used by another node")]
     public async Task Why_a_pod_does_not_start_is_reported_within_a_minute(string reason, string text)
     {
-        _world.AreJobsStuck = true;
-        await _world.StepAsync(2);
+        _harness.AreJobsStuck = true;
+        await _harness.StepAsync(2);
         var pod = new V1Pod { Metadata = Job.Spec.Template.Metadata! };
         pod.AddOwnerReference(Job.MakeOwnerReference());
         bool hasPod = reason != "FailedCreate";
         if (hasPod)
-            _world.Api.Add(pod);
+            _harness.Api.Add(pod);
         V1ObjectReference about = hasPod ? pod.MakeObjectReference() : Job.MakeObjectReference();
-        _world.Api.Add(new Corev1Event { InvolvedObject = about, Type = "Warning", Reason = reason, Message = text });
+        _harness.Api.Add(new Corev1Event { InvolvedObject = about, Type = "Warning", Reason = reason, Message = text });
 
-        await _world.StepAsync(30);
+        await _harness.StepAsync(30);
 
-        Assert.EndsWith($"({reason}): {text}", _world.Only.Status.Message, StringComparison.Ordinal);
+        Assert.EndsWith($"({reason}): {text}", _harness.Only.Status.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_sidecar_delays_neither_the_snapshot_nor_its_deletion()
     {
-        _world.HasSidecar = true;
-        await _world.StepAsync();
-        Assert.Equal("Done", _world.Only.Status.Phase);
-        Assert.Empty(_world.Api.All<V1Job>());
+        _harness.HasSidecar = true;
+        await _harness.StepAsync();
+        Assert.Equal("Done", _harness.Only.Status.Phase);
+        Assert.Empty(_harness.Api.All<V1Job>());
 
-        _world.Delete("one");
-        await _world.StepAsync();
-        Assert.Empty(_world.Snapshots);
-        Assert.Empty(_world.Kept);
+        _harness.Delete("one");
+        await _harness.StepAsync();
+        Assert.Empty(_harness.Snapshots);
+        Assert.Empty(_harness.Kept);
     }
 
     [Fact]
     public async Task A_failed_pod_with_a_sidecar_is_deleted_and_its_error_is_kept()
     {
-        (_world.HasSidecar, _world.DoJobsFail) = (true, true);
-        await _world.StepAsync();
-        V1Pod pod = Assert.Single(_world.Api.All<V1Pod>());
+        (_harness.HasSidecar, _harness.DoJobsFail) = (true, true);
+        await _harness.StepAsync();
+        V1Pod pod = Assert.Single(_harness.Api.All<V1Pod>());
         Assert.NotNull(pod.DeletionTimestamp());
 
-        _world.Api.Remove<V1Pod>(pod.Name());
-        _world.Api.Change<V1Job>(
+        _harness.Api.Remove<V1Pod>(pod.Name());
+        _harness.Api.Change<V1Job>(
             Job.Name(), job => job.Status.Conditions = [new V1JobCondition { Type = "Failed", Status = "True" }]);
-        await _world.StepAsync();
-        Assert.Equal("The snapshot failed: the disk is on fire", _world.Only.Status.Message);
+        await _harness.StepAsync();
+        Assert.Equal("The snapshot failed: the disk is on fire", _harness.Only.Status.Message);
     }
 
     [Fact]
@@ -196,10 +196,10 @@ public sealed class SnapshotJobTests : IDisposable
         });
     }
 
-    public void Dispose() => _world.Dispose();
+    public void Dispose() => _harness.Dispose();
 
     private void SetCluster(string spec) =>
-        _world.Api.Change<V1KvCluster>("demo", each =>
+        _harness.Api.Change<V1KvCluster>("demo", each =>
         {
             each.Spec = KubernetesJson.Deserialize<KvClusterSpec>(spec);
             each.Spec.AllowedSnapshotDestinations = [SnapshotHarness.ToS3()];

@@ -11,20 +11,20 @@ public sealed class SnapshotReconcilerTests
     [Fact]
     public async Task One_job_takes_the_snapshot_and_its_result_becomes_the_status()
     {
-        using var world = new SnapshotHarness();
-        world.AddClaim();
-        world.AddSnapshot(SnapshotHarness.ToClaim());
+        using var harness = new SnapshotHarness();
+        harness.AddClaim();
+        harness.AddSnapshot(SnapshotHarness.ToClaim());
 
-        await world.StepAsync();
+        await harness.StepAsync();
 
-        KvSnapshotStatus status = world.Only.Status;
+        KvSnapshotStatus status = harness.Only.Status;
         Assert.Equal(
             ("Done", 7, 512, "ab", true, "demo/one.db"),
             (status.Phase, status.Revision, status.Size, status.Sha256, status.Verified, status.Location));
         Assert.Equal("Verified", Assert.Single(status.Conditions!).Reason);
-        Assert.Equal(1, world.CallFaultInjector.CountOf("create V1Job"));
-        Assert.Equal(["Running", "Verified"], world.Events.Select(each => each.Split(' ')[0]));
-        V1PodSpec pod = Assert.Single(world.Api.All<V1Job>()).Spec.Template.Spec!;
+        Assert.Equal(1, harness.CallFaultInjector.CountOf("create V1Job"));
+        Assert.Equal(["Running", "Verified"], harness.Events.Select(each => each.Split(' ')[0]));
+        V1PodSpec pod = Assert.Single(harness.Api.All<V1Job>()).Spec.Template.Spec!;
         Assert.True(pod.SecurityContext!.RunAsNonRoot);
         Assert.False(pod.AutomountServiceAccountToken);
         Assert.True(pod.Containers![0].SecurityContext!.ReadOnlyRootFilesystem);
@@ -33,67 +33,67 @@ public sealed class SnapshotReconcilerTests
     [Fact]
     public async Task A_missing_prerequisite_is_reported_and_awaited()
     {
-        using var world = new SnapshotHarness();
-        world.AddSnapshot(SnapshotHarness.ToS3());
-        await world.StepAsync(2);
-        Assert.Equal(("Pending", "SecretMissing"), (world.Only.Status.Phase, SnapshotReport.ReasonOf(world.Only)));
+        using var harness = new SnapshotHarness();
+        harness.AddSnapshot(SnapshotHarness.ToS3());
+        await harness.StepAsync(2);
+        Assert.Equal(("Pending", "SecretMissing"), (harness.Only.Status.Phase, SnapshotReport.ReasonOf(harness.Only)));
 
-        world.Api.Add(new V1Secret
+        harness.Api.Add(new V1Secret
         {
             Metadata = new V1ObjectMeta { Name = "access", NamespaceProperty = "default" },
             Data = new Dictionary<string, byte[]> { ["accessKeyId"] = Encoding.UTF8.GetBytes("a") },
         });
-        await world.StepAsync(2);
-        Assert.Equal("The Secret access is missing secretAccessKey.", world.Only.Status.Message);
+        await harness.StepAsync(2);
+        Assert.Equal("The Secret access is missing secretAccessKey.", harness.Only.Status.Message);
 
-        world.Api.Change<V1Secret>("access", secret => secret.Data!["secretAccessKey"] = Encoding.UTF8.GetBytes("b"));
-        await world.StepAsync();
-        Assert.Equal("Done", world.Only.Status.Phase);
-        Assert.Equal("s3://bucket/default/demo/one.db", world.Only.Status.Location);
+        harness.Api.Change<V1Secret>("access", secret => secret.Data!["secretAccessKey"] = Encoding.UTF8.GetBytes("b"));
+        await harness.StepAsync();
+        Assert.Equal("Done", harness.Only.Status.Phase);
+        Assert.Equal("s3://bucket/default/demo/one.db", harness.Only.Status.Location);
     }
 
     [Fact]
     public async Task A_missing_cluster_or_PVC_is_reported()
     {
-        using var world = new SnapshotHarness();
-        world.AddSnapshot(SnapshotHarness.ToClaim());
-        await world.StepAsync(2);
-        Assert.Equal("ClaimMissing", SnapshotReport.ReasonOf(world.Only));
+        using var harness = new SnapshotHarness();
+        harness.AddSnapshot(SnapshotHarness.ToClaim());
+        await harness.StepAsync(2);
+        Assert.Equal("ClaimMissing", SnapshotReport.ReasonOf(harness.Only));
 
-        world.Api.Remove<V1KvCluster>("demo");
-        await world.StepAsync(2);
-        Assert.Equal("ClusterMissing", SnapshotReport.ReasonOf(world.Only));
+        harness.Api.Remove<V1KvCluster>("demo");
+        await harness.StepAsync(2);
+        Assert.Equal("ClusterMissing", SnapshotReport.ReasonOf(harness.Only));
     }
 
     [Fact]
     public async Task A_failed_job_is_reported_with_its_error_and_not_repeated()
     {
-        using var world = new SnapshotHarness { DoJobsFail = true };
-        world.AddClaim();
-        world.AddSnapshot(SnapshotHarness.ToClaim());
+        using var harness = new SnapshotHarness { DoJobsFail = true };
+        harness.AddClaim();
+        harness.AddSnapshot(SnapshotHarness.ToClaim());
 
-        await world.StepAsync();
+        await harness.StepAsync();
 
         Assert.Equal(
             ("Failed", "The snapshot failed: the disk is on fire"),
-            (world.Only.Status.Phase, world.Only.Status.Message));
-        Assert.Equal(1, world.CallFaultInjector.CountOf("create V1Job"));
+            (harness.Only.Status.Phase, harness.Only.Status.Message));
+        Assert.Equal(1, harness.CallFaultInjector.CountOf("create V1Job"));
     }
 
     [Fact]
     public async Task A_job_is_rerun_if_its_result_was_lost_with_its_pods()
     {
-        using var world = new SnapshotHarness();
-        world.AddClaim();
-        world.AddSnapshot(SnapshotHarness.ToClaim());
-        await world.StepAsync(1);
-        foreach (V1Pod pod in world.Api.All<V1Pod>())
-            world.Api.Remove<V1Pod>(pod.Name());
+        using var harness = new SnapshotHarness();
+        harness.AddClaim();
+        harness.AddSnapshot(SnapshotHarness.ToClaim());
+        await harness.StepAsync(1);
+        foreach (V1Pod pod in harness.Api.All<V1Pod>())
+            harness.Api.Remove<V1Pod>(pod.Name());
 
-        await world.StepAsync();
+        await harness.StepAsync();
 
-        Assert.Equal("Done", world.Only.Status.Phase);
-        Assert.Equal(2, world.CallFaultInjector.CountOf("create V1Job"));
+        Assert.Equal("Done", harness.Only.Status.Phase);
+        Assert.Equal(2, harness.CallFaultInjector.CountOf("create V1Job"));
     }
 
     [Theory]
@@ -102,79 +102,79 @@ public sealed class SnapshotReconcilerTests
     public async Task The_stored_file_follows_the_deletion_policy(
         SnapshotDeletion policy, int left)
     {
-        using var world = new SnapshotHarness();
-        world.AddClaim();
-        world.AddSnapshot(SnapshotHarness.ToClaim(), policy);
-        await world.StepAsync();
+        using var harness = new SnapshotHarness();
+        harness.AddClaim();
+        harness.AddSnapshot(SnapshotHarness.ToClaim(), policy);
+        await harness.StepAsync();
 
-        world.Delete("one");
-        await world.StepAsync();
+        harness.Delete("one");
+        await harness.StepAsync();
 
-        Assert.Empty(world.Snapshots);
-        Assert.Equal(left, world.Kept.Count);
+        Assert.Empty(harness.Snapshots);
+        Assert.Equal(left, harness.Kept.Count);
     }
 
     [Fact]
     public async Task An_undeletable_file_blocks_finalization_until_the_policy_is_Retain()
     {
-        using var world = new SnapshotHarness();
-        world.AddClaim();
-        world.AddSnapshot(SnapshotHarness.ToClaim(), SnapshotDeletion.Delete);
-        await world.StepAsync();
-        world.DoJobsFail = true;
-        world.Delete("one");
-        await world.StepAsync();
-        Assert.Contains("DeletionFailed The snapshot could not be deleted: the disk is on fire", world.Events);
+        using var harness = new SnapshotHarness();
+        harness.AddClaim();
+        harness.AddSnapshot(SnapshotHarness.ToClaim(), SnapshotDeletion.Delete);
+        await harness.StepAsync();
+        harness.DoJobsFail = true;
+        harness.Delete("one");
+        await harness.StepAsync();
+        Assert.Contains("DeletionFailed The snapshot could not be deleted: the disk is on fire", harness.Events);
 
-        world.Api.Change<V1KvSnapshot>("one", each => each.Spec.DeletionPolicy = SnapshotDeletion.Retain);
-        await world.StepAsync();
+        harness.Api.Change<V1KvSnapshot>("one", each => each.Spec.DeletionPolicy = SnapshotDeletion.Retain);
+        await harness.StepAsync();
 
-        Assert.Empty(world.Snapshots);
-        Assert.Single(world.Kept);
+        Assert.Empty(harness.Snapshots);
+        Assert.Single(harness.Kept);
     }
 
     /// <summary>Deleting a namespace deletes its objects in any order, often the Secret before the snapshot.</summary>
     [Fact]
     public async Task A_missing_Secret_does_not_block_namespace_deletion()
     {
-        using var world = new SnapshotHarness();
-        world.AddSecret();
-        world.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
-        await world.StepAsync();
-        Assert.Equal("Done", world.Only.Status.Phase);
+        using var harness = new SnapshotHarness();
+        harness.AddSecret();
+        harness.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
+        await harness.StepAsync();
+        Assert.Equal("Done", harness.Only.Status.Phase);
 
-        world.Api.Remove<V1Secret>("access");
-        world.Delete("one");
-        await world.StepAsync();
-        Assert.Single(world.Snapshots);
+        harness.Api.Remove<V1Secret>("access");
+        harness.Delete("one");
+        await harness.StepAsync();
+        Assert.Single(harness.Snapshots);
         Assert.StartsWith(
-            "DeletionBlocked The snapshot file cannot be deleted. The Secret access does not exist", world.Events[^1],
+            "DeletionBlocked The snapshot file cannot be deleted. The Secret access does not exist", harness.Events[^1],
             StringComparison.Ordinal);
 
-        world.Api.IsEnding = true;
-        await world.StepAsync();
-        Assert.Empty(world.Snapshots);
+        harness.Api.IsEnding = true;
+        await harness.StepAsync();
+        Assert.Empty(harness.Snapshots);
     }
 
     /// <summary>The requested image may be broken, which is the reason for taking the snapshot.</summary>
     [Fact]
     public async Task Jobs_run_the_image_that_all_members_have_run()
     {
-        using var world = new SnapshotHarness();
-        world.Api.Change<V1KvCluster>("demo", cluster =>
+        using var harness = new SnapshotHarness();
+        harness.Api.Change<V1KvCluster>("demo", cluster =>
         {
             cluster.Spec.Image = "crashes:3.7.2";
             cluster.Spec.Upgrade = new UpgradeSpec { SnapshotBefore = false };
             cluster.Status.Image = "runs:3.7.1";
         });
-        world.AddClaim();
-        world.AddSnapshot(SnapshotHarness.ToClaim(), SnapshotDeletion.Delete);
-        await world.StepAsync();
-        Assert.Equal("runs:3.7.1", ImageOf(Assert.Single(world.Api.All<V1Job>())));
+        harness.AddClaim();
+        harness.AddSnapshot(SnapshotHarness.ToClaim(), SnapshotDeletion.Delete);
+        await harness.StepAsync();
+        Assert.Equal("runs:3.7.1", ImageOf(Assert.Single(harness.Api.All<V1Job>())));
 
-        world.Delete("one");
-        await world.StepAsync();
-        Assert.Equal("runs:3.7.1", ImageOf(Assert.Single(world.Api.All<V1Job>())));
+        harness.Delete("one");
+        await harness.StepAsync();
+        Assert.Equal("runs:3.7.1", ImageOf(Assert.Single(harness.Api.All<V1Job>())));
     }
 
     private static string? ImageOf(V1Job job) => job.Spec.Template.Spec!.Containers![0].Image;
@@ -186,7 +186,7 @@ public sealed class SnapshotReconcilerTests
     [InlineData(CallFault.LostAfter)]
     [InlineData(CallFault.ServerFault)]
     [InlineData(CallFault.Conflict)]
-    public async Task A_snapshot_is_taken_and_deleted_despite_a_fault_in_any_write(CallFault blow)
+    public async Task A_snapshot_is_taken_and_deleted_despite_a_fault_in_any_write(CallFault fault)
     {
         int number = 0;
         bool isHit;
@@ -194,25 +194,25 @@ public sealed class SnapshotReconcilerTests
         {
             number++;
             isHit = false;
-            using var world = new SnapshotHarness();
-            world.AddClaim();
-            world.AddSnapshot(SnapshotHarness.ToClaim(), SnapshotDeletion.Delete);
-            Func<Call, CallFault> strike = CallFaultStrategies.AtWrite(number, blow);
-            world.CallFaultInjector.Strike = call =>
+            using var harness = new SnapshotHarness();
+            harness.AddClaim();
+            harness.AddSnapshot(SnapshotHarness.ToClaim(), SnapshotDeletion.Delete);
+            Func<Call, CallFault> strike = CallFaultStrategies.AtWrite(number, fault);
+            harness.CallFaultInjector.Strike = call =>
             {
                 CallFault befalls = strike(call);
                 isHit |= befalls != CallFault.None;
                 return befalls;
             };
 
-            await world.StepAsync(20);
-            Assert.Equal("Done", world.Only.Status.Phase);
-            Assert.Single(world.Kept);
-            world.Delete("one");
-            await world.StepAsync(20);
+            await harness.StepAsync(20);
+            Assert.Equal("Done", harness.Only.Status.Phase);
+            Assert.Single(harness.Kept);
+            harness.Delete("one");
+            await harness.StepAsync(20);
 
-            Assert.Empty(world.Snapshots);
-            Assert.Empty(world.Kept);
+            Assert.Empty(harness.Snapshots);
+            Assert.Empty(harness.Kept);
             Assert.True(number < 100, "It never ends.");
         }
         while (isHit);

@@ -8,7 +8,7 @@ namespace Kv.Operator.Tests.Snapshots;
 /// <summary>A file is deleted only if the deletion was aimed at its own KvSnapshot.</summary>
 public sealed class SnapshotSafetyTests : IAsyncLifetime
 {
-    private readonly SnapshotHarness _world = new();
+    private readonly SnapshotHarness _harness = new();
 
     [Fact]
     public async Task The_file_outlives_the_CRD()
@@ -21,7 +21,7 @@ public sealed class SnapshotSafetyTests : IAsyncLifetime
     [Fact]
     public async Task The_file_outlives_the_namespace()
     {
-        _world.Api.IsEnding = true;
+        _harness.Api.IsEnding = true;
 
         await MustKeepFileAsync("the namespace is being deleted");
     }
@@ -29,9 +29,9 @@ public sealed class SnapshotSafetyTests : IAsyncLifetime
     [Fact]
     public async Task The_file_outlives_a_cluster_that_owns_its_KvSnapshot()
     {
-        V1OwnerReference owner = _world.Api.All<V1KvCluster>()[0].MakeOwnerReference();
-        _world.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.AddOwnerReference(owner));
-        _world.Api.Remove<V1KvCluster>("demo");
+        V1OwnerReference owner = _harness.Api.All<V1KvCluster>()[0].MakeOwnerReference();
+        _harness.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.AddOwnerReference(owner));
+        _harness.Api.Remove<V1KvCluster>("demo");
 
         await MustKeepFileAsync("the KvCluster demo");
     }
@@ -39,7 +39,7 @@ public sealed class SnapshotSafetyTests : IAsyncLifetime
     [Fact]
     public async Task The_file_outlives_a_Helm_release()
     {
-        _world.Api.Change<V1KvSnapshot>("one", each => each.SetAnnotation("meta.helm.sh/release-name", "store"));
+        _harness.Api.Change<V1KvSnapshot>("one", each => each.SetAnnotation("meta.helm.sh/release-name", "store"));
 
         await MustKeepFileAsync("the Helm release store");
     }
@@ -48,38 +48,39 @@ public sealed class SnapshotSafetyTests : IAsyncLifetime
     public async Task Nothing_is_deleted_while_the_cause_of_the_deletion_is_unknown()
     {
         RejectSnapshots("the user cannot create kvsnapshots");
-        _world.Delete("one");
-        await _world.StepAsync();
-        Assert.Single(_world.Kept);
-        Assert.Matches("^DeletionBlocked .*cannot create kvsnapshots", _world.Events[^1]);
+        _harness.Delete("one");
+        await _harness.StepAsync();
+        Assert.Single(_harness.Kept);
+        Assert.Matches("^DeletionBlocked .*cannot create kvsnapshots", _harness.Events[^1]);
 
         RejectSnapshots("exceeded quota: count/kvsnapshots.kvoperator.io");
-        await _world.StepAsync();
-        Assert.Empty(_world.Kept);
+        await _harness.StepAsync();
+        Assert.Empty(_harness.Kept);
     }
 
     public async ValueTask InitializeAsync()
     {
-        _world.AddSecret();
-        _world.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
-        await _world.StepAsync();
+        _harness.AddSecret();
+        _harness.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
+        await _harness.StepAsync();
     }
 
     public ValueTask DisposeAsync()
     {
-        _world.Dispose();
+        _harness.Dispose();
         return ValueTask.CompletedTask;
     }
 
-    private void RejectSnapshots(string error) => _world.Api.Forbids = entity => entity is V1KvSnapshot ? error : null;
+    private void RejectSnapshots(string error) =>
+        _harness.Api.Forbids = entity => entity is V1KvSnapshot ? error : null;
 
     private async Task MustKeepFileAsync(string reason)
     {
-        _world.Delete("one");
-        await _world.StepAsync();
+        _harness.Delete("one");
+        await _harness.StepAsync();
 
-        Assert.Empty(_world.Snapshots);
-        Assert.Single(_world.Kept);
-        Assert.Matches($"^SnapshotRetained The file s3://bucket/default/demo/one.db .*{reason}", _world.Events[^1]);
+        Assert.Empty(_harness.Snapshots);
+        Assert.Single(_harness.Kept);
+        Assert.Matches($"^SnapshotRetained The file s3://bucket/default/demo/one.db .*{reason}", _harness.Events[^1]);
     }
 }

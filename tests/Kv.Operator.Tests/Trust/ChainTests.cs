@@ -21,11 +21,11 @@ public sealed class ChainTests : IDisposable
 {
     private const string Address = "127.91.7.9";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly CompanyAuthority _company = new();
     private readonly TcpListener _listener = new(IPAddress.Parse(Address), port: 0);
-    private readonly CancellationTokenSource _over = new(3 * Patience);
+    private readonly CancellationTokenSource _over = new(3 * WaitTimeout);
     private readonly MemberChannels _channels = new(TimeProvider.System);
     private readonly Uri _url;
 
@@ -51,7 +51,7 @@ public sealed class ChainTests : IDisposable
     {
         _ = ServeAsync(Issue(layout));
 
-        Assert.Equal("3.5.0", await _channels.ClusterVersionAsync(EndpointOf(Issue(layout)), Patience, _over.Token));
+        Assert.Equal("3.5.0", await _channels.ClusterVersionAsync(EndpointOf(Issue(layout)), WaitTimeout, _over.Token));
     }
 
     [Theory]
@@ -153,7 +153,7 @@ public sealed class ChainTests : IDisposable
             Credential = new CertificateFileCredential(() => (trust.Certificate, trust.Key), TimeProvider.System),
         };
         using var metrics = new RuntimeMetrics();
-        using var client = new KubernetesClient(config, metrics);
+        using var client = new KubernetesApiClient(config, metrics);
         return await client.GetAsync<V1Namespace>("n");
     }
 
@@ -161,15 +161,15 @@ public sealed class ChainTests : IDisposable
     private async Task ServeAsync(TlsCredentials trust, bool checksClient = true)
     {
         const string Body = """{"etcdcluster":"3.5.0","kind":"Namespace","metadata":{"name":"n"}}""";
-        CancellationToken stop = _over.Token;
+        CancellationToken cancellationToken = _over.Token;
         var anchors = TrustAnchors.FromPem(trust.Authorities);
         var chain = new X509Certificate2Collection();
         chain.ImportFromPem(trust.Certificate);
         var identity = SslStreamCertificateContext.Create(
             X509Certificate2.CreateFromPem(trust.Certificate, trust.Key), chain, offline: true);
-        while (!stop.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
-            using TcpClient accepted = await _listener.AcceptTcpClientAsync(stop);
+            using TcpClient accepted = await _listener.AcceptTcpClientAsync(cancellationToken);
             await using var stream = new SslStream(accepted.GetStream());
             var options = new SslServerAuthenticationOptions
             {
@@ -183,10 +183,10 @@ public sealed class ChainTests : IDisposable
             };
             try
             {
-                await stream.AuthenticateAsServerAsync(options, stop);
-                await stream.ReadAtLeastAsync(new byte[4096], 1, throwOnEndOfStream: true, stop);
+                await stream.AuthenticateAsServerAsync(options, cancellationToken);
+                await stream.ReadAtLeastAsync(new byte[4096], 1, throwOnEndOfStream: true, cancellationToken);
                 string head = $"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {Body.Length}\r\n\r\n";
-                await stream.WriteAsync(Encoding.ASCII.GetBytes(head + Body), stop);
+                await stream.WriteAsync(Encoding.ASCII.GetBytes(head + Body), cancellationToken);
             }
             catch (Exception fault) when (fault is AuthenticationException or IOException)
             {

@@ -14,13 +14,13 @@ namespace Kv.Operator.Tests.Trust;
 public sealed class TrustTests : IDisposable
 {
     private readonly ManualTime _clock = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
-    private readonly CallFaultInjector _fate = new();
+    private readonly CallFaultInjector _faults = new();
     private readonly MemoryApi _api;
     private readonly CertificateManager _trust;
 
     public TrustTests()
     {
-        _api = new MemoryApi(_fate, _clock);
+        _api = new MemoryApi(_faults, _clock);
         _trust = new CertificateManager(_api, _clock);
     }
 
@@ -164,7 +164,7 @@ public sealed class TrustTests : IDisposable
         ClusterLayout layout = Layout(new TlsSpec { Client = new() { Users = ["app"] }, Peer = new PeerTlsSpec() });
         await PrepareAsync(layout);
         layout.Cluster.SetAnnotation(Names.RotateAuthority, "2026-01");
-        _fate.Forbid = call => call is { IsWrite: true, After: V1Secret secret } && secret.Name() == stuck;
+        _faults.Forbid = call => call is { IsWrite: true, After: V1Secret secret } && secret.Name() == stuck;
         for (int minute = 0; minute < 20; minute++)
         {
             await Assert.ThrowsAsync<KubernetesException>(() => PrepareAsync(layout));
@@ -172,7 +172,7 @@ public sealed class TrustTests : IDisposable
         }
 
         Assert.Contains("next-tls.crt", _api.All<V1Secret>().Single(each => each.Name() == "demo-ca").Data!.Keys);
-        _fate.Forbid = null;
+        _faults.Forbid = null;
         await PrepareAsync(layout);
         _clock.Advance(AuthorityPlan.DefaultSettling - TimeSpan.FromMinutes(1));
         await PrepareAsync(layout);

@@ -56,9 +56,10 @@ internal sealed class EmbeddedApiServer : IApiServer
     internal ServerParts Parts { get; }
 
     /// <summary>Starts a server. The data directory may contain data from an earlier run.</summary>
-    public static async Task<EmbeddedApiServer> StartAsync(ApiServerOptions options, CancellationToken cancelled)
+    public static async Task<EmbeddedApiServer> StartAsync(
+        ApiServerOptions options, CancellationToken cancellationToken)
     {
-        StoreNode node = await StoreNode.StartAsync(options.DataDirectory, options.Address, cancelled);
+        StoreNode node = await StoreNode.StartAsync(options.DataDirectory, options.Address, cancellationToken);
         ServerCertificate? certificate = null;
         ObjectStore? store = null;
         try
@@ -73,13 +74,13 @@ internal sealed class EmbeddedApiServer : IApiServer
                 options.BookmarkInterval);
             var writer = new ObjectWriter(parts, new ServiceAddresses(options.Address.GetAddressBytes()[1]));
             var resources = new ResourceHandler(parts, writer);
-            await LoadDefinitionsAsync(parts, cancelled);
-            await CreateNamespacesAsync(parts, writer, cancelled);
+            await LoadDefinitionsAsync(parts, cancellationToken);
+            await CreateNamespacesAsync(parts, writer, cancellationToken);
             int port = options.Port > 0 ? options.Port : StoreNode.FreePort(options.Address);
             var url = new Uri($"https://{options.Address}:{port}");
             WebApplication web = Build(new IPEndPoint(options.Address, port), certificate);
             web.Run(new ApiRequestDispatcher(parts, resources, url.Authority).AnswerAsync);
-            await web.StartAsync(cancelled);
+            await web.StartAsync(cancellationToken);
             return new EmbeddedApiServer(node, certificate, parts, resources, web, url);
         }
         catch
@@ -123,17 +124,17 @@ internal sealed class EmbeddedApiServer : IApiServer
         return builder.Build();
     }
 
-    private static async Task LoadDefinitionsAsync(ServerParts parts, CancellationToken cancelled)
+    private static async Task LoadDefinitionsAsync(ServerParts parts, CancellationToken cancellationToken)
     {
         ResourceType definitions = parts.Types.FindKind("apiextensions.k8s.io/v1", "CustomResourceDefinition")!;
         StoredList all = await parts.Store.ListAsync(
-            definitions.StoragePrefix, after: null, limit: 0, revision: 0, cancelled);
+            definitions.StoragePrefix, after: null, limit: 0, revision: 0, cancellationToken);
         foreach (StoredObject each in all.Objects)
             parts.Types.Replace(each.Value.Text("metadata", "name") ?? "", CustomTypes.Read(each.Value));
     }
 
     private static async Task CreateNamespacesAsync(
-        ServerParts parts, ObjectWriter writer, CancellationToken cancelled)
+        ServerParts parts, ObjectWriter writer, CancellationToken cancellationToken)
     {
         ResourceType type = parts.Types.Find("", "v1", "namespaces")!;
         foreach (string name in FirstNamespaces)
@@ -141,7 +142,7 @@ internal sealed class EmbeddedApiServer : IApiServer
             JsonObject value = new() { ["metadata"] = new JsonObject { ["name"] = name } };
             try
             {
-                await writer.CreateAsync(type, "", value, WriteOptions.Internal("kube-apiserver"), cancelled);
+                await writer.CreateAsync(type, "", value, WriteOptions.Internal("kube-apiserver"), cancellationToken);
             }
             catch (RefusedException fault) when (fault.Code == 409)
             {

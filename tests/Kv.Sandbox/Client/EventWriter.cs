@@ -9,34 +9,36 @@ internal sealed class EventWriter(SandboxClient client, string component)
 {
     private const int RememberedMax = 1000;
 
-    private readonly Dictionary<string, (string Path, int Count)> _told = new(StringComparer.Ordinal);
-    private readonly Lock _gate = new();
+    private readonly Dictionary<string, (string Path, int Count)> _reported = new(StringComparer.Ordinal);
+    private readonly Lock _lock = new();
     private int _number;
 
     public async Task WriteAsync(
         JsonObject about, string apiVersion, string kind, string type, string reason, string message,
-            CancellationToken stop)
+            CancellationToken cancellationToken)
     {
         string now = TimeConverter.ToText(DateTime.UtcNow);
         string key = $"{kind} {about.Text("metadata", "uid")} {reason} {message}";
         string space = about.Text("metadata", "namespace") is { Length: > 0 } own ? own : "default";
         string name = $"{about.Text("metadata", "name")}.{DateTime.UtcNow.Ticks:x}{Interlocked.Increment(ref _number)}";
-        (string Path, int Count) told;
-        lock (_gate)
+        (string Path, int Count) reported;
+        lock (_lock)
         {
-            if (_told.Count > RememberedMax)
-                _told.Clear();
-            bool isKnown = _told.TryGetValue(key, out told);
-            told = isKnown ? (told.Path, told.Count + 1) : (ObjectPath.Core("events", space, name), 1);
-            _told[key] = told;
+            if (_reported.Count > RememberedMax)
+                _reported.Clear();
+            bool isKnown = _reported.TryGetValue(key, out reported);
+            reported = isKnown ? (reported.Path, reported.Count + 1) : (ObjectPath.Core("events", space, name), 1);
+            _reported[key] = reported;
         }
 
         try
         {
-            if (told.Count > 1)
+            if (reported.Count > 1)
             {
                 await client.MergeAsync(
-                    told.Path, new JsonObject { ["count"] = told.Count, ["lastTimestamp"] = now }, stop);
+                    reported.Path,
+                    new JsonObject { ["count"] = reported.Count, ["lastTimestamp"] = now },
+                    cancellationToken);
                 return;
             }
 
@@ -60,7 +62,7 @@ internal sealed class EventWriter(SandboxClient client, string component)
                 ["source"] = new JsonObject { ["component"] = component },
                 ["reportingComponent"] = component,
                 ["reportingInstance"] = component,
-            }, stop);
+            }, cancellationToken);
         }
         catch (Exception fault) when (fault is ApiFaultException or HttpRequestException)
         {

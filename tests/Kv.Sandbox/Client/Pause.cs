@@ -4,13 +4,14 @@ namespace Kv.Sandbox.Client;
 internal static class Pause
 {
     /// <summary>Waits until cancelled, then throws.</summary>
-    public static Task UntilAsync(CancellationToken stop) => new TaskCompletionSource().Task.WaitAsync(stop);
+    public static Task UntilAsync(CancellationToken cancellationToken) =>
+        new TaskCompletionSource().Task.WaitAsync(cancellationToken);
 
-    public static async Task ForAsync(TimeSpan span, CancellationToken stop)
+    public static async Task ForAsync(TimeSpan span, CancellationToken cancellationToken)
     {
         if (span <= TimeSpan.Zero)
             return;
         using var timer = new PeriodicTimer(span);
-        await timer.WaitForNextTickAsync(stop);
+        await timer.WaitForNextTickAsync(cancellationToken);
     }
 }

@@ -37,11 +37,11 @@ internal sealed class SandboxClient : IDisposable
 
     /// <summary>Returns null if the object does not exist.</summary>
     /// <exception cref="ApiFaultException">The server rejected the request.</exception>
-    public async Task<JsonObject?> FindAsync(string path, CancellationToken cancelled = default)
+    public async Task<JsonObject?> FindAsync(string path, CancellationToken cancellationToken = default)
     {
         try
         {
-            return await SendAsync(HttpMethod.Get, path, body: null, cancelled: cancelled);
+            return await SendAsync(HttpMethod.Get, path, body: null, cancellationToken: cancellationToken);
         }
         catch (ApiFaultException fault) when (fault.Code == 404)
         {
@@ -50,26 +50,27 @@ internal sealed class SandboxClient : IDisposable
     }
 
     /// <exception cref="ApiFaultException">The server rejected the request.</exception>
-    public Task<JsonObject> GetAsync(string path, CancellationToken cancelled = default) =>
-        SendAsync(HttpMethod.Get, path, body: null, cancelled: cancelled);
+    public Task<JsonObject> GetAsync(string path, CancellationToken cancellationToken = default) =>
+        SendAsync(HttpMethod.Get, path, body: null, cancellationToken: cancellationToken);
 
     /// <exception cref="ApiFaultException">The server rejected the request.</exception>
-    public Task<JsonObject> CreateAsync(string path, JsonObject value, CancellationToken cancelled = default) =>
-        SendAsync(HttpMethod.Post, path, value, cancelled: cancelled);
+    public Task<JsonObject> CreateAsync(string path, JsonObject value, CancellationToken cancellationToken = default) =>
+        SendAsync(HttpMethod.Post, path, value, cancellationToken: cancellationToken);
 
     /// <exception cref="ApiFaultException">The server rejected the request.</exception>
-    public Task<JsonObject> ReplaceAsync(string path, JsonObject value, CancellationToken cancelled = default) =>
-        SendAsync(HttpMethod.Put, path, value, cancelled: cancelled);
+    public Task<JsonObject> ReplaceAsync(
+        string path, JsonObject value, CancellationToken cancellationToken = default) =>
+        SendAsync(HttpMethod.Put, path, value, cancellationToken: cancellationToken);
 
     /// <summary>Sends a merge patch.</summary>
     /// <exception cref="ApiFaultException">The server rejected the request.</exception>
-    public Task<JsonObject> MergeAsync(string path, JsonNode patch, CancellationToken cancelled = default) =>
-        SendAsync(HttpMethod.Patch, path, patch, "application/merge-patch+json", cancelled);
+    public Task<JsonObject> MergeAsync(string path, JsonNode patch, CancellationToken cancellationToken = default) =>
+        SendAsync(HttpMethod.Patch, path, patch, "application/merge-patch+json", cancellationToken);
 
     /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public Task<JsonObject> DeleteAsync(
-        string path, JsonObject? options = null, CancellationToken cancelled = default) =>
-        SendAsync(HttpMethod.Delete, path, options, cancelled: cancelled);
+        string path, JsonObject? options = null, CancellationToken cancellationToken = default) =>
+        SendAsync(HttpMethod.Delete, path, options, cancellationToken: cancellationToken);
 
     /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public async Task<JsonObject> SendAsync(
@@ -77,7 +78,7 @@ internal sealed class SandboxClient : IDisposable
         string path,
         JsonNode? body,
         string mediaType = "application/json",
-        CancellationToken cancelled = default)
+        CancellationToken cancellationToken = default)
     {
         using var request = new HttpRequestMessage(method, path) { Version = HttpVersion.Version20 };
         if (body is not null)
@@ -86,32 +87,32 @@ internal sealed class SandboxClient : IDisposable
             request.Content.Headers.ContentType = new MediaTypeHeaderValue(mediaType);
         }
 
-        using HttpResponseMessage answer = await _http.SendAsync(request, cancelled);
-        byte[] bytes = await answer.Content.ReadAsByteArrayAsync(cancelled);
+        using HttpResponseMessage answer = await _http.SendAsync(request, cancellationToken);
+        byte[] bytes = await answer.Content.ReadAsByteArrayAsync(cancellationToken);
         if (answer.IsSuccessStatusCode)
             return JsonFields.ParseObject(bytes);
         throw ToFault((int)answer.StatusCode, bytes);
     }
 
     /// <summary>Returns the response body, regardless of status and content type.</summary>
-    public async Task<string> GetTextAsync(string path, CancellationToken cancelled = default)
+    public async Task<string> GetTextAsync(string path, CancellationToken cancellationToken = default)
     {
-        using HttpResponseMessage answer = await _http.GetAsync(new Uri(path, UriKind.Relative), cancelled);
-        return await answer.Content.ReadAsStringAsync(cancelled);
+        using HttpResponseMessage answer = await _http.GetAsync(new Uri(path, UriKind.Relative), cancellationToken);
+        return await answer.Content.ReadAsStringAsync(cancellationToken);
     }
 
     /// <summary>Streams watch events until the watch ends.</summary>
     /// <exception cref="ApiFaultException">The server rejected the request.</exception>
     public async IAsyncEnumerable<JsonObject> WatchAsync(
-        string path, [EnumeratorCancellation] CancellationToken cancelled)
+        string path, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, path) { Version = HttpVersion.Version20 };
         using HttpResponseMessage answer = await _http.SendAsync(
-            request, HttpCompletionOption.ResponseHeadersRead, cancelled);
+            request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
         if (!answer.IsSuccessStatusCode)
-            throw ToFault((int)answer.StatusCode, await answer.Content.ReadAsByteArrayAsync(cancelled));
-        using var lines = new StreamReader(await answer.Content.ReadAsStreamAsync(cancelled), Encoding.UTF8);
-        while (await lines.ReadLineAsync(cancelled) is { } line)
+            throw ToFault((int)answer.StatusCode, await answer.Content.ReadAsByteArrayAsync(cancellationToken));
+        using var lines = new StreamReader(await answer.Content.ReadAsStreamAsync(cancellationToken), Encoding.UTF8);
+        while (await lines.ReadLineAsync(cancellationToken) is { } line)
         {
             if (line.Length > 0)
                 yield return JsonFields.ParseObject(line);

@@ -22,17 +22,17 @@ internal sealed class WatchCache(SandboxClient client, string path, Action onCha
     public JsonObject? Find(string space, string name) => _objects.GetValueOrDefault($"{space}/{name}");
 
     /// <summary>Lists and watches until stopped.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        while (!stop.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
             try
             {
-                string version = await ListAsync(stop);
-                await FollowAsync(version, stop);
+                string version = await ListAsync(cancellationToken);
+                await FollowAsync(version, cancellationToken);
             }
             catch (Exception fault) when (
-                stop.IsCancellationRequested && (fault is OperationCanceledException || IsPassing(fault)))
+                cancellationToken.IsCancellationRequested && (fault is OperationCanceledException || IsPassing(fault)))
             {
                 return;
             }
@@ -47,9 +47,9 @@ internal sealed class WatchCache(SandboxClient client, string path, Action onCha
     private static bool IsPassing(Exception fault) =>
         fault is ApiFaultException or HttpRequestException or IOException;
 
-    private async Task<string> ListAsync(CancellationToken stop)
+    private async Task<string> ListAsync(CancellationToken cancellationToken)
     {
-        JsonObject list = await client.GetAsync(path, stop);
+        JsonObject list = await client.GetAsync(path, cancellationToken);
         string kind = (list.Text("kind") ?? "").Replace("List", "", StringComparison.Ordinal);
         HashSet<string> present = new(StringComparer.Ordinal);
         foreach (JsonObject item in list.Items("items"))
@@ -68,12 +68,12 @@ internal sealed class WatchCache(SandboxClient client, string path, Action onCha
         return list.Text("metadata", "resourceVersion") ?? "";
     }
 
-    private async Task FollowAsync(string version, CancellationToken stop)
+    private async Task FollowAsync(string version, CancellationToken cancellationToken)
     {
         while (true)
         {
             string query = $"{path}?watch=true&allowWatchBookmarks=true&resourceVersion={version}";
-            await foreach (JsonObject each in client.WatchAsync(query, stop))
+            await foreach (JsonObject each in client.WatchAsync(query, cancellationToken))
             {
                 JsonObject? value = each.Map("object");
                 if (value is null || each.Text("type") == "ERROR")

@@ -10,26 +10,26 @@ internal sealed class Applier(SandboxClient client, string manager)
 {
     /// <exception cref="ApiFaultException">The server rejected an object.</exception>
     /// <exception cref="System.Text.Json.JsonException">The manifest is malformed.</exception>
-    public async Task<IReadOnlyList<JsonObject>> ApplyAsync(string manifest, CancellationToken cancelled)
+    public async Task<IReadOnlyList<JsonObject>> ApplyAsync(string manifest, CancellationToken cancellationToken)
     {
         List<JsonObject> applied = [];
         foreach (JsonObject value in YamlReader.Read(manifest))
         {
-            string path = await FindPathAsync(value, cancelled);
+            string path = await FindPathAsync(value, cancellationToken);
             applied.Add(await client.SendAsync(
                 HttpMethod.Patch, $"{path}?fieldManager={manager}&force=true&fieldValidation=Strict", value,
-                "application/apply-patch+yaml", cancelled));
+                "application/apply-patch+yaml", cancellationToken));
         }
 
         return applied;
     }
 
-    private async Task<string> FindPathAsync(JsonObject value, CancellationToken cancelled)
+    private async Task<string> FindPathAsync(JsonObject value, CancellationToken cancellationToken)
     {
         string apiVersion = value.Text("apiVersion") ?? "";
         string kind = value.Text("kind") ?? "";
         string root = apiVersion.Contains('/', StringComparison.Ordinal) ? $"/apis/{apiVersion}" : $"/api/{apiVersion}";
-        JsonObject? list = await client.FindAsync(root, cancelled);
+        JsonObject? list = await client.FindAsync(root, cancellationToken);
         JsonObject? found = list.Items("resources").FirstOrDefault(
             each => each.Text("kind") == kind && each.Text("name")?.Contains('/') == false);
         string plural = found.Text("name") ?? throw new ApiFaultException(

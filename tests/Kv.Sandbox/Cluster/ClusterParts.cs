@@ -60,27 +60,27 @@ internal sealed class ClusterParts : IAsyncDisposable
         if (!isAlone)
             return; // the upstream controllers do the rest
         var scheduler = new SchedulerLoop(client, pods, nodes, claims, volumes, classes, events);
-        var keeper = new AccountLoop(client, spaces, accounts, settings, authorityPem);
+        var accountLoop = new AccountLoop(client, spaces, accounts, settings, authorityPem);
         Add("scheduler", Often, scheduler.RunRoundAsync, options);
         Add("services", Often, new ServiceLoop(client, services, pods, slices).RunRoundAsync, options);
         Add("budgets", Often, new BudgetLoop(client, budgets, pods).RunRoundAsync, options);
         Add("jobs", Often, new JobLoop(client, jobs, events).RunRoundAsync, options);
         Add("deployments", Often, new DeploymentLoop(client, deployments).RunRoundAsync, options);
         Add("garbage", Often, new GarbageCollectionLoop(client).RunRoundAsync, options, isWoken: false);
-        Add("accounts", Often, keeper.RunRoundAsync, options);
+        Add("accounts", Often, accountLoop.RunRoundAsync, options);
     }
 
     /// <summary>The kubelet's working directory.</summary>
     public string Directory { get; }
 
-    public async Task StartAsync(CancellationToken cancelled)
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
-        await _kubelet.StartAsync(cancelled);
+        await _kubelet.StartAsync(cancellationToken);
         foreach (WatchCache mirror in _mirrors)
-            _running.Add(Task.Run(() => mirror.RunAsync(_stop.Token), cancelled));
-        await Task.WhenAll(_mirrors.Select(mirror => mirror.Listed)).WaitAsync(cancelled);
+            _running.Add(Task.Run(() => mirror.RunAsync(_stop.Token), cancellationToken));
+        await Task.WhenAll(_mirrors.Select(mirror => mirror.Listed)).WaitAsync(cancellationToken);
         foreach (Loop loop in _loops)
-            _running.Add(Task.Run(() => loop.RunAsync(_stop.Token), cancelled));
+            _running.Add(Task.Run(() => loop.RunAsync(_stop.Token), cancellationToken));
         _running.Add(_kubelet.BeatAsync(_stop.Token));
     }
 

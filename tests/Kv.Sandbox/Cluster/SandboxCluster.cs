@@ -45,7 +45,7 @@ internal sealed class SandboxCluster : IAsyncDisposable
     public string HostsPath => Path.Combine(_parts.Directory, HostsFile.FileName);
 
     /// <exception cref="IOException">There are too many sandboxes on this machine.</exception>
-    public static async Task<SandboxCluster> StartAsync(SandboxOptions options, CancellationToken cancelled)
+    public static async Task<SandboxCluster> StartAsync(SandboxOptions options, CancellationToken cancellationToken)
     {
         const byte Loopback = 127;
         const byte Private = 10;
@@ -54,7 +54,7 @@ internal sealed class SandboxCluster : IAsyncDisposable
         try
         {
             SandboxOptions placed = options with { Network = new SandboxNetwork(first, network.Network) };
-            return await StartAsync(placed, network, cancelled);
+            return await StartAsync(placed, network, cancellationToken);
         }
         catch
         {
@@ -72,11 +72,11 @@ internal sealed class SandboxCluster : IAsyncDisposable
     }
 
     private static async Task<SandboxCluster> StartAsync(
-        SandboxOptions options, NetworkClaim network, CancellationToken cancelled)
+        SandboxOptions options, NetworkClaim network, CancellationToken cancellationToken)
     {
         Directory.CreateDirectory(options.Directory);
         string token = RandomNumberGenerator.GetHexString(40, lowercase: true);
-        IApiServer server = await StartServerAsync(options, token, cancelled);
+        IApiServer server = await StartServerAsync(options, token, cancellationToken);
         var client = new SandboxClient(server.Url, server.AuthorityPem, token);
         ClusterParts? parts = null;
         try
@@ -84,8 +84,8 @@ internal sealed class SandboxCluster : IAsyncDisposable
             string kubeconfig = Path.Combine(options.Directory, "kubeconfig");
             Kubeconfig.Write(kubeconfig, server.Url, server.AuthorityPem, token);
             parts = new ClusterParts(client, server.Url, server.AuthorityPem, options);
-            await parts.StartAsync(cancelled);
-            await CreateStorageClassAsync(client, cancelled);
+            await parts.StartAsync(cancellationToken);
+            await CreateStorageClassAsync(client, cancellationToken);
             return new SandboxCluster(network, server, client, parts, kubeconfig);
         }
         catch
@@ -99,14 +99,14 @@ internal sealed class SandboxCluster : IAsyncDisposable
     }
 
     private static async Task<IApiServer> StartServerAsync(
-        SandboxOptions options, string token, CancellationToken cancelled)
+        SandboxOptions options, string token, CancellationToken cancellationToken)
     {
         var administrator = Identity.Administrator("sandbox-admin");
         if (options.UpstreamControlPlane is { } programs)
         {
             return await UpstreamControlPlane.StartAsync(
                 programs, Path.Combine(options.Directory, "kubernetes"), options.Network, [(token, administrator)],
-                cancelled);
+                cancellationToken);
         }
 
         return await EmbeddedApiServer.StartAsync(
@@ -118,13 +118,13 @@ internal sealed class SandboxCluster : IAsyncDisposable
                 Tokens = new Dictionary<string, Identity> { [token] = administrator },
                 BookmarkInterval = options.BookmarkInterval,
             },
-            cancelled);
+            cancellationToken);
     }
 
-    private static async Task CreateStorageClassAsync(SandboxClient client, CancellationToken cancelled)
+    private static async Task CreateStorageClassAsync(SandboxClient client, CancellationToken cancellationToken)
     {
         string path = ObjectPath.Of("storage.k8s.io/v1", "storageclasses");
-        if (await client.FindAsync(path + "/directory", cancelled) is not null)
+        if (await client.FindAsync(path + "/directory", cancellationToken) is not null)
             return;
         await client.CreateAsync(path, new JsonObject
         {
@@ -137,6 +137,6 @@ internal sealed class SandboxCluster : IAsyncDisposable
             ["volumeBindingMode"] = "WaitForFirstConsumer",
             ["reclaimPolicy"] = "Delete",
             ["allowVolumeExpansion"] = true,
-        }, cancelled);
+        }, cancellationToken);
     }
 }

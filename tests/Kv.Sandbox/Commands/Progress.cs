@@ -20,17 +20,18 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
 
     /// <summary>Prints events until all clusters are ready.</summary>
     /// <exception cref="TimeoutException">They were not ready in time; the message gives their state.</exception>
-    public async Task UntilReadyAsync(IReadOnlyList<JsonObject> applied, TimeSpan patience, CancellationToken stop)
+    public async Task UntilReadyAsync(
+        IReadOnlyList<JsonObject> applied, TimeSpan timeout, CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(Interval);
-        DateTime end = DateTime.UtcNow + patience;
+        DateTime end = DateTime.UtcNow + timeout;
         while (true)
         {
-            await ShowEventsAsync(stop);
+            await ShowEventsAsync(cancellationToken);
             List<string> unready = [];
             foreach (JsonObject each in Clusters(applied))
             {
-                JsonObject? now = await cluster.Client.FindAsync(each.To(Version, Plural), stop);
+                JsonObject? now = await cluster.Client.FindAsync(each.To(Version, Plural), cancellationToken);
                 if (!IsReady(now))
                     unready.Add($"{each.KeyOf()}: {now.Text("status", "message") ?? "no status reported yet"}");
             }
@@ -39,16 +40,17 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
                 return;
             if (DateTime.UtcNow > end)
                 throw new TimeoutException("Timed out waiting for these clusters:\n" + string.Join('\n', unready));
-            await timer.WaitForNextTickAsync(stop);
+            await timer.WaitForNextTickAsync(cancellationToken);
         }
     }
 
     /// <summary>Prints each cluster's members and suggested commands.</summary>
-    public async Task ShowAsync(IReadOnlyList<JsonObject> applied, SandboxFolder folder, CancellationToken stop)
+    public async Task ShowAsync(
+        IReadOnlyList<JsonObject> applied, SandboxFolder folder, CancellationToken cancellationToken)
     {
         console.WriteLine();
         foreach (JsonObject each in Clusters(applied))
-            await ShowAsync(each, stop);
+            await ShowAsync(each, cancellationToken);
         console.WriteLine("Commands to try:");
         console.WriteLine($"export KUBECONFIG={folder.Kubeconfig}");
         console.WriteLine("kubectl get kvc,pods,pvc");
@@ -58,12 +60,12 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
             string space = each.Text("metadata", "namespace") is { } given and not "default" ? $" -n {given}" : "";
             console.WriteLine($"kubectl{space} scale kvc/{name} --replicas=5");
             JsonObject services = await cluster.Client.GetAsync(
-                ObjectPath.Core("services", each.Text("metadata", "namespace") ?? ""), stop);
+                ObjectPath.Core("services", each.Text("metadata", "namespace") ?? ""), cancellationToken);
             JsonObject? service = services.Items("items").FirstOrDefault(
                 service => service.Text("spec", "clusterIP") is not (null or "None") && IsOf(service, each));
             if (service is null)
                 continue;
-            string security = await WriteCertificatesAsync(each, folder, stop);
+            string security = await WriteCertificatesAsync(each, folder, cancellationToken);
             string scheme = security.Length > 0 ? "https" : "http";
             console.WriteLine(
                 $"etcdctl --endpoints={scheme}://{service.Text("spec", "clusterIP")}:2379{security} put hello world");
@@ -72,10 +74,10 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
         console.WriteLine();
     }
 
-    private async Task ShowAsync(JsonObject each, CancellationToken stop)
+    private async Task ShowAsync(JsonObject each, CancellationToken cancellationToken)
     {
         JsonObject pods = await cluster.Client.GetAsync(
-            ObjectPath.Core("pods", each.Text("metadata", "namespace") ?? ""), stop);
+            ObjectPath.Core("pods", each.Text("metadata", "namespace") ?? ""), cancellationToken);
         var table = new Table { Title = new TableTitle($"KvCluster {each.KeyOf()}") };
         table.AddColumns("member", "node", "address", "ready");
         foreach (JsonObject pod in pods.Items("items").Where(pod => IsOf(pod, each)))
@@ -90,9 +92,9 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
         console.Write(table);
     }
 
-    private async Task ShowEventsAsync(CancellationToken stop)
+    private async Task ShowEventsAsync(CancellationToken cancellationToken)
     {
-        JsonObject events = await cluster.Client.GetAsync(ObjectPath.Core("events"), stop);
+        JsonObject events = await cluster.Client.GetAsync(ObjectPath.Core("events"), cancellationToken);
         foreach (JsonObject each in events.Items("items").OrderBy(
             each => each.Text("metadata", "creationTimestamp"), StringComparer.Ordinal))
         {
@@ -107,7 +109,8 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
 
     /// <summary>Writes a cluster's client TLS files.</summary>
     /// <returns>The matching etcdctl flags; empty without TLS.</returns>
-    private async Task<string> WriteCertificatesAsync(JsonObject each, SandboxFolder folder, CancellationToken stop)
+    private async Task<string> WriteCertificatesAsync(
+        JsonObject each, SandboxFolder folder, CancellationToken cancellationToken)
     {
         if (each.Map("spec", "tls", "client") is not { } tls)
             return "";
@@ -116,12 +119,12 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
         string directory = Path.Combine(folder.Path, "certificates", space, name);
         Directory.CreateDirectory(directory);
         JsonObject? server = await cluster.Client.FindAsync(
-            ObjectPath.Core("secrets", space, tls.Text("secretName") ?? $"{name}-client-tls"), stop);
+            ObjectPath.Core("secrets", space, tls.Text("secretName") ?? $"{name}-client-tls"), cancellationToken);
         string flags = await WriteAsync(server, "cacert", "ca.crt");
         if (!tls.Flag("requireClientCertificate"))
             return flags;
         JsonObject? user = await cluster.Client.FindAsync(
-            ObjectPath.Core("secrets", space, $"{name}-user-tls"), stop) ?? server;
+            ObjectPath.Core("secrets", space, $"{name}-user-tls"), cancellationToken) ?? server;
         return flags + await WriteAsync(user, "cert", "tls.crt") + await WriteAsync(user, "key", "tls.key");
 
         async Task<string> WriteAsync(JsonObject? secret, string flag, string key)
@@ -130,7 +133,7 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
             var how = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
             how.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
             await using var file = new FileStream(path, how);
-            await file.WriteAsync(Convert.FromBase64String(secret.Text("data", key) ?? ""), stop);
+            await file.WriteAsync(Convert.FromBase64String(secret.Text("data", key) ?? ""), cancellationToken);
             return $" --{flag}={path}";
         }
     }

@@ -26,7 +26,7 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
 
     public required string OperatorProgram { get; init; }
 
-    public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(3);
+    public TimeSpan WaitTimeout { get; init; } = TimeSpan.FromMinutes(3);
 
     /// <summary>Whether this is the background process started by <c>up --detach</c>.</summary>
     public bool IsBackground { get; init; }
@@ -163,11 +163,11 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
 
     private static string Quote(string word) => $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
 
-    private async Task<int> RunSandboxAsync(CancellationToken stop)
+    private async Task<int> RunSandboxAsync(CancellationToken cancellationToken)
     {
         // Report manifest errors before starting anything.
-        string manifest = await ReadManifestAsync(stop);
-        await RequireNamespacesAsync(stop);
+        string manifest = await ReadManifestAsync(cancellationToken);
+        await RequireNamespacesAsync(cancellationToken);
         var begun = Stopwatch.StartNew();
         console.MarkupLine("[bold]Starting a sandbox. Use it for evaluation and testing, not for production.[/]");
         console.MarkupLine("Pods run as local processes, without container isolation.");
@@ -179,29 +179,29 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
                     .Add("busybox", ""),
                 Log = line => console.WriteLine(line),
             },
-            stop);
+            cancellationToken);
         console.MarkupLineInterpolated(
             $"API server at {cluster.Url}, 5 nodes in 3 zones ({begun.Elapsed.TotalSeconds:0.0}s)");
         var applier = new Applier(cluster.Client, "kv-sandbox");
         foreach (string definition in Directory.EnumerateFiles(Path.Combine(Home, "crds"), "*.yaml").Order())
-            await applier.ApplyAsync(await File.ReadAllTextAsync(definition, stop), stop);
-        await applier.ApplyAsync(OperatorManifest.Read(), stop);
-        IReadOnlyList<JsonObject> applied = await applier.ApplyAsync(manifest, stop);
+            await applier.ApplyAsync(await File.ReadAllTextAsync(definition, cancellationToken), cancellationToken);
+        await applier.ApplyAsync(OperatorManifest.Read(), cancellationToken);
+        IReadOnlyList<JsonObject> applied = await applier.ApplyAsync(manifest, cancellationToken);
         var progress = new Progress(console, cluster, begun);
-        await progress.UntilReadyAsync(applied, Patience, stop);
+        await progress.UntilReadyAsync(applied, WaitTimeout, cancellationToken);
         console.MarkupLineInterpolated($"ready after {begun.Elapsed.TotalSeconds:0.0}s");
-        await progress.ShowAsync(applied, folder, stop);
-        await File.WriteAllTextAsync(Path.Combine(folder.Path, ReadyFile), "", stop);
+        await progress.ShowAsync(applied, folder, cancellationToken);
+        await File.WriteAllTextAsync(Path.Combine(folder.Path, ReadyFile), "", cancellationToken);
         if (!IsBackground)
             console.MarkupLine("Press Ctrl-C to stop the sandbox and delete its data.");
-        await Pause.UntilAsync(stop);
+        await Pause.UntilAsync(cancellationToken);
         return 0;
     }
 
-    private async Task<string> ReadManifestAsync(CancellationToken stop)
+    private async Task<string> ReadManifestAsync(CancellationToken cancellationToken)
     {
         string path = Manifest ?? Path.Combine(Home, "Manifests", "demo.yaml");
-        string text = await File.ReadAllTextAsync(path, stop);
+        string text = await File.ReadAllTextAsync(path, cancellationToken);
         try
         {
             foreach (JsonObject value in YamlReader.Read(text))
@@ -222,15 +222,15 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
     }
 
     /// <summary>Pods need user and mount namespaces, which some machines forbid for unprivileged users.</summary>
-    private static async Task RequireNamespacesAsync(CancellationToken stop)
+    private static async Task RequireNamespacesAsync(CancellationToken cancellationToken)
     {
         var start = new ProcessStartInfo("unshare", ["--user", "--map-root-user", "--mount", "true"])
         {
             RedirectStandardError = true,
         };
         using Process trial = Process.Start(start)!;
-        string said = await trial.StandardError.ReadToEndAsync(stop);
-        await trial.WaitForExitAsync(stop);
+        string said = await trial.StandardError.ReadToEndAsync(cancellationToken);
+        await trial.WaitForExitAsync(cancellationToken);
         if (trial.ExitCode != 0)
             throw new IOException($"Enable unprivileged user namespaces to run the sandbox. Error: {said.Trim()}");
     }

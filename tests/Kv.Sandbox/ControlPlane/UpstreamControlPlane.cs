@@ -39,14 +39,15 @@ internal sealed class UpstreamControlPlane : IApiServer
         string directory,
         SandboxNetwork network,
         IReadOnlyList<(string Token, Identity Owner)> tokens,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
     {
         Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         using var certificate = ServerCertificate.Create(network.Server);
         int port = StoreNode.FreePort(network.Server);
         var url = new Uri($"https://{network.Server}:{port}");
         var files = ControlFiles.Write(directory, certificate, url, tokens);
-        StoreNode store = await StoreNode.StartAsync(Path.Combine(directory, "store"), network.Server, cancelled);
+        StoreNode store =
+            await StoreNode.StartAsync(Path.Combine(directory, "store"), network.Server, cancellationToken);
         var server = new UpstreamControlPlane(url, store.Url, certificate.AuthorityPem);
         server._running.Push(store);
         try
@@ -68,7 +69,7 @@ internal sealed class UpstreamControlPlane : IApiServer
                 "--endpoint-reconciler-type=none",
                 "--allow-privileged=true",
             ]);
-            await UntilReadyAsync(server, api, tokens[0].Token, cancelled);
+            await UntilReadyAsync(server, api, tokens[0].Token, cancellationToken);
             server.Start(programs, "kube-controller-manager",
             [
                 $"--kubeconfig={files.Kubeconfig}",
@@ -102,34 +103,34 @@ internal sealed class UpstreamControlPlane : IApiServer
     }
 
     private static async Task UntilReadyAsync(
-        UpstreamControlPlane server, ServerProcess api, string token, CancellationToken cancelled)
+        UpstreamControlPlane server, ServerProcess api, string token, CancellationToken cancellationToken)
     {
         using var client = new SandboxClient(server.Url, server.AuthorityPem, token);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        patience.CancelAfter(StartMax);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(StartMax);
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         string said = "";
         try
         {
             while (said != "ok")
             {
-                await timer.WaitForNextTickAsync(patience.Token);
+                await timer.WaitForNextTickAsync(timeout.Token);
                 if (api.Ready.IsFaulted)
                     await api.Ready;
-                said = await ReadyzAsync(client, patience.Token);
+                said = await ReadyzAsync(client, timeout.Token);
             }
         }
-        catch (OperationCanceledException) when (!cancelled.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new IOException($"The API server is not ready: {said}\n{api.LastLines}");
         }
     }
 
-    private static async Task<string> ReadyzAsync(SandboxClient client, CancellationToken cancelled)
+    private static async Task<string> ReadyzAsync(SandboxClient client, CancellationToken cancellationToken)
     {
         try
         {
-            return await client.GetTextAsync("/readyz", cancelled);
+            return await client.GetTextAsync("/readyz", cancellationToken);
         }
         catch (HttpRequestException fault)
         {

@@ -9,7 +9,7 @@ internal sealed class ContainerLog : IDisposable
     private const long BytesMax = 16 * 1024 * 1024;
 
     private readonly FileStream _file;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isFull;
 
@@ -32,7 +32,7 @@ internal sealed class ContainerLog : IDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return IsEnded ? Task.CompletedTask : _changed.Task;
         }
     }
@@ -41,7 +41,7 @@ internal sealed class ContainerLog : IDisposable
     {
         string time = DateTime.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'", CultureInfo.InvariantCulture);
         byte[] bytes = Encoding.UTF8.GetBytes($"{time} {line}\n");
-        lock (_gate)
+        lock (_lock)
         {
             LastLine = line;
             if (IsEnded || _isFull)
@@ -55,7 +55,7 @@ internal sealed class ContainerLog : IDisposable
 
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (IsEnded)
                 return;

@@ -50,9 +50,9 @@ internal sealed class ContainerRunner(
     public ContainerLog? PreviousLog { get; private set; }
 
     /// <summary>Runs until the container has finished or its pod is stopped.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(stop, _stopping.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token);
         TimeSpan backoff = options.BackoffFirst;
         try
         {
@@ -88,23 +88,23 @@ internal sealed class ContainerRunner(
             await process.StopAsync(grace);
     }
 
-    private async Task BackOffAsync(TimeSpan backoff, CancellationToken stop)
+    private async Task BackOffAsync(TimeSpan backoff, CancellationToken cancellationToken)
     {
         if (backoff <= options.BackoffFirst)
         {
-            await Pause.ForAsync(TimeSpan.FromMilliseconds(100), stop); // the first restart has no backoff
+            await Pause.ForAsync(TimeSpan.FromMilliseconds(100), cancellationToken); // the first restart has no backoff
             return;
         }
 
         string message = $"back-off {backoff.TotalSeconds:0}s restarting failed container={Name} pod={site.PodName}";
         Set(ContainerState.Waiting("CrashLoopBackOff", message));
         site.Tell("Warning", "BackOff", $"Back-off restarting failed container {Name} in pod {site.PodName}");
-        await Pause.ForAsync(backoff, stop);
+        await Pause.ForAsync(backoff, cancellationToken);
     }
 
-    private async Task<int> RunOnceAsync(CancellationToken stop)
+    private async Task<int> RunOnceAsync(CancellationToken cancellationToken)
     {
-        (LocalImage image, Dictionary<string, string> variables) = await PrepareAsync(stop);
+        (LocalImage image, Dictionary<string, string> variables) = await PrepareAsync(cancellationToken);
         PreviousLog = _log;
         _log = new ContainerLog(site.LogPathOf(Name, RestartCount));
         DateTime started = DateTime.UtcNow;
@@ -129,7 +129,7 @@ internal sealed class ContainerRunner(
         _isReadinessGood = false;
         _killReason = null;
         Set(ContainerState.Running(started));
-        using var probing = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var probing = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task probes = ProbeAsync(_process, variables, probing.Token);
         int code = await _process.Ended;
         await probing.CancelAsync();
@@ -144,14 +144,15 @@ internal sealed class ContainerRunner(
     }
 
     /// <summary>Waits until the image and all sources of environment variables exist.</summary>
-    private async Task<(LocalImage Image, Dictionary<string, string> Variables)> PrepareAsync(CancellationToken stop)
+    private async Task<(LocalImage Image, Dictionary<string, string> Variables)> PrepareAsync(
+        CancellationToken cancellationToken)
     {
         TimeSpan pause = RetryPause;
         while (true)
         {
             LocalImage? image = options.Images.Find(Image);
             (Dictionary<string, string> variables, string? fault) =
-                await PodFields.ReadEnvironmentAsync(client, site.Pod, container, stop);
+                await PodFields.ReadEnvironmentAsync(client, site.Pod, container, cancellationToken);
             if (image is not null && fault is null)
             {
                 foreach ((string name, string value) in image.Variables)
@@ -171,7 +172,7 @@ internal sealed class ContainerRunner(
                 Set(ContainerState.Waiting("ErrImagePull", message));
                 if (isFirst)
                     site.Tell("Warning", "Failed", $"Failed to pull image \"{Image}\"");
-                await Pause.ForAsync(RetryPause / 4, stop);
+                await Pause.ForAsync(RetryPause / 4, cancellationToken);
                 Set(ContainerState.Waiting("ImagePullBackOff", $"Back-off pulling image \"{Image}\""));
             }
             else
@@ -180,13 +181,13 @@ internal sealed class ContainerRunner(
                 site.Tell("Warning", "Failed", $"Error: {fault}");
             }
 
-            await Pause.ForAsync(pause, stop);
+            await Pause.ForAsync(pause, cancellationToken);
             pause = TimeSpan.FromTicks(Math.Min(pause.Ticks * 2, options.BackoffMax.Ticks));
         }
     }
 
     private async Task ProbeAsync(
-        ContainerProcess process, Dictionary<string, string> variables, CancellationToken stop)
+        ContainerProcess process, Dictionary<string, string> variables, CancellationToken cancellationToken)
     {
         if (container.Map("startupProbe") is { } startup)
         {
@@ -196,7 +197,7 @@ internal sealed class ContainerRunner(
                 if (!isGood)
                     KillFor(process, "Startup", why);
                 site.OnChange();
-            }).RunAsync(endsWithSuccess: true, stop);
+            }).RunAsync(endsWithSuccess: true, cancellationToken);
         }
 
         List<Task> loops = [];
@@ -206,7 +207,7 @@ internal sealed class ContainerRunner(
             {
                 if (!isGood)
                     KillFor(process, "Liveness", why);
-            }).RunAsync(endsWithSuccess: false, stop));
+            }).RunAsync(endsWithSuccess: false, cancellationToken));
         }
 
         if (container.Map("readinessProbe") is { } readiness)
@@ -217,7 +218,7 @@ internal sealed class ContainerRunner(
                 if (!isGood)
                     site.Tell("Warning", "Unhealthy", $"Readiness probe failed: {why}");
                 site.OnChange();
-            }).RunAsync(endsWithSuccess: false, stop));
+            }).RunAsync(endsWithSuccess: false, cancellationToken));
         }
 
         await Task.WhenAll(loops);
@@ -227,7 +228,7 @@ internal sealed class ContainerRunner(
     {
         var probe = new Probe(
             source, container, site.Address,
-            (command, cancelled) => site.RunAsync(container, command, variables, cancelled));
+            (command, cancellationToken) => site.RunAsync(container, command, variables, cancellationToken));
         return new ProbeLoop(source, probe, tell);
     }
 

@@ -38,11 +38,11 @@ internal sealed class LocalKubelet : IAsyncDisposable
     private string HostAddress => _options.Network.Host.ToString();
 
     /// <summary>Starts the log server and registers the nodes.</summary>
-    public async Task StartAsync(CancellationToken cancelled)
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
-        await _logs.StartAsync(HostAddress, cancelled);
+        await _logs.StartAsync(HostAddress, cancellationToken);
         foreach ((string name, string zone) in _options.Nodes)
-            await RegisterAsync(name, zone, cancelled);
+            await RegisterAsync(name, zone, cancellationToken);
     }
 
     /// <summary>Starts new pods, updates running ones and stops deleted ones.</summary>
@@ -71,7 +71,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
     }
 
     /// <summary>Sends node heartbeats until stopped.</summary>
-    public async Task BeatAsync(CancellationToken stop)
+    public async Task BeatAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(HeartbeatInterval);
         try
@@ -79,11 +79,11 @@ internal sealed class LocalKubelet : IAsyncDisposable
             do
             {
                 foreach ((string name, _) in _options.Nodes)
-                    await TryBeatAsync(name, stop);
+                    await TryBeatAsync(name, cancellationToken);
             }
-            while (await timer.WaitForNextTickAsync(stop));
+            while (await timer.WaitForNextTickAsync(cancellationToken));
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // Stopped.
         }
@@ -113,7 +113,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
         _workers[uid] = (worker, Task.Run(() => worker.RunAsync(_stop.Token)));
     }
 
-    private async Task TryBeatAsync(string name, CancellationToken stop)
+    private async Task TryBeatAsync(string name, CancellationToken cancellationToken)
     {
         try
         {
@@ -130,7 +130,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
                     ["leaseDurationSeconds"] = 40,
                     ["renewTime"] = now,
                 },
-            }, "application/apply-patch+yaml", stop);
+            }, "application/apply-patch+yaml", cancellationToken);
         }
         catch (Exception fault) when (fault is ApiFaultException or HttpRequestException)
         {
@@ -138,10 +138,10 @@ internal sealed class LocalKubelet : IAsyncDisposable
         }
     }
 
-    private async Task RegisterAsync(string name, string zone, CancellationToken cancelled)
+    private async Task RegisterAsync(string name, string zone, CancellationToken cancellationToken)
     {
         string path = ObjectPath.Core("nodes", name: name);
-        if (await _client.FindAsync(path, cancelled) is null)
+        if (await _client.FindAsync(path, cancellationToken) is null)
         {
             await _client.CreateAsync(ObjectPath.Core("nodes"), new JsonObject
             {
@@ -157,7 +157,7 @@ internal sealed class LocalKubelet : IAsyncDisposable
                     },
                 },
                 ["spec"] = new JsonObject(),
-            }, cancelled);
+            }, cancellationToken);
         }
 
         JsonObject capacity = new()
@@ -196,6 +196,6 @@ internal sealed class LocalKubelet : IAsyncDisposable
                     ["containerRuntimeVersion"] = "processes",
                 },
             },
-        }, cancelled);
+        }, cancellationToken);
     }
 }

@@ -16,7 +16,7 @@ internal sealed class LogEndpoint(Func<string, string, PodWorker?> find) : IAsyn
 
     public int Port { get; private set; }
 
-    public async Task StartAsync(string address, CancellationToken cancelled)
+    public async Task StartAsync(string address, CancellationToken cancellationToken)
     {
         var host = IPAddress.Parse(address);
         Port = ApiServer.Storage.StoreNode.FreePort(host);
@@ -29,7 +29,7 @@ internal sealed class LogEndpoint(Func<string, string, PodWorker?> find) : IAsyn
         });
         _web = builder.Build();
         _web.Run(AnswerAsync);
-        await _web.StartAsync(cancelled);
+        await _web.StartAsync(cancellationToken);
     }
 
     public async ValueTask DisposeAsync()

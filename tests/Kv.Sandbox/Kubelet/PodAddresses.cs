@@ -9,12 +9,12 @@ internal sealed class PodAddresses(SandboxNetwork network)
     private const int NetsMax = 120;
 
     private readonly HashSet<string> _used = new(StringComparer.Ordinal);
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private int _last;
 
     public string Take()
     {
-        lock (_gate)
+        lock (_lock)
         {
             for (int attempt = 0; attempt < NetsMax * HostsPerNet; attempt++)
             {
@@ -30,7 +30,7 @@ internal sealed class PodAddresses(SandboxNetwork network)
 
     public void Return(string address)
     {
-        lock (_gate)
+        lock (_lock)
             _used.Remove(address);
     }
 }

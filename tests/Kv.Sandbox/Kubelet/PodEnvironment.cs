@@ -55,7 +55,7 @@ internal sealed class PodEnvironment(KubeletOptions options, JsonObject pod, str
         JsonObject container,
         IReadOnlyList<string> command,
         IReadOnlyDictionary<string, string> variables,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
     {
         LocalImage? image = options.Images.Find(container.Text("image") ?? "");
         if (image is null || command.Count == 0)
@@ -63,7 +63,7 @@ internal sealed class PodEnvironment(KubeletOptions options, JsonObject pod, str
         using var log = new ContainerLog(Path.Combine(Root, "logs", $"{container.Text("name")}.exec.log"));
         IReadOnlyList<string> words = Wrap(container, image.CommandOf(command, []), variables);
         using var process = ContainerProcess.Start(words, variables, log);
-        return await process.Ended.WaitAsync(cancelled);
+        return await process.Ended.WaitAsync(cancellationToken);
     }
 
     public void Remove()

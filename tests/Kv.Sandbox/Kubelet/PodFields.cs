@@ -29,7 +29,7 @@ internal static partial class PodFields
 
     /// <summary>Builds a container's environment, or returns an error if a source is missing.</summary>
     public static async Task<(Dictionary<string, string> Variables, string? Fault)> ReadEnvironmentAsync(
-        SandboxClient client, JsonObject pod, JsonObject container, CancellationToken stop)
+        SandboxClient client, JsonObject pod, JsonObject container, CancellationToken cancellationToken)
     {
         Dictionary<string, string> variables = new(StringComparer.Ordinal)
         {
@@ -44,7 +44,7 @@ internal static partial class PodFields
             string kind = isSecret ? "secretRef" : "configMapRef";
             string name = source.Text(kind, "name") ?? "";
             JsonObject? found = await client.FindAsync(
-                ObjectPath.Core(isSecret ? "secrets" : "configmaps", space, name), stop);
+                ObjectPath.Core(isSecret ? "secrets" : "configmaps", space, name), cancellationToken);
             if (found is null && !source.Flag(kind, "optional"))
                 return (variables, $"{kind[..^3]} \"{name}\" not found");
             foreach ((string key, string value) in found.Pairs("data"))
@@ -53,7 +53,7 @@ internal static partial class PodFields
 
         foreach (JsonObject variable in container.Items("env"))
         {
-            (string? value, string? fault) = await ReadAsync(client, pod, variable, stop);
+            (string? value, string? fault) = await ReadAsync(client, pod, variable, cancellationToken);
             if (fault is not null)
                 return (variables, fault);
             if (value is not null)
@@ -64,7 +64,7 @@ internal static partial class PodFields
     }
 
     private static async Task<(string? Value, string? Fault)> ReadAsync(
-        SandboxClient client, JsonObject pod, JsonObject variable, CancellationToken stop)
+        SandboxClient client, JsonObject pod, JsonObject variable, CancellationToken cancellationToken)
     {
         if (variable.Map("valueFrom") is not { } source)
             return (variable.Text("value") ?? "", null);
@@ -83,7 +83,7 @@ internal static partial class PodFields
         string name = reference.Text("name") ?? "";
         string key = reference.Text("key") ?? "";
         JsonObject? found = await client.FindAsync(ObjectPath.Core(
-            isSecret ? "secrets" : "configmaps", pod.Text("metadata", "namespace") ?? "", name), stop);
+            isSecret ? "secrets" : "configmaps", pod.Text("metadata", "namespace") ?? "", name), cancellationToken);
         string? text = found.Text("data", key);
         if (text is null)
             return reference.Flag("optional") ? (null, null) : (null, $"couldn't find key {key} in {name}");

@@ -26,14 +26,14 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
     private Dictionary<string, string> ClaimPaths { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Prepares all volumes. Returns an error message, or null on success.</summary>
-    public async Task<string?> PrepareAsync(CancellationToken stop)
+    public async Task<string?> PrepareAsync(CancellationToken cancellationToken)
     {
         foreach (JsonObject volume in pod.Items("spec", "volumes"))
         {
             string name = volume.Text("name") ?? "";
             string? fault = volume.Text("persistentVolumeClaim", "claimName") is { } claim
-                ? await FindClaimAsync(name, claim, stop)
-                : await FillAsync(volume, stop);
+                ? await FindClaimAsync(name, claim, cancellationToken)
+                : await FillAsync(volume, cancellationToken);
             if (fault is not null)
                 return fault;
         }
@@ -42,12 +42,12 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
     }
 
     /// <summary>Updates Secret, ConfigMap and projected volumes.</summary>
-    public async Task RefreshAsync(CancellationToken stop)
+    public async Task RefreshAsync(CancellationToken cancellationToken)
     {
         foreach (JsonObject volume in pod.Items("spec", "volumes"))
         {
             if (volume["secret"] is not null || volume["configMap"] is not null || volume["projected"] is not null)
-                await FillAsync(volume, stop);
+                await FillAsync(volume, cancellationToken);
         }
     }
 
@@ -57,15 +57,16 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
             Directory.Delete(directory, recursive: true);
     }
 
-    private async Task<string?> FindClaimAsync(string name, string claimName, CancellationToken stop)
+    private async Task<string?> FindClaimAsync(string name, string claimName, CancellationToken cancellationToken)
     {
-        JsonObject? claim = await client.FindAsync(ObjectPath.Core("persistentvolumeclaims", Space, claimName), stop);
+        JsonObject? claim =
+            await client.FindAsync(ObjectPath.Core("persistentvolumeclaims", Space, claimName), cancellationToken);
         if (claim is null)
             return $"persistentvolumeclaim \"{claimName}\" not found";
         if (claim.Text("status", "phase") != "Bound")
             return $"persistentvolumeclaim \"{claimName}\" is not bound";
         JsonObject? volume = await client.FindAsync(
-            ObjectPath.Core("persistentvolumes", name: claim.Text("spec", "volumeName") ?? ""), stop);
+            ObjectPath.Core("persistentvolumes", name: claim.Text("spec", "volumeName") ?? ""), cancellationToken);
         string? path = volume.Text("spec", "hostPath", "path");
         if (path is null)
             return $"the volume of \"{claimName}\" is no directory of this machine";
@@ -74,7 +75,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
         return null;
     }
 
-    private async Task<string?> FillAsync(JsonObject volume, CancellationToken stop)
+    private async Task<string?> FillAsync(JsonObject volume, CancellationToken cancellationToken)
     {
         string path = PathOf(volume.Text("name") ?? "");
         Directory.CreateDirectory(path);
@@ -86,7 +87,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
         SortedDictionary<string, byte[]> files = new(StringComparer.Ordinal);
         foreach (JsonObject source in sources)
         {
-            if (await ReadAsync(source, files, stop) is { } fault)
+            if (await ReadAsync(source, files, cancellationToken) is { } fault)
                 return fault;
         }
 
@@ -100,16 +101,16 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
     }
 
     private async Task<string?> ReadAsync(
-        JsonObject source, SortedDictionary<string, byte[]> files, CancellationToken stop)
+        JsonObject source, SortedDictionary<string, byte[]> files, CancellationToken cancellationToken)
     {
         if (source.Map("secret") is { } secret)
         {
             return await ReadAsync("secrets", secret, secret.Text("secretName") ?? secret.Text("name") ?? "", files,
-                stop);
+                cancellationToken);
         }
 
         if (source.Map("configMap") is { } map)
-            return await ReadAsync("configmaps", map, map.Text("name") ?? "", files, stop);
+            return await ReadAsync("configmaps", map, map.Text("name") ?? "", files, cancellationToken);
         if (source.Map("downwardAPI") is { } downward)
         {
             foreach (JsonObject item in downward.Items("items"))
@@ -122,14 +123,18 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
         }
 
         if (source.Map("serviceAccountToken") is { } token)
-            files[token.Text("path") ?? "token"] = await GetTokenAsync(token, stop);
+            files[token.Text("path") ?? "token"] = await GetTokenAsync(token, cancellationToken);
         return null;
     }
 
     private async Task<string?> ReadAsync(
-        string plural, JsonObject source, string name, SortedDictionary<string, byte[]> files, CancellationToken stop)
+        string plural,
+        JsonObject source,
+        string name,
+        SortedDictionary<string, byte[]> files,
+        CancellationToken cancellationToken)
     {
-        JsonObject? found = await client.FindAsync(ObjectPath.Core(plural, Space, name), stop);
+        JsonObject? found = await client.FindAsync(ObjectPath.Core(plural, Space, name), cancellationToken);
         if (found is null)
             return source.Flag("optional") ? null : $"{plural.TrimEnd('s')} \"{name}\" not found";
         Dictionary<string, byte[]> all = [];
@@ -153,7 +158,7 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
         return null;
     }
 
-    private async Task<byte[]> GetTokenAsync(JsonObject source, CancellationToken stop)
+    private async Task<byte[]> GetTokenAsync(JsonObject source, CancellationToken cancellationToken)
     {
         // Request the token only once; otherwise every refresh would look like a change.
         string key = $"token {source.ToJsonString()}";
@@ -162,7 +167,8 @@ internal sealed class PodVolumes(SandboxClient client, JsonObject pod, string di
             string account = pod.Text("spec", "serviceAccountName") ?? "default";
             JsonObject answer = await client.CreateAsync(
                 ObjectPath.Core("serviceaccounts", Space, account) + "/token",
-                new JsonObject { ["spec"] = new JsonObject { ["expirationSeconds"] = TokenSeconds * 24 } }, stop);
+                new JsonObject { ["spec"] = new JsonObject { ["expirationSeconds"] = TokenSeconds * 24 } },
+                cancellationToken);
             token = answer.Text("status", "token") ?? "";
             _written[key] = token;
         }

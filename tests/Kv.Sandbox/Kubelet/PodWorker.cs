@@ -84,9 +84,9 @@ internal sealed class PodWorker
     /// <summary>Runs until the pod is deleted or the kubelet stops, and returns after its processes have exited.
     /// </summary>
     [SuppressMessage("Design", "CA1031", Justification = "The top of a pod: what fails is told, and the others go on.")]
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stop, _leaving.Token);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _leaving.Token);
         using var over = new CancellationTokenSource();
         Task status = WriteStatusAsync(over.Token);
         Task refreshing = RefreshAsync(over.Token);
@@ -107,10 +107,10 @@ internal sealed class PodWorker
             _options.Log($"pod {Key}: {fault}");
         }
 
-        await EndAsync(stop);
+        await EndAsync(cancellationToken);
         await over.CancelAsync();
         await Task.WhenAll(status, refreshing);
-        if (!stop.IsCancellationRequested)
+        if (!cancellationToken.IsCancellationRequested)
             await RemoveAsync();
     }
 
@@ -124,39 +124,39 @@ internal sealed class PodWorker
         return new ContainerRunner(_options, _client, _site, container, policy) { IsInitial = isInitial };
     }
 
-    private async Task StartAsync(CancellationToken stop)
+    private async Task StartAsync(CancellationToken cancellationToken)
     {
         _changes.Writer.TryWrite(true);
-        while (await _volumes.PrepareAsync(stop) is { } fault)
+        while (await _volumes.PrepareAsync(cancellationToken) is { } fault)
         {
             _site.Tell("Warning", "FailedMount", fault);
-            await Pause.ForAsync(MountPause, stop);
+            await Pause.ForAsync(MountPause, cancellationToken);
         }
 
         foreach (ContainerRunner runner in _initial)
         {
-            Task running = runner.RunAsync(stop);
+            Task running = runner.RunAsync(cancellationToken);
             _running[runner] = running;
             bool isSidecar = _pod.Items("spec", "initContainers").Any(
                 each => each.Text("name") == runner.Name && each.Text("restartPolicy") == "Always");
             if (isSidecar)
                 continue;
-            await running.WaitAsync(stop);
-            if (runner.State.ExitCode != 0 || stop.IsCancellationRequested)
+            await running.WaitAsync(cancellationToken);
+            if (runner.State.ExitCode != 0 || cancellationToken.IsCancellationRequested)
                 return;
         }
 
         foreach (ContainerRunner runner in _containers)
-            _running[runner] = runner.RunAsync(stop);
+            _running[runner] = runner.RunAsync(cancellationToken);
     }
 
-    private async Task EndAsync(CancellationToken stop)
+    private async Task EndAsync(CancellationToken cancellationToken)
     {
-        TimeSpan grace = stop.IsCancellationRequested
+        TimeSpan grace = cancellationToken.IsCancellationRequested
             ? ShutdownGrace
             : _isGone ? TimeSpan.Zero : TimeSpan.FromSeconds(_pod.Number("metadata",
                 "deletionGracePeriodSeconds") ?? 0);
-        if (!stop.IsCancellationRequested)
+        if (!cancellationToken.IsCancellationRequested)
             _site.Tell("Normal", "Killing", "Stopping the containers");
         await RunPreStopAsync(grace);
         await Task.WhenAll(_containers.Concat(_initial).Select(each => each.StopAsync(grace)));
@@ -208,14 +208,14 @@ internal sealed class PodWorker
         }
     }
 
-    private async Task WriteStatusAsync(CancellationToken stop)
+    private async Task WriteStatusAsync(CancellationToken cancellationToken)
     {
         try
         {
-            while (await _changes.Reader.WaitToReadAsync(stop))
+            while (await _changes.Reader.WaitToReadAsync(cancellationToken))
             {
                 _changes.Reader.TryRead(out _);
-                await TryWriteStatusAsync(stop);
+                await TryWriteStatusAsync(cancellationToken);
             }
         }
         catch (OperationCanceledException)
@@ -224,7 +224,7 @@ internal sealed class PodWorker
         }
     }
 
-    private async Task TryWriteStatusAsync(CancellationToken stop)
+    private async Task TryWriteStatusAsync(CancellationToken cancellationToken)
     {
         JsonObject status = PodStatusBuilder.Of(_pod, _initial, _containers, _place);
         if (JsonFields.AreSame(_written, status))
@@ -236,7 +236,7 @@ internal sealed class PodWorker
                 ["metadata"] = new JsonObject { ["uid"] = Uid },
                 ["status"] = status.Copy(),
             };
-            await _client.MergeAsync(_pod.To("v1", "pods") + "/status", patch, stop);
+            await _client.MergeAsync(_pod.To("v1", "pods") + "/status", patch, cancellationToken);
             _written = status;
         }
         catch (ApiFaultException fault) when (fault.Code == 404)
@@ -246,20 +246,20 @@ internal sealed class PodWorker
         catch (Exception fault) when (fault is ApiFaultException or HttpRequestException)
         {
             _options.Log($"pod {Key}: {fault.Message}");
-            await Pause.ForAsync(MountPause, stop);
+            await Pause.ForAsync(MountPause, cancellationToken);
             _changes.Writer.TryWrite(true);
         }
     }
 
-    private async Task RefreshAsync(CancellationToken stop)
+    private async Task RefreshAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(RefreshInterval);
         try
         {
-            while (await timer.WaitForNextTickAsync(stop))
+            while (await timer.WaitForNextTickAsync(cancellationToken))
             {
                 if (_containers.Any(each => each.State.Name == "running"))
-                    await TryRefreshAsync(stop);
+                    await TryRefreshAsync(cancellationToken);
             }
         }
         catch (OperationCanceledException)
@@ -268,11 +268,11 @@ internal sealed class PodWorker
         }
     }
 
-    private async Task TryRefreshAsync(CancellationToken stop)
+    private async Task TryRefreshAsync(CancellationToken cancellationToken)
     {
         try
         {
-            await _volumes.RefreshAsync(stop);
+            await _volumes.RefreshAsync(cancellationToken);
         }
         catch (Exception fault) when (fault is ApiFaultException or HttpRequestException or IOException)
         {

@@ -27,9 +27,9 @@ internal sealed class Probe(
     private TimeSpan Limit => TimeSpan.FromSeconds(source.Number("timeoutSeconds") ?? 1);
 
     /// <summary>Returns the failure message, or null on success.</summary>
-    public async Task<string?> AskAsync(CancellationToken stop)
+    public async Task<string?> AskAsync(CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(Limit);
         try
         {
@@ -44,7 +44,7 @@ internal sealed class Probe(
             int code = await run([.. exec.Texts("command")], limit.Token);
             return code == 0 ? null : $"command ended with {code}";
         }
-        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             return $"no answer within {Limit.TotalSeconds}s";
         }
@@ -55,7 +55,7 @@ internal sealed class Probe(
         }
     }
 
-    private async Task<string?> GetAsync(JsonObject http, CancellationToken cancelled)
+    private async Task<string?> GetAsync(JsonObject http, CancellationToken cancellationToken)
     {
         string scheme = (http.Text("scheme") ?? "HTTP").ToLowerInvariant();
         string host = http.Text("host") ?? address;
@@ -63,23 +63,23 @@ internal sealed class Probe(
             HttpMethod.Get, $"{scheme}://{host}:{PortOf(http)}{http.Text("path") ?? "/"}");
         foreach (JsonObject header in http.Items("httpHeaders"))
             request.Headers.TryAddWithoutValidation(header.Text("name") ?? "", header.Text("value"));
-        using HttpResponseMessage answer = await Http.SendAsync(request, cancelled);
+        using HttpResponseMessage answer = await Http.SendAsync(request, cancellationToken);
         int code = (int)answer.StatusCode;
         return code is >= 200 and < 400 ? null : $"HTTP probe failed with statuscode: {code}";
     }
 
-    private async Task<string?> ConnectAsync(JsonObject tcp, CancellationToken cancelled)
+    private async Task<string?> ConnectAsync(JsonObject tcp, CancellationToken cancellationToken)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync(tcp.Text("host") ?? address, PortOf(tcp), cancelled);
+        await client.ConnectAsync(tcp.Text("host") ?? address, PortOf(tcp), cancellationToken);
         return null;
     }
 
-    private async Task<string?> CheckAsync(JsonObject grpc, CancellationToken cancelled)
+    private async Task<string?> CheckAsync(JsonObject grpc, CancellationToken cancellationToken)
     {
         using var channel = new ClientChannel($"http://{address}:{PortOf(grpc)}");
         HealthCheckResponse answer = await new Health.HealthClient(channel).CheckAsync(
-            new HealthCheckRequest { Service = grpc.Text("service") ?? "" }, cancellationToken: cancelled);
+            new HealthCheckRequest { Service = grpc.Text("service") ?? "" }, cancellationToken: cancellationToken);
         return answer.Status == HealthCheckResponse.Types.ServingStatus.Serving ? null
             : $"the service is {answer.Status}";
     }

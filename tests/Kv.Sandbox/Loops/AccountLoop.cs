@@ -8,7 +8,7 @@ namespace Kv.Sandbox.Loops;
 internal sealed class AccountLoop(
     SandboxClient client, WatchCache spaces, WatchCache accounts, WatchCache settings, string authorityPem)
 {
-    public async Task RunRoundAsync(CancellationToken stop)
+    public async Task RunRoundAsync(CancellationToken cancellationToken)
     {
         foreach (JsonObject space in spaces.All)
         {
@@ -16,25 +16,30 @@ internal sealed class AccountLoop(
             bool isLeaving = space.Text("metadata", "deletionTimestamp") is not null;
             if (isLeaving)
                 continue;
-            await EnsureAsync(accounts, "serviceaccounts", name, "default", [], stop);
+            await EnsureAsync(accounts, "serviceaccounts", name, "default", [], cancellationToken);
             await EnsureAsync(settings, "configmaps", name, "kube-root-ca.crt", new JsonObject
             {
                 ["data"] = new JsonObject { ["ca.crt"] = authorityPem },
-            }, stop);
+            }, cancellationToken);
         }
     }
 
     private async Task EnsureAsync(
-        WatchCache known, string plural, string space, string name, JsonObject value, CancellationToken stop)
+        WatchCache known,
+        string plural,
+        string space,
+        string name,
+        JsonObject value,
+        CancellationToken cancellationToken)
     {
         // The cache may be stale, so confirm with the server that the object is missing.
         if (known.Find(space, name) is not null
-            || await client.FindAsync(ObjectPath.Core(plural, space, name), stop) is not null)
+            || await client.FindAsync(ObjectPath.Core(plural, space, name), cancellationToken) is not null)
         {
             return;
         }
 
         value["metadata"] = new JsonObject { ["name"] = name };
-        await client.CreateAsync(ObjectPath.Core(plural, space), value, stop);
+        await client.CreateAsync(ObjectPath.Core(plural, space), value, cancellationToken);
     }
 }

@@ -9,13 +9,13 @@ namespace Kv.Sandbox.Loops;
 /// <summary>Computes the allowed disruptions of each PodDisruptionBudget.</summary>
 internal sealed class BudgetLoop(SandboxClient client, WatchCache budgets, WatchCache pods)
 {
-    public async Task RunRoundAsync(CancellationToken stop)
+    public async Task RunRoundAsync(CancellationToken cancellationToken)
     {
         foreach (JsonObject budget in budgets.All)
-            await UpdateAsync(budget, stop);
+            await UpdateAsync(budget, cancellationToken);
     }
 
-    private async Task UpdateAsync(JsonObject budget, CancellationToken stop)
+    private async Task UpdateAsync(JsonObject budget, CancellationToken cancellationToken)
     {
         JsonObject[] covered =
         [
@@ -58,7 +58,7 @@ internal sealed class BudgetLoop(SandboxClient client, WatchCache budgets, Watch
                 ["metadata"] = new JsonObject { ["resourceVersion"] = budget.Text("metadata", "resourceVersion") },
                 ["status"] = status,
             },
-            stop);
+            cancellationToken);
     }
 
     /// <summary>Resolves a count or a percentage of all pods, rounded up.</summary>

@@ -15,16 +15,16 @@ internal sealed class DeploymentLoop(SandboxClient client, WatchCache deployment
 
     private readonly PlaceholderReplicaSets _sets = new(client);
 
-    public async Task RunRoundAsync(CancellationToken stop)
+    public async Task RunRoundAsync(CancellationToken cancellationToken)
     {
         foreach (JsonObject deployment in deployments.All)
         {
             if (deployment.Text("metadata", "deletionTimestamp") is null)
-                await AdvanceAsync(deployment, stop);
+                await AdvanceAsync(deployment, cancellationToken);
         }
     }
 
-    private async Task AdvanceAsync(JsonObject deployment, CancellationToken stop)
+    private async Task AdvanceAsync(JsonObject deployment, CancellationToken cancellationToken)
     {
         // List pods from the server, because a stale cache could cause an extra pod.
         string pods = ObjectPath.Core("pods", deployment.Text("metadata", "namespace") ?? "");
@@ -32,7 +32,7 @@ internal sealed class DeploymentLoop(SandboxClient client, WatchCache deployment
         string hash = HashOf(deployment);
         JsonObject[] own =
         [
-            .. (await client.GetAsync(pods, stop)).Items("items").Where(pod => IsOf(pod, uid)
+            .. (await client.GetAsync(pods, cancellationToken)).Items("items").Where(pod => IsOf(pod, uid)
                 && pod.Text("status", "phase") is not ("Succeeded" or "Failed")),
         ];
         JsonObject[] staying = [.. own.Where(pod => pod.Text("metadata", "deletionTimestamp") is null)];
@@ -44,16 +44,17 @@ internal sealed class DeploymentLoop(SandboxClient client, WatchCache deployment
 
         bool mayStart = !recreates || own.Length == fresh.Length;
         for (int missing = wanted - fresh.Length; mayStart && missing > 0; missing--)
-            await client.CreateAsync(pods, PodOf(deployment, hash), stop);
+            await client.CreateAsync(pods, PodOf(deployment, hash), cancellationToken);
         int excess = recreates ? outdated.Length : Math.Min(outdated.Length, staying.Count(IsReady) - wanted);
         if (readyCount >= wanted)
             excess = outdated.Length;
         IEnumerable<JsonObject> leaving = outdated.OrderBy(IsReady).Take(Math.Max(0, excess))
             .Concat(fresh.OrderBy(IsReady).Take(Math.Max(0, fresh.Length - wanted)));
         foreach (JsonObject pod in leaving)
-            await client.DeleteAsync(pod.To("v1", "pods"), null, stop);
-        await _sets.WriteAsync(deployment, hash, fresh.Length, readyCount, stop);
-        await WriteStatusAsync(deployment, (staying.Length, fresh.Length, staying.Count(IsReady), readyCount), stop);
+            await client.DeleteAsync(pod.To("v1", "pods"), null, cancellationToken);
+        await _sets.WriteAsync(deployment, hash, fresh.Length, readyCount, cancellationToken);
+        await WriteStatusAsync(
+            deployment, (staying.Length, fresh.Length, staying.Count(IsReady), readyCount), cancellationToken);
     }
 
     private static bool IsOf(JsonObject pod, string uid) =>
@@ -78,7 +79,9 @@ internal sealed class DeploymentLoop(SandboxClient client, WatchCache deployment
     }
 
     private async Task WriteStatusAsync(
-        JsonObject deployment, (int All, int Updated, int Ready, int UpdatedReady) counts, CancellationToken stop)
+        JsonObject deployment,
+        (int All, int Updated, int Ready, int UpdatedReady) counts,
+        CancellationToken cancellationToken)
     {
         int wanted = (int)(deployment.Number("spec", "replicas") ?? 1);
         bool isComplete = counts.UpdatedReady >= wanted && counts.All == wanted;
@@ -100,7 +103,9 @@ internal sealed class DeploymentLoop(SandboxClient client, WatchCache deployment
         if (!isSame)
         {
             await client.MergeAsync(
-                deployment.To("apps/v1", "deployments") + "/status", new JsonObject { ["status"] = status }, stop);
+                deployment.To("apps/v1", "deployments") + "/status",
+                new JsonObject { ["status"] = status },
+                cancellationToken);
         }
     }
 

@@ -9,16 +9,16 @@ namespace Kv.Sandbox.Loops;
 /// passed.</summary>
 internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter events)
 {
-    public async Task RunRoundAsync(CancellationToken stop)
+    public async Task RunRoundAsync(CancellationToken cancellationToken)
     {
         foreach (JsonObject job in jobs.All)
         {
             if (job.Text("metadata", "deletionTimestamp") is null)
-                await AdvanceAsync(job, stop);
+                await AdvanceAsync(job, cancellationToken);
         }
     }
 
-    private async Task AdvanceAsync(JsonObject job, CancellationToken stop)
+    private async Task AdvanceAsync(JsonObject job, CancellationToken cancellationToken)
     {
         string path = job.To("batch/v1", "jobs");
         bool isFinished = job.Items("status", "conditions").Any(
@@ -26,13 +26,18 @@ internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter
         if (isFinished)
         {
             if (IsOutlived(job))
-                await client.DeleteAsync(path, new JsonObject { ["propagationPolicy"] = "Background" }, stop);
+            {
+                await client.DeleteAsync(
+                    path, new JsonObject { ["propagationPolicy"] = "Background" }, cancellationToken);
+            }
+
             return;
         }
 
         // List pods from the server, because a stale cache could cause an extra pod.
         string uid = job.Text("metadata", "uid") ?? "";
-        JsonObject list = await client.GetAsync(ObjectPath.Core("pods", job.Text("metadata", "namespace") ?? ""), stop);
+        JsonObject list =
+            await client.GetAsync(ObjectPath.Core("pods", job.Text("metadata", "namespace") ?? ""), cancellationToken);
         JsonObject[] own = [.. list.Items("items").Where(pod => IsOf(pod, uid))];
         int succeeded = own.Count(pod => pod.Text("status", "phase") == "Succeeded");
         int failed = own.Count(pod => pod.Text("status", "phase") == "Failed");
@@ -43,7 +48,7 @@ internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter
         if (IsLate(job) && succeeded < wanted)
         {
             foreach (JsonObject pod in own.Where(IsActive))
-                await client.DeleteAsync(pod.To("v1", "pods"), [], stop);
+                await client.DeleteAsync(pod.To("v1", "pods"), [], cancellationToken);
             active = 0;
             condition = Condition("Failed", "DeadlineExceeded", "Job was active longer than specified deadline");
         }
@@ -57,10 +62,10 @@ internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter
         }
         else if (!job.Flag("spec", "suspend") && active < parallel)
         {
-            active += await StartAsync(job, stop);
+            active += await StartAsync(job, cancellationToken);
         }
 
-        await WriteStatusAsync(job, path, (active, succeeded, failed), condition, stop);
+        await WriteStatusAsync(job, path, (active, succeeded, failed), condition, cancellationToken);
     }
 
     private static bool IsActive(JsonObject pod) =>
@@ -76,7 +81,7 @@ internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter
     private static bool IsOf(JsonObject pod, string uid) =>
         pod.Items("metadata", "ownerReferences").Any(each => each.Text("uid") == uid);
 
-    private async Task<int> StartAsync(JsonObject job, CancellationToken stop)
+    private async Task<int> StartAsync(JsonObject job, CancellationToken cancellationToken)
     {
         JsonObject pod = job.Map("spec", "template")?.Copy() ?? [];
         JsonObject metadata = pod.Ensure("metadata");
@@ -93,15 +98,15 @@ internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter
         pod["apiVersion"] = "v1";
         pod["kind"] = "Pod";
         JsonObject made = await client.CreateAsync(
-            ObjectPath.Core("pods", job.Text("metadata", "namespace") ?? ""), pod, stop);
+            ObjectPath.Core("pods", job.Text("metadata", "namespace") ?? ""), pod, cancellationToken);
         await events.WriteAsync(job, "batch/v1", "Job", "Normal", "SuccessfulCreate",
-            $"Created pod: {made.Text("metadata", "name")}", stop);
+            $"Created pod: {made.Text("metadata", "name")}", cancellationToken);
         return 1;
     }
 
     private async Task WriteStatusAsync(
         JsonObject job, string path, (int Active, int Succeeded, int Failed) counts, JsonObject? condition,
-        CancellationToken stop)
+        CancellationToken cancellationToken)
     {
         string now = ApiServer.Patches.ManagedFields.Writer.Now;
         JsonObject status = new()
@@ -121,13 +126,13 @@ internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter
         bool isSame = condition is null && status.All(pair => JsonFields.AreSame(pair.Value, job.At("status",
             pair.Key)));
         if (!isSame)
-            await client.MergeAsync(path + "/status", new JsonObject { ["status"] = status }, stop);
+            await client.MergeAsync(path + "/status", new JsonObject { ["status"] = status }, cancellationToken);
         if (condition is not null)
         {
             bool isComplete = condition.Text("type") == "Complete";
             await events.WriteAsync(job, "batch/v1", "Job", isComplete ? "Normal" : "Warning",
                 isComplete ? "Completed" : condition.Text("reason") ?? "",
-                condition.Text("message") ?? "", stop);
+                condition.Text("message") ?? "", cancellationToken);
         }
     }
 

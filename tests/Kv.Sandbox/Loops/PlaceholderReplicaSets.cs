@@ -22,23 +22,23 @@ internal sealed class PlaceholderReplicaSets(SandboxClient client)
     /// <param name="count">The number of pods with that template.</param>
     /// <param name="readyCount">How many of them are ready.</param>
     public async Task WriteAsync(
-        JsonObject deployment, string hash, int count, int readyCount, CancellationToken stop)
+        JsonObject deployment, string hash, int count, int readyCount, CancellationToken cancellationToken)
     {
         string sets = ObjectPath.Of("apps/v1", "replicasets", deployment.Text("metadata", "namespace") ?? "");
         string uid = deployment.Text("metadata", "uid") ?? "";
         string name = $"{deployment.Text("metadata", "name")}-{hash}";
         JsonObject? newest = null;
-        foreach (JsonObject set in (await client.GetAsync(sets, stop)).Items("items"))
+        foreach (JsonObject set in (await client.GetAsync(sets, cancellationToken)).Items("items"))
         {
             if (!set.Items("metadata", "ownerReferences").Any(each => each.Text("uid") == uid))
                 continue;
             if (set.Text("metadata", "name") == name)
                 newest = set;
             else
-                await client.DeleteAsync(set.To("apps/v1", "replicasets"), null, stop);
+                await client.DeleteAsync(set.To("apps/v1", "replicasets"), null, cancellationToken);
         }
 
-        newest ??= await client.CreateAsync(sets, SetOf(deployment, name), stop);
+        newest ??= await client.CreateAsync(sets, SetOf(deployment, name), cancellationToken);
         if (newest.Number("status", "replicas") != count || newest.Number("status", "readyReplicas") != readyCount)
         {
             JsonObject status = new()
@@ -49,7 +49,9 @@ internal sealed class PlaceholderReplicaSets(SandboxClient client)
                 ["observedGeneration"] = newest.Number("metadata", "generation"),
             };
             await client.MergeAsync(
-                newest.To("apps/v1", "replicasets") + "/status", new JsonObject { ["status"] = status }, stop);
+                newest.To("apps/v1", "replicasets") + "/status",
+                new JsonObject { ["status"] = status },
+                cancellationToken);
         }
     }
 

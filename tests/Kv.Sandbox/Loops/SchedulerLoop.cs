@@ -14,7 +14,7 @@ internal sealed class SchedulerLoop(
     // Recent bindings that the cache does not show yet.
     private readonly Dictionary<string, string> _placed = new(StringComparer.Ordinal);
 
-    public async Task RunRoundAsync(CancellationToken stop)
+    public async Task RunRoundAsync(CancellationToken cancellationToken)
     {
         foreach (string uid in _placed.Keys.ToArray())
         {
@@ -30,14 +30,14 @@ internal sealed class SchedulerLoop(
                 .OrderBy(pod => pod.Text("metadata", "creationTimestamp"), StringComparer.Ordinal),
         ];
         foreach (JsonObject pod in waiting)
-            await PlaceAsync(pod, stop);
+            await PlaceAsync(pod, cancellationToken);
     }
 
-    private async Task PlaceAsync(JsonObject pod, CancellationToken stop)
+    private async Task PlaceAsync(JsonObject pod, CancellationToken cancellationToken)
     {
         if (FindClaimFault(pod) is { } fault)
         {
-            await RefuseAsync(pod, fault, stop);
+            await RefuseAsync(pod, fault, cancellationToken);
             return;
         }
 
@@ -54,7 +54,7 @@ internal sealed class SchedulerLoop(
         if (fitting.Count == 0)
         {
             string all = string.Join(", ", reasons.Select(pair => $"{pair.Value} {pair.Key}"));
-            await RefuseAsync(pod, $"0/{nodes.All.Count()} nodes are available: {all}.", stop);
+            await RefuseAsync(pod, $"0/{nodes.All.Count()} nodes are available: {all}.", cancellationToken);
             return;
         }
 
@@ -70,9 +70,10 @@ internal sealed class SchedulerLoop(
             ["kind"] = "Binding",
             ["metadata"] = new JsonObject { ["name"] = pod.Text("metadata", "name") },
             ["target"] = new JsonObject { ["apiVersion"] = "v1", ["kind"] = "Node", ["name"] = name },
-        }, stop);
+        }, cancellationToken);
         await events.WriteAsync(
-            pod, "v1", "Pod", "Normal", "Scheduled", $"Successfully assigned {pod.KeyOf()} to {name}", stop);
+            pod, "v1", "Pod", "Normal", "Scheduled", $"Successfully assigned {pod.KeyOf()} to {name}",
+            cancellationToken);
     }
 
     private string? FindClaimFault(JsonObject pod)
@@ -220,7 +221,7 @@ internal sealed class SchedulerLoop(
         pod.Items("spec", "volumes").Select(volume => volume.Text("persistentVolumeClaim",
             "claimName")).OfType<string>();
 
-    private async Task RefuseAsync(JsonObject pod, string message, CancellationToken stop)
+    private async Task RefuseAsync(JsonObject pod, string message, CancellationToken cancellationToken)
     {
         JsonObject? known = pod.Items("status", "conditions").FirstOrDefault(
             each => each.Text("type") == "PodScheduled");
@@ -237,7 +238,7 @@ internal sealed class SchedulerLoop(
         await client.MergeAsync(pod.To("v1", "pods") + "/status", new JsonObject
         {
             ["status"] = new JsonObject { ["conditions"] = new JsonArray(condition) },
-        }, stop);
-        await events.WriteAsync(pod, "v1", "Pod", "Warning", "FailedScheduling", message, stop);
+        }, cancellationToken);
+        await events.WriteAsync(pod, "v1", "Pod", "Warning", "FailedScheduling", message, cancellationToken);
     }
 }

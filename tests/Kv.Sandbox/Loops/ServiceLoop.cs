@@ -9,16 +9,16 @@ internal sealed class ServiceLoop(SandboxClient client, WatchCache services, Wat
 {
     private const string NameLabel = "kubernetes.io/service-name";
 
-    public async Task RunRoundAsync(CancellationToken stop)
+    public async Task RunRoundAsync(CancellationToken cancellationToken)
     {
         foreach (JsonObject service in services.All)
         {
             if (service.Map("spec", "selector") is { Count: > 0 })
-                await WriteAsync(service, stop);
+                await WriteAsync(service, cancellationToken);
         }
     }
 
-    private async Task WriteAsync(JsonObject service, CancellationToken stop)
+    private async Task WriteAsync(JsonObject service, CancellationToken cancellationToken)
     {
         JsonObject slice = ToSlice(service);
         string space = service.Text("metadata", "namespace") ?? "";
@@ -29,13 +29,15 @@ internal sealed class ServiceLoop(SandboxClient client, WatchCache services, Wat
         if (isSame)
             return;
         string path = ObjectPath.Of("discovery.k8s.io/v1", "endpointslices", space, name);
-        await ApplyAsync(path, slice, stop);
+        await ApplyAsync(path, slice, cancellationToken);
         await ApplyAsync(ObjectPath.Core("endpoints", space, service.Text("metadata", "name") ?? ""),
-            ToEndpoints(service, slice), stop);
+            ToEndpoints(service, slice), cancellationToken);
     }
 
-    private Task<JsonObject> ApplyAsync(string path, JsonObject value, CancellationToken stop) => client.SendAsync(
-        HttpMethod.Patch, path + "?fieldManager=endpoints&force=true", value, "application/apply-patch+yaml", stop);
+    private Task<JsonObject> ApplyAsync(string path, JsonObject value, CancellationToken cancellationToken) =>
+        client.SendAsync(
+            HttpMethod.Patch, path + "?fieldManager=endpoints&force=true", value, "application/apply-patch+yaml",
+            cancellationToken);
 
     private JsonObject ToSlice(JsonObject service)
     {

@@ -22,28 +22,28 @@ internal sealed class VolumeLoop(
     /// no pod uses them.</summary>
     public required bool IsBinder { get; init; }
 
-    public async Task RunRoundAsync(CancellationToken stop)
+    public async Task RunRoundAsync(CancellationToken cancellationToken)
     {
         JsonObject[] known = [.. classes.All];
         foreach (JsonObject claim in claims.All)
-            await HandleAsync(claim, known, stop);
+            await HandleAsync(claim, known, cancellationToken);
         foreach (JsonObject volume in volumes.All)
-            await ReclaimAsync(volume, stop);
+            await ReclaimAsync(volume, cancellationToken);
     }
 
-    private async Task HandleAsync(JsonObject claim, JsonObject[] known, CancellationToken stop)
+    private async Task HandleAsync(JsonObject claim, JsonObject[] known, CancellationToken cancellationToken)
     {
         bool isLeaving = claim.Text("metadata", "deletionTimestamp") is not null;
         if (isLeaving)
         {
             if (IsBinder && claim.Texts("metadata", "finalizers").Contains(Protection) && !IsUsed(claim))
-                await ReleaseAsync(claim, stop);
+                await ReleaseAsync(claim, cancellationToken);
             return;
         }
 
         if (claim.Text("status", "phase") == "Bound")
         {
-            await GrowAsync(claim, known, stop);
+            await GrowAsync(claim, known, cancellationToken);
             return;
         }
 
@@ -52,7 +52,7 @@ internal sealed class VolumeLoop(
             return;
         if (kind.Text("volumeBindingMode") == "WaitForFirstConsumer" && NodeOf(claim) is null)
             return;
-        await BindAsync(claim, kind, stop);
+        await BindAsync(claim, kind, cancellationToken);
     }
 
     private static JsonObject? ClassOf(JsonObject claim, JsonObject[] known)
@@ -63,7 +63,7 @@ internal sealed class VolumeLoop(
             : Array.Find(known, each => each.Text("metadata", "name") == name);
     }
 
-    private async Task BindAsync(JsonObject claim, JsonObject kind, CancellationToken stop)
+    private async Task BindAsync(JsonObject claim, JsonObject kind, CancellationToken cancellationToken)
     {
         string name = "pvc-" + claim.Text("metadata", "uid");
         string path = Path.Combine(root, name);
@@ -85,16 +85,16 @@ internal sealed class VolumeLoop(
         if (NodeOf(claim) is { } node)
             volume.Ensure("spec")["nodeAffinity"] = AffinityTo(node);
         if (volumes.Find("", name) is null && await client.FindAsync(ObjectPath.Core("persistentvolumes",
-            name: name), stop) is null)
+            name: name), cancellationToken) is null)
         {
-            await client.CreateAsync(ObjectPath.Core("persistentvolumes"), volume, stop);
+            await client.CreateAsync(ObjectPath.Core("persistentvolumes"), volume, cancellationToken);
         }
 
         if (!IsBinder)
             return;
         await client.MergeAsync(
             ObjectPath.Core("persistentvolumes", name: name) + "/status",
-            new JsonObject { ["status"] = new JsonObject { ["phase"] = "Bound" } }, stop);
+            new JsonObject { ["status"] = new JsonObject { ["phase"] = "Bound" } }, cancellationToken);
         string claimPath = claim.To("v1", "persistentvolumeclaims");
         await client.MergeAsync(claimPath, new JsonObject
         {
@@ -103,7 +103,7 @@ internal sealed class VolumeLoop(
                 ["volumeName"] = name,
                 ["storageClassName"] = kind.Text("metadata", "name"),
             },
-        }, stop);
+        }, cancellationToken);
         await client.MergeAsync(claimPath + "/status", new JsonObject
         {
             ["status"] = new JsonObject
@@ -112,10 +112,10 @@ internal sealed class VolumeLoop(
                 ["accessModes"] = claim.At("spec", "accessModes")?.DeepClone(),
                 ["capacity"] = new JsonObject { ["storage"] = size?.DeepClone() },
             },
-        }, stop);
+        }, cancellationToken);
     }
 
-    private async Task GrowAsync(JsonObject claim, JsonObject[] known, CancellationToken stop)
+    private async Task GrowAsync(JsonObject claim, JsonObject[] known, CancellationToken cancellationToken)
     {
         JsonNode? wanted = claim.At("spec", "resources", "requests", "storage");
         bool grows = Quantity.TryRead(wanted, out Quantity size)
@@ -125,13 +125,13 @@ internal sealed class VolumeLoop(
         JsonObject capacity = new() { ["storage"] = wanted!.DeepClone() };
         await client.MergeAsync(
             ObjectPath.Core("persistentvolumes", name: claim.Text("spec", "volumeName") ?? ""),
-            new JsonObject { ["spec"] = new JsonObject { ["capacity"] = capacity.Copy() } }, stop);
+            new JsonObject { ["spec"] = new JsonObject { ["capacity"] = capacity.Copy() } }, cancellationToken);
         await client.MergeAsync(
             claim.To("v1", "persistentvolumeclaims") + "/status",
-            new JsonObject { ["status"] = new JsonObject { ["capacity"] = capacity } }, stop);
+            new JsonObject { ["status"] = new JsonObject { ["capacity"] = capacity } }, cancellationToken);
     }
 
-    private Task<JsonObject> ReleaseAsync(JsonObject claim, CancellationToken stop) => client.MergeAsync(
+    private Task<JsonObject> ReleaseAsync(JsonObject claim, CancellationToken cancellationToken) => client.MergeAsync(
         claim.To("v1", "persistentvolumeclaims"),
         new JsonObject
         {
@@ -142,9 +142,9 @@ internal sealed class VolumeLoop(
                     claim.Texts("metadata", "finalizers").Where(each => each != Protection)),
             },
         },
-        stop);
+        cancellationToken);
 
-    private async Task ReclaimAsync(JsonObject volume, CancellationToken stop)
+    private async Task ReclaimAsync(JsonObject volume, CancellationToken cancellationToken)
     {
         JsonNode? reference = volume.At("spec", "claimRef");
         if (reference is null || volume.Text("metadata", "deletionTimestamp") is not null)
@@ -155,7 +155,8 @@ internal sealed class VolumeLoop(
 
         // The claim cache may lag the volume cache, so confirm with the server that the claim was deleted.
         JsonObject? found = await client.FindAsync(ObjectPath.Core(
-            "persistentvolumeclaims", reference.Text("namespace") ?? "", reference.Text("name") ?? ""), stop);
+            "persistentvolumeclaims", reference.Text("namespace") ?? "", reference.Text("name") ?? ""),
+            cancellationToken);
         if (found is not null && found.Text("metadata", "uid") == reference.Text("uid"))
             return;
         string path = ObjectPath.Core("persistentvolumes", name: volume.Text("metadata", "name") ?? "");
@@ -167,12 +168,14 @@ internal sealed class VolumeLoop(
                 Directory.Delete(directory, recursive: true);
             }
 
-            await client.DeleteAsync(path, cancelled: stop);
+            await client.DeleteAsync(path, cancellationToken: cancellationToken);
         }
         else if (volume.Text("status", "phase") != "Released")
         {
             await client.MergeAsync(
-                path + "/status", new JsonObject { ["status"] = new JsonObject { ["phase"] = "Released" } }, stop);
+                path + "/status",
+                new JsonObject { ["status"] = new JsonObject { ["phase"] = "Released" } },
+                cancellationToken);
         }
     }
 

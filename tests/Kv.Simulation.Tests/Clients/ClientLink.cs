@@ -11,7 +11,7 @@ internal sealed class ClientLink(SimulatedWorld world, Cluster cluster)
     private static readonly TimeSpan TimeoutLeast = TimeSpan.FromSeconds(0.5);
     private static readonly TimeSpan TimeoutMost = TimeSpan.FromSeconds(9);
 
-    private readonly RandomLatency _pace = new(world, UsualDelay);
+    private readonly RandomLatency _latency = new(world, UsualDelay);
     private ulong _preferred;
 
     public double Loss { get; set; }
@@ -34,7 +34,7 @@ internal sealed class ClientLink(SimulatedWorld world, Cluster cluster)
 
         world.After(world.Between(TimeoutLeast, TimeoutMost), () => EndBy(gaveUp));
         Host host = Choose();
-        world.After(_pace.Draw(), () =>
+        world.After(_latency.Draw(), () =>
         {
             if (host.Process is not { } process)
             {
@@ -47,7 +47,7 @@ internal sealed class ClientLink(SimulatedWorld world, Cluster cluster)
             process.Do(() => serve(process, answer =>
             {
                 if (!world.Chance(Loss))
-                    world.After(_pace.Draw(), () => EndBy(() => answered(answer)));
+                    world.After(_latency.Draw(), () => EndBy(() => answered(answer)));
             }));
         });
     }

@@ -13,7 +13,7 @@ internal sealed class ConvergenceCheck(SimulatedWorld world, Cluster cluster, Me
 
     // An odd interval, so that polling never aligns with the members' ticks.
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(173.205);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(120);
 
     // Longer than any request timeout, so all pending requests have finished by then.
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(10);
@@ -58,7 +58,7 @@ internal sealed class ConvergenceCheck(SimulatedWorld world, Cluster cluster, Me
 
     private void Require(Func<bool> isSo, string what)
     {
-        if (world.RunUntil(isSo, Look, Patience))
+        if (world.RunUntil(isSo, Look, WaitTimeout))
             return;
         throw new SimulationFailedException($"the healed members do not {what}:\n  " + string.Join(
             "\n  ", cluster.Hosts.Select(Describe)));

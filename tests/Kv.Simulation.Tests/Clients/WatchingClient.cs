@@ -19,7 +19,7 @@ internal sealed class WatchingClient
     private readonly SimulatedWorld _world;
     private readonly Cluster _cluster;
     private readonly WatchedRevisions _watched;
-    private readonly RandomLatency _pace;
+    private readonly RandomLatency _latency;
     private readonly int _number;
     private readonly double _moveChance;
     private MemberProcess? _process;
@@ -34,7 +34,7 @@ internal sealed class WatchingClient
         _watched = watched;
         _number = number;
         _moveChance = moveChance;
-        _pace = new RandomLatency(world, UsualDelay);
+        _latency = new RandomLatency(world, UsualDelay);
         _world.After(Look, Keep);
     }
 
@@ -88,7 +88,7 @@ internal sealed class WatchingClient
             WatchResponse response = WatchResponse.Parser.ParseFrom(encoded.WrittenSpan);
 
             // Responses on one connection arrive in order.
-            TimeSpan arrival = _world.Now + _pace.Draw();
+            TimeSpan arrival = _world.Now + _latency.Draw();
             _lastArrival = arrival > _lastArrival ? arrival : _lastArrival;
             _world.After(_lastArrival - _world.Now, () => OnResponse(process, stream, response));
         }
@@ -139,12 +139,13 @@ internal sealed class WatchingClient
         _watched.Add(revision, changes, _world.Now, $"watcher {_number} of member {process.Host.Id}");
     }
 
-    private void Require(bool isSo, string told, MemberProcess process)
+    private void Require(bool isSo, string reported, MemberProcess process)
     {
         if (!isSo)
         {
             throw new SimulationFailedException(
-                $"watcher {_number} was to be told of revision {Next}, and was told by {process.Host.Id} of {told}");
+                $"watcher {_number} was to be told of revision {Next}, "
+                + $"and was told by {process.Host.Id} of {reported}");
         }
     }
 }

@@ -65,8 +65,8 @@ internal sealed class Workload(SimulatedWorld world, int client, int keys)
         IReadOnlyList<Step> taken = answer.Succeeded ? request.Then : request.Else;
         for (int step = 0; step < taken.Count; step++)
         {
-            if (taken[step] is Step.Get get && answer.Steps[step].Found is { } found)
-                _seen[get.Key] = found;
+            if (taken[step] is Step.Get get && answer.Steps[step].Found is { } stored)
+                _seen[get.Key] = stored;
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class HungDiskTrial(SimulatedWorld world, Cluster cluster)
     private const long LongSeconds = 600;
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 
     // Covers the extension that a new leader gives each lease, and the interval at which it looks for expired ones.
     private static readonly TimeSpan ExpirySlack = TimeSpan.FromSeconds(3);
@@ -29,7 +29,7 @@ internal sealed class HungDiskTrial(SimulatedWorld world, Cluster cluster)
 
     public void Run(HostFiles files, TimeSpan delay)
     {
-        Require(() => Leader is not null, 3 * Patience, "no leader was elected");
+        Require(() => Leader is not null, 3 * WaitTimeout, "no leader was elected");
         MemberProcess stalled = Leader!;
         MemberProcess healthy = cluster.Running.First(process => process != stalled);
         world.Trace.Note(world.Now, stalled.Host.Id, TraceKind.Fault, more: $"hung disk: {files}");
@@ -37,7 +37,7 @@ internal sealed class HungDiskTrial(SimulatedWorld world, Cluster cluster)
         Grant(healthy, ShortLease, ShortSeconds);
         Grant(healthy, LongLease, LongSeconds);
 
-        Require(() => Leader is { } leader && leader != stalled, Patience, "no other member took the lead");
+        Require(() => Leader is { } leader && leader != stalled, WaitTimeout, "no other member took the lead");
 
         // The short lease was requested first, and may have expired already.
         Require(() => healthy.Member.Store.Leases.Exists(LongLease), Look * 5, "a lease was not granted");
@@ -69,7 +69,7 @@ internal sealed class HungDiskTrial(SimulatedWorld world, Cluster cluster)
                     leader.Do(() => leader.Edge.KeepAlive(LongLease, renewed => ttl ??= renewed));
                 return ttl == LongSeconds;
             },
-            Patience,
+            WaitTimeout,
             "a lease was not renewed");
     }
 
@@ -81,9 +81,9 @@ internal sealed class HungDiskTrial(SimulatedWorld world, Cluster cluster)
             throw new SimulationFailedException($"member {stalled.Host.Id} leads again while its disk hangs");
     }
 
-    private void Require(Func<bool> isSo, TimeSpan patience, string failure)
+    private void Require(Func<bool> isSo, TimeSpan timeout, string failure)
     {
-        if (!world.RunUntil(isSo, Look, patience))
-            throw new SimulationFailedException($"in a trial of a hung disk, {failure} within {patience}");
+        if (!world.RunUntil(isSo, Look, timeout))
+            throw new SimulationFailedException($"in a trial of a hung disk, {failure} within {timeout}");
     }
 }

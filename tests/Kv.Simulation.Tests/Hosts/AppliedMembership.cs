@@ -10,14 +10,14 @@ internal sealed class AppliedMembership(Host host, StoreParts store)
 {
     private IReadOnlyList<ClusterMember>? _known;
     private string _text = "";
-    private ulong _told;
+    private ulong _reported;
 
     public void Report()
     {
         ulong index = store.Backend.ConsistentIndex;
-        if (index == _told)
+        if (index == _reported)
             return;
-        _told = index;
+        _reported = index;
         if (_known != store.Members.Members)
         {
             _known = store.Members.Members;

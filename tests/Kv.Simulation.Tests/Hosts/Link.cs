@@ -6,7 +6,7 @@ namespace Kv.Simulation.Tests.Hosts;
 /// <param name="delay">The typical message latency.</param>
 internal sealed class Link(SimulatedWorld world, TimeSpan delay)
 {
-    private readonly RandomLatency _pace = new(world, delay);
+    private readonly RandomLatency _latency = new(world, delay);
 
     public bool IsCut { get; set; }
 
@@ -19,8 +19,8 @@ internal sealed class Link(SimulatedWorld world, TimeSpan delay)
     /// <summary>The latency multiplier.</summary>
     public double Slowness
     {
-        get => _pace.Factor;
-        set => _pace.Factor = value;
+        get => _latency.Factor;
+        set => _latency.Factor = value;
     }
 
     public void Heal()
@@ -35,5 +35,5 @@ internal sealed class Link(SimulatedWorld world, TimeSpan delay)
 
     public bool Doubles() => Doubling > 0 && world.Chance(Doubling);
 
-    public TimeSpan Draw() => _pace.Draw();
+    public TimeSpan Draw() => _latency.Draw();
 }

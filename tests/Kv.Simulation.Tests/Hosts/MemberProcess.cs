@@ -82,11 +82,11 @@ internal sealed class MemberProcess : Process
         World.Trace.Note(World.Now, _host.Id, kind, first, second, more);
 
     /// <summary>Posts an external event to the replica.</summary>
-    public void Post(ReplicaEvent happened) => Do(() => Member.Inbox.Post(happened));
+    public void Post(ReplicaEvent replicaEvent) => Do(() => Member.Inbox.Post(replicaEvent));
 
     /// <summary>Posts a peer's message, or a report about a peer. As in a real node, these have a limit of their own,
     /// so they never take the room of clients' requests, and are dropped beyond it.</summary>
-    public void PostFromPeer(ReplicaEvent happened) => Do(() => Member.Inbox.TryPostMessage(happened));
+    public void PostFromPeer(ReplicaEvent replicaEvent) => Do(() => Member.Inbox.TryPostMessage(replicaEvent));
 
     protected override void Run(Action work)
     {

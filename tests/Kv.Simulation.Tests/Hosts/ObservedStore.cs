@@ -9,10 +9,10 @@ internal sealed class ObservedStore(
 {
     public ForwardedRequests Forwarded => store.Forwarded;
 
-    public void Apply(RaftBatch turn)
+    public void Apply(RaftBatch batch)
     {
-        onCommitted(turn.Output.Committed);
-        store.Apply(turn);
+        onCommitted(batch.Output.Committed);
+        store.Apply(batch);
     }
 
     public void TakeSnapshot(Message wanted, Action<OutgoingSnapshot> ready) =>

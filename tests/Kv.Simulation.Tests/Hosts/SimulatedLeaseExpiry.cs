@@ -19,16 +19,16 @@ internal sealed class SimulatedLeaseExpiry(MemberProcess process, AssembledMembe
     private readonly LeadershipProof _proof = new(member.View, process.Host.Clock, ProofGoodFor);
     private readonly List<long> _expired = [];
 
-    private LeaseExpiryTracker Clock => member.LeaseExpiryTracker;
+    private LeaseExpiryTracker ExpiryTracker => member.LeaseExpiryTracker;
 
     public void Run()
     {
         ulong term = _proof.Term;
-        if (term != Clock.Term && term != 0)
-            Clock.Promote(term, ElectionTimeout);
-        else if (term != Clock.Term)
-            Clock.Demote();
-        if (term != 0 && !Clock.IsIdle)
+        if (term != ExpiryTracker.Term && term != 0)
+            ExpiryTracker.Promote(term, ElectionTimeout);
+        else if (term != ExpiryTracker.Term)
+            ExpiryTracker.Demote();
+        if (term != 0 && !ExpiryTracker.IsIdle)
             Prove(RevokeExpired);
         process.After(process.Host.Clock.ToTrue(Interval), Run);
     }
@@ -37,14 +37,14 @@ internal sealed class SimulatedLeaseExpiry(MemberProcess process, AssembledMembe
     /// try another member.</summary>
     public void Renew(long lease, Action<long?> reply) => Prove(term =>
     {
-        if (Clock.Renew(lease, term, out long ttl) != LeaseRenewal.NotFound)
+        if (ExpiryTracker.Renew(lease, term, out long ttl) != LeaseRenewal.NotFound)
             reply(ttl > 0 ? ttl : null);
         else
             process.Edge.Confirm(outcome => reply(outcome == ReadOutcome.Confirmed ? RenewApplied(lease, term) : null));
     });
 
     // Retries the renewal after a read index, when every acknowledged grant has been applied.
-    private long? RenewApplied(long lease, ulong term) => Clock.Renew(lease, term, out long ttl) switch
+    private long? RenewApplied(long lease, ulong term) => ExpiryTracker.Renew(lease, term, out long ttl) switch
     {
         LeaseRenewal.Renewed => ttl,
         LeaseRenewal.NotFound => 0,
@@ -69,10 +69,10 @@ internal sealed class SimulatedLeaseExpiry(MemberProcess process, AssembledMembe
 
     private void RevokeExpired(ulong term)
     {
-        if (term == 0 || term != Clock.Term)
+        if (term == 0 || term != ExpiryTracker.Term)
             return;
         _expired.Clear();
-        Clock.TakeExpired(_expired);
+        ExpiryTracker.TakeExpired(_expired);
         foreach (long lease in _expired)
             Revoke(lease, term);
     }

@@ -17,9 +17,9 @@ internal sealed class SimulatedLog(
     private List<Action<LogWriter>> _tasks = [];
     private bool _isBusy;
 
-    public void Persist(RaftBatch turn)
+    public void Persist(RaftBatch batch)
     {
-        _waiting.Add(turn);
+        _waiting.Add(batch);
         Wake();
     }
 
@@ -42,10 +42,10 @@ internal sealed class SimulatedLog(
         (_batch, _waiting) = (_waiting, _batch);
         (_tasks, _waitingTasks) = (_waitingTasks, _tasks);
         bool mustSync = _tasks.Count > 0;
-        foreach (RaftBatch turn in _batch)
+        foreach (RaftBatch batch in _batch)
         {
-            writer.Append(turn);
-            mustSync |= turn.Output.MustSync;
+            writer.Append(batch);
+            mustSync |= batch.Output.MustSync;
         }
 
         // Large writes reach the file before the sync. Sometimes make small writes do so too.
@@ -60,16 +60,16 @@ internal sealed class SimulatedLog(
     private void Finish()
     {
         bool mustSync = false;
-        foreach (RaftBatch turn in _batch)
-            mustSync |= turn.Output.MustSync;
+        foreach (RaftBatch batch in _batch)
+            mustSync |= batch.Output.MustSync;
         if (mustSync)
             writer.Log.Sync();
-        foreach (RaftBatch turn in _batch)
-            inbox.Post(ReplicaEvent.Persisted(turn));
+        foreach (RaftBatch batch in _batch)
+            inbox.Post(ReplicaEvent.Persisted(batch));
         foreach (Action<LogWriter> task in _tasks)
             task(writer.Log);
 
-        bool hasSnapshot = _tasks.Count > 0 || _batch.Exists(static turn => turn.Output.Snapshot is not null);
+        bool hasSnapshot = _tasks.Count > 0 || _batch.Exists(static batch => batch.Output.Snapshot is not null);
         process.OnSynced(_batch.Count, hasSnapshot);
         _batch.Clear();
         _tasks.Clear();

@@ -129,8 +129,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
     }
 
     private Message AsTold(ulong from, Message message) =>
-        _understated.Remove((from, message.To), out Snapshot? told) && told.Id < message.Snapshot!.Id
-            ? message.With(new Snapshot(told.Id, told.Conf, message.Snapshot.Data))
+        _understated.Remove((from, message.To), out Snapshot? snapshot) && snapshot.Id < message.Snapshot!.Id
+            ? message.With(new Snapshot(snapshot.Id, snapshot.Conf, message.Snapshot.Data))
             : message;
 
     // The transfer waits for a paused process, and fails if the process has died.
@@ -146,7 +146,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
     private void ReportSnapshot(Message message, bool isSuccess) =>
         _hosts[message.From.Value].Process?.Post(ReplicaEvent.SnapshotSent(message.To, isSuccess));
 
-    private void Report(ulong to, in ReplicaEvent happened) => _hosts[to].Process?.PostFromPeer(happened);
+    private void Report(ulong to, in ReplicaEvent replicaEvent) => _hosts[to].Process?.PostFromPeer(replicaEvent);
 
     private sealed class Port(SimulatedNetwork network, ulong self) : INetwork
     {

@@ -134,7 +134,7 @@ internal sealed class SimulatedServices(MemberProcess process, AssembledMember m
         }
 
         byte[] range = EtcdMessages.ToRange(request, isSerializable).ToByteArray();
-        Read(range, isSerializable, found => EtcdMessages.ToAnswer(request, found), reply);
+        Read(range, isSerializable, response => EtcdMessages.ToAnswer(request, response), reply);
     }
 
     private void Read(

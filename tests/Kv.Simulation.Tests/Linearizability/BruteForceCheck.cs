@@ -48,10 +48,10 @@ internal static class BruteForceCheck
         Item item, List<SortedDictionary<string, StoredValue>> states, List<List<ObservedChange>> changes, long first)
     {
         long current = first + states.Count - 1;
-        if (item.Observation is { } seen)
+        if (item.Observation is { } observation)
         {
-            int at = (int)(seen.Revision - first);
-            return at > 0 && at < states.Count && changes[at].SequenceEqual(seen.Changes);
+            int at = (int)(observation.Revision - first);
+            return at > 0 && at < states.Count && changes[at].SequenceEqual(observation.Changes);
         }
 
         Operation operation = item.Operation!;
@@ -127,7 +127,7 @@ internal static class BruteForceCheck
     }
 
     private static StoredValue? Find(SortedDictionary<string, StoredValue> keys, string key) =>
-        keys.TryGetValue(key, out StoredValue found) ? found : null;
+        keys.TryGetValue(key, out StoredValue stored) ? stored : null;
 
     private sealed class Item
     {

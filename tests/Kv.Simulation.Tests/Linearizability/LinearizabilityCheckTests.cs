@@ -20,7 +20,7 @@ public sealed class LinearizabilityCheckTests
         Get("a", 30, 40, revision: 2, new StoredValue("1", 2, 2, 1));
         Put("a", "2", 50, 60, revision: 3);
         Answered(Request.Delete("a"), 70, 80, Answer.OfDelete(4, deleted: 1));
-        Get("a", 90, 100, revision: 4, found: null);
+        Get("a", 90, 100, revision: 4, stored: null);
 
         Check();
     }
@@ -29,7 +29,7 @@ public sealed class LinearizabilityCheckTests
     public void A_read_may_or_may_not_see_a_concurrent_write()
     {
         Put("a", "1", 10, 100, revision: 2);
-        Get("a", 20, 30, revision: 1, found: null);
+        Get("a", 20, 30, revision: 1, stored: null);
         Get("a", 40, 50, revision: 2, new StoredValue("1", 2, 2, 1));
 
         Check();
@@ -39,7 +39,7 @@ public sealed class LinearizabilityCheckTests
     public void A_stale_read_is_found()
     {
         Put("a", "1", 10, 20, revision: 2);
-        Get("a", 30, 40, revision: 1, found: null);
+        Get("a", 30, 40, revision: 1, stored: null);
 
         Check("what was called later stands before");
     }
@@ -48,7 +48,7 @@ public sealed class LinearizabilityCheckTests
     public void A_serializable_read_may_be_stale_but_not_wrong()
     {
         Put("a", "1", 10, 20, revision: 2);
-        Serializable("a", 30, 40, revision: 1, found: null);
+        Serializable("a", 30, 40, revision: 1, stored: null);
         Check();
 
         Serializable("a", 50, 60, revision: 1, new StoredValue("1", 2, 2, 1));
@@ -117,7 +117,7 @@ public sealed class LinearizabilityCheckTests
     {
         Unanswered(Request.Put("a", "1"), 10);
         Unanswered(Request.Put("a", "2"), 11);
-        Get("a", 30, 40, revision: 1, found: null);
+        Get("a", 30, 40, revision: 1, stored: null);
         Put("a", "3", 50, 60, revision: 2);
         Get("a", 70, 80, revision: 3, new StoredValue("1", 2, 3, 2));
 
@@ -173,8 +173,8 @@ public sealed class LinearizabilityCheckTests
     {
         Put("a", "1", 10, 20, revision: 2);
         Put("a", "2", 30, 40, revision: 3);
-        Get("b", 50, 60, revision: 3, found: null);
-        Get("b", 70, 80, revision: 2, found: null);
+        Get("b", 50, 60, revision: 3, stored: null);
+        Get("b", 70, 80, revision: 2, stored: null);
 
         Check("what was called later stands before");
     }
@@ -190,7 +190,7 @@ public sealed class LinearizabilityCheckTests
         Get("b", 30, 40, revision: 2, new StoredValue("2", 2, 2, 1));
         Check();
 
-        Get("a", 50, 60, revision: 2, found: null);
+        Get("a", 50, 60, revision: 2, stored: null);
         Check("the answer should be");
     }
 
@@ -226,7 +226,7 @@ public sealed class LinearizabilityCheckTests
         Answered(Request.Put("a", "1", lease: 5), 10, 20, Answer.OfPut(2));
         Unanswered(Request.EndLease(5), 30);
         _history.EndLease(5, revision: 3, 40);
-        Get("a", 50, 60, revision: 3, found: null);
+        Get("a", 50, 60, revision: 3, stored: null);
         Check();
 
         Answered(Request.Put("a", "2", lease: 5), 70, 80, Answer.OfPut(4));
@@ -269,7 +269,7 @@ public sealed class LinearizabilityCheckTests
             Unanswered(Request.Put("b", $"b{other}"), 32);
         Put("c", "1", 50, 60, revision: 5);
         Get("a", 70, 80, revision: 5, new StoredValue("2", 4, 4, 1));
-        Get("b", 70, 80, revision: 5, found: null);
+        Get("b", 70, 80, revision: 5, stored: null);
 
         Check();
     }
@@ -294,12 +294,12 @@ public sealed class LinearizabilityCheckTests
     private void Put(string key, string value, long called, long returned, long revision) =>
         Answered(Request.Put(key, value), called, returned, Answer.OfPut(revision));
 
-    private void Get(string key, long called, long returned, long revision, StoredValue? found) =>
-        Answered(Request.Get(key), called, returned, Answer.OfGet(revision, found));
+    private void Get(string key, long called, long returned, long revision, StoredValue? stored) =>
+        Answered(Request.Get(key), called, returned, Answer.OfGet(revision, stored));
 
-    private void Serializable(string key, long called, long returned, long revision, StoredValue? found) =>
+    private void Serializable(string key, long called, long returned, long revision, StoredValue? stored) =>
         _history.Return(
-            _history.Call(1, Request.Get(key), called, isSerializable: true), Answer.OfGet(revision, found), returned);
+            _history.Call(1, Request.Get(key), called, isSerializable: true), Answer.OfGet(revision, stored), returned);
 
     private void Answered(Request request, long called, long returned, Answer answer) =>
         _history.Return(_history.Call(1, request, called), answer, returned);

@@ -180,7 +180,7 @@ internal sealed class RandomHistory(Random random, int clients, int keys)
         {
             0 => first with { Found = null },
             1 => first with { Found = new StoredValue($"v{random.Next(_values + 2)}", 2, 2, 1) },
-            2 when first.Found is { } found => first with { Found = found with { Modified = found.Modified - 1 } },
+            2 when first.Found is { } stored => first with { Found = stored with { Modified = stored.Modified - 1 } },
             3 => first with { Deleted = 1 - first.Deleted },
             _ => first,
         };
@@ -194,5 +194,5 @@ internal sealed class RandomHistory(Random random, int clients, int keys)
         };
     }
 
-    private StoredValue? Find(string key) => _keys.TryGetValue(key, out StoredValue found) ? found : null;
+    private StoredValue? Find(string key) => _keys.TryGetValue(key, out StoredValue stored) ? stored : null;
 }

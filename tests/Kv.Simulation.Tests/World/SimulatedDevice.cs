@@ -5,7 +5,7 @@ namespace Kv.Simulation.Tests.World;
 /// <summary>The time that the syncs of one file take. The member sees each as a call in progress, as on a real disk.
 /// </summary>
 /// <param name="delay">The current extra time for each sync. A sync in progress follows its changes.</param>
-internal sealed class SimulatedDevice(Process process, RandomLatency pace, DiskCalls calls, Func<TimeSpan> delay)
+internal sealed class SimulatedDevice(Process process, RandomLatency latency, DiskCalls calls, Func<TimeSpan> delay)
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
@@ -14,7 +14,7 @@ internal sealed class SimulatedDevice(Process process, RandomLatency pace, DiskC
     {
         DiskCall call = calls.Begin(DiskCalls.Sync);
         TimeSpan waited = TimeSpan.Zero;
-        process.After(pace.Draw(), TryComplete);
+        process.After(latency.Draw(), TryComplete);
 
         void TryComplete()
         {

@@ -56,9 +56,9 @@ internal sealed class SimulatedWorld(int seed)
     }
 
     /// <summary>Runs until the condition holds, checking it at the given interval. Returns false on timeout.</summary>
-    public bool RunUntil(Func<bool> isSo, TimeSpan look, TimeSpan patience)
+    public bool RunUntil(Func<bool> isSo, TimeSpan look, TimeSpan timeout)
     {
-        TimeSpan end = Now + patience;
+        TimeSpan end = Now + timeout;
         while (!isSo())
         {
             if (Now >= end)

@@ -23,8 +23,8 @@ public sealed record Answer(long Revision, bool Succeeded, IReadOnlyList<StepAns
     public static Answer OfDelete(long revision, int deleted) =>
         new(revision, Succeeded: true, [new StepAnswer(Deleted: deleted)]);
 
-    public static Answer OfGet(long revision, StoredValue? found) =>
-        new(revision, Succeeded: true, [new StepAnswer(found)]);
+    public static Answer OfGet(long revision, StoredValue? stored) =>
+        new(revision, Succeeded: true, [new StepAnswer(stored)]);
 
     /// <summary>Whether this response shows that the request changed the store.</summary>
     public bool IsWrite(Request request)
@@ -46,7 +46,7 @@ public sealed record Answer(long Revision, bool Succeeded, IReadOnlyList<StepAns
     public override string ToString()
     {
         IEnumerable<string> steps = Steps.Select(static step =>
-            step.Found is { } found ? found.ToString() : step.Deleted > 0 ? $"{step.Deleted} deleted" : "-");
+            step.Found is { } stored ? stored.ToString() : step.Deleted > 0 ? $"{step.Deleted} deleted" : "-");
         return $"revision {Revision}, {(Succeeded ? "then" : "else")}: {string.Join("; ", steps)}";
     }
 }

@@ -81,8 +81,8 @@ public static class EtcdMessages
         return new ObservedChange(change.Kv.Key.ToStringUtf8(), isPut ? ToStored(change.Kv) : null);
     }
 
-    public static StoredValue ToStored(KeyValue found) => new(
-        found.Value.ToStringUtf8(), found.CreateRevision, found.ModRevision, found.Version, found.Lease);
+    public static StoredValue ToStored(KeyValue keyValue) => new(
+        keyValue.Value.ToStringUtf8(), keyValue.CreateRevision, keyValue.ModRevision, keyValue.Version, keyValue.Lease);
 
     private static Compare ToMessage(Condition condition)
     {

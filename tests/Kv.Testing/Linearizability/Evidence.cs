@@ -128,14 +128,14 @@ internal sealed class Evidence
             if (taken[step] is Step.Put put)
                 KeyOf(put.Key).AddPut(answer.Revision);
 
-            if (taken[step] is not Step.Get get || answer.Steps[step].Found is not { } found)
+            if (taken[step] is not Step.Get get || answer.Steps[step].Found is not { } stored)
                 continue;
 
             // A write transaction may read its own writes, so its reads are not evidence about other requests.
             if (isWrite)
-                _mentioned.Add(found.Value);
+                _mentioned.Add(stored.Value);
             else
-                AddFound(get.Key, found, get.At > 0 ? get.At : answer.Revision);
+                AddFound(get.Key, stored, get.At > 0 ? get.At : answer.Revision);
         }
 
         if (!answer.Succeeded)

@@ -4,7 +4,7 @@ namespace Kv.Testing.Linearizability;
 /// that times out simply leaves its operation unanswered.</summary>
 public sealed class History
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<Operation> _operations = [];
     private readonly SortedDictionary<long, Observation> _observations = [];
     private readonly List<EndedLease> _endedLeases = [];
@@ -21,14 +21,14 @@ public sealed class History
     public Operation Call(int client, Request request, long now, bool isSerializable = false)
     {
         var operation = new Operation(client, request, now, isSerializable);
-        lock (_gate)
+        lock (_lock)
             _operations.Add(operation);
         return operation;
     }
 
     public void Return(Operation operation, Answer answer, long now)
     {
-        lock (_gate)
+        lock (_lock)
         {
             operation.Answer = answer;
             operation.Returned = now;
@@ -38,7 +38,7 @@ public sealed class History
     /// <summary>Marks an operation as rejected. Call this only if it can never take effect.</summary>
     public void Refuse(Operation operation, long now)
     {
-        lock (_gate)
+        lock (_lock)
         {
             operation.IsRefused = true;
             operation.Returned = now;
@@ -49,7 +49,7 @@ public sealed class History
     /// reports from different watchers are not compared here.</summary>
     public void Observe(long revision, IReadOnlyList<ObservedChange> changes, long now)
     {
-        lock (_gate)
+        lock (_lock)
             _observations.TryAdd(revision, new Observation(revision, changes, now));
     }
 
@@ -63,7 +63,7 @@ public sealed class History
     /// because the response does not show which of the two happened.</summary>
     public void EndLease(long lease, long revision, long now)
     {
-        lock (_gate)
+        lock (_lock)
             _endedLeases.Add(new EndedLease(lease, revision, now));
     }
 }

@@ -20,12 +20,12 @@ internal sealed class KeyEvidence
         _untouched.Add((position, modified));
     }
 
-    public void AddFound(in StoredValue found, long position)
+    public void AddFound(in StoredValue stored, long position)
     {
-        AddModified(position, found.Modified);
-        _puts.Add(found.Created);
-        _alive.Add((position, found.Created));
-        _versions[(found.Created, found.Modified)] = found.Version;
+        AddModified(position, stored.Modified);
+        _puts.Add(stored.Created);
+        _alive.Add((position, stored.Created));
+        _versions[(stored.Created, stored.Modified)] = stored.Version;
     }
 
     /// <summary>Call this after all facts have been added.</summary>

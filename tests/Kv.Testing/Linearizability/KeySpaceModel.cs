@@ -54,7 +54,8 @@ internal sealed class KeySpaceModel
             Step.Put put => Put(put),
             Step.Delete delete => new StepAnswer(Deleted: Remove(delete.Key) ? 1 : 0),
             Step.EndLease end => new StepAnswer(Deleted: KeysOf(end.Lease).Count(Remove)),
-            Step.Get { At: 0 } get => new StepAnswer(_keys.TryGetValue(get.Key, out StoredValue found) ? found : null),
+            Step.Get { At: 0 } get =>
+                new StepAnswer(_keys.TryGetValue(get.Key, out StoredValue stored) ? stored : null),
             _ => default,
         };
 

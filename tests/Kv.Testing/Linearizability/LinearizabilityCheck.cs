@@ -166,10 +166,11 @@ public sealed class LinearizabilityCheck
 
     private Mismatch? Compare(KeySpaceModel model, IReadOnlyList<ObservedChange> changes, Operation by)
     {
-        if (_order.ObservationOf(model.Revision) is not { } seen || seen.Changes.SequenceEqual(changes))
+        if (_order.ObservationOf(model.Revision) is not { } observation || observation.Changes.SequenceEqual(changes))
             return null;
-        HashSet<string> keys = [.. _influence.KeysOf(by.Request), .. seen.Changes.Select(static each => each.Key)];
-        return Note(model.Revision, keys, $"a watcher saw '{string.Join(", ", seen.Changes)}' of\n  {by}");
+        HashSet<string> keys =
+            [.. _influence.KeysOf(by.Request), .. observation.Changes.Select(static each => each.Key)];
+        return Note(model.Revision, keys, $"a watcher saw '{string.Join(", ", observation.Changes)}' of\n  {by}");
     }
 
     /// <summary>Compares the model with all responses at its revision.</summary>

@@ -46,7 +46,8 @@ public sealed class AssembledMember : IDisposable
         Replica = new Replica(raft, plan.Network, log, wrap?.Invoke(store) ?? store, Ids, plan.Replica)
         {
             Removed = () => IsRemoved = true,
-            Contradicted = found => throw new InvalidOperationException($"Member {Id} found a {found}."),
+            Contradicted =
+                contradiction => throw new InvalidOperationException($"Member {Id} found a {contradiction}."),
         };
         Proposer = new Proposer(Inbox, Ids, View, requestBytesMax: 1 << 20);
     }

@@ -21,19 +21,19 @@ public sealed class OtlpCollector : IAsyncDisposable
 {
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(60);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly HttpListener _listener = new();
-    private readonly CollectorBehavior _mood;
+    private readonly CollectorBehavior _behavior;
     private readonly List<CollectedSpan> _spans = [];
     private readonly List<CollectedPoint> _points = [];
     private readonly List<byte[]> _bodies = [];
     private readonly List<string> _headers = [];
     private readonly Task _serving;
-    private TaskCompletionSource _news = NewNews();
+    private TaskCompletionSource _changed = NewNews();
 
-    private OtlpCollector(string address, CollectorBehavior mood)
+    private OtlpCollector(string address, CollectorBehavior behavior)
     {
-        _mood = mood;
+        _behavior = behavior;
         Url = new Uri($"http://{address}/");
         _listener.Prefixes.Add(Url.ToString());
         _listener.Start();
@@ -48,7 +48,7 @@ public sealed class OtlpCollector : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return _bodies.Count;
         }
     }
@@ -57,7 +57,7 @@ public sealed class OtlpCollector : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return [.. _spans];
         }
     }
@@ -66,7 +66,7 @@ public sealed class OtlpCollector : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return [.. _points];
         }
     }
@@ -76,14 +76,14 @@ public sealed class OtlpCollector : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return [.. _headers];
         }
     }
 
     /// <param name="address">The listen address as "host:port", or null for a free one.</param>
-    public static OtlpCollector Start(CollectorBehavior mood = CollectorBehavior.Taking, string? address = null) =>
-        new(address ?? FreeAddress(), mood);
+    public static OtlpCollector Start(CollectorBehavior behavior = CollectorBehavior.Taking, string? address = null) =>
+        new(address ?? FreeAddress(), behavior);
 
     /// <summary>Returns an address with no listener.</summary>
     public static string FreeAddress()
@@ -98,7 +98,7 @@ public sealed class OtlpCollector : IAsyncDisposable
     /// <summary>Whether any request body contained these bytes.</summary>
     public bool HasSeen(ReadOnlySpan<byte> bytes)
     {
-        lock (_gate)
+        lock (_lock)
         {
             foreach (byte[] body in _bodies)
             {
@@ -117,13 +117,13 @@ public sealed class OtlpCollector : IAsyncDisposable
         DateTime end = DateTime.UtcNow + WaitMax;
         while (true)
         {
-            Task news;
-            lock (_gate)
-                news = _news.Task;
+            Task changed;
+            lock (_lock)
+                changed = _changed.Task;
             if (isEnough(this))
                 return;
             TimeSpan left = end - DateTime.UtcNow;
-            if (left <= TimeSpan.Zero || await Task.WhenAny(news, WaitedAsync(left)) != news)
+            if (left <= TimeSpan.Zero || await Task.WhenAny(changed, WaitedAsync(left)) != changed)
             {
                 throw new TimeoutException(
                     $"Not enough within {WaitMax}: {Requests} requests, spans:\n{string.Join('\n', Spans)}\nmetrics: " +
@@ -167,15 +167,15 @@ public sealed class OtlpCollector : IAsyncDisposable
         using var body = new MemoryStream();
         await context.Request.InputStream.CopyToAsync(body);
         Keep(context.Request, body.ToArray());
-        if (_mood == CollectorBehavior.Hanging)
+        if (_behavior == CollectorBehavior.Hanging)
             return; // leave the request open without a response
-        context.Response.StatusCode = _mood == CollectorBehavior.Failing ? 500 : 200;
+        context.Response.StatusCode = _behavior == CollectorBehavior.Failing ? 500 : 200;
         context.Response.Close();
     }
 
     private void Keep(HttpListenerRequest request, byte[] body)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _bodies.Add(body);
             foreach (string? name in request.Headers.AllKeys)
@@ -184,8 +184,8 @@ public sealed class OtlpCollector : IAsyncDisposable
                 _spans.AddRange(OtlpBody.Spans(body));
             else if (request.Url.AbsolutePath.EndsWith("/v1/metrics", StringComparison.Ordinal))
                 _points.AddRange(OtlpBody.Points(body));
-            _news.SetResult();
-            _news = NewNews();
+            _changed.SetResult();
+            _changed = NewNews();
         }
     }
 }

@@ -10,7 +10,7 @@ public static class ClusterPlan
 {
     /// <summary>Applies if no rule in <see cref="Order"/> does.</summary>
     private static readonly PlanRule Idle =
-        new("", ProgressReason.AllAsWanted, scene => new ClusterAction.Nothing(Summary(scene)));
+        new("", ProgressReason.AllAsWanted, context => new ClusterAction.Nothing(Summary(context)));
 
     /// <summary>The rules in priority order. The first that returns an action wins.</summary>
     public static IReadOnlyList<PlanRule> Order { get; } =
@@ -64,24 +64,24 @@ public static class ClusterPlan
     ];
 
     /// <summary>Returns the next action and the rule that chose it.</summary>
-    public static (PlanRule Rule, ClusterAction Action) Explain(DesiredCluster wanted, ObservedCluster found)
+    public static (PlanRule Rule, ClusterAction Action) Explain(DesiredCluster desired, ObservedCluster observed)
     {
-        var scene = new PlanContext(wanted, found);
+        var context = new PlanContext(desired, observed);
         foreach (PlanRule rule in Order)
         {
-            if (rule.Evaluate(scene) is { } action)
+            if (rule.Evaluate(context) is { } action)
                 return (rule, action);
         }
 
-        return (Idle, Idle.Evaluate(scene)!);
+        return (Idle, Idle.Evaluate(context)!);
     }
 
-    private static string Summary(PlanContext scene)
+    private static string Summary(PlanContext context)
     {
-        string summary = VolumeRules.DescribeOversized(scene) is { } oversized
+        string summary = VolumeRules.DescribeOversized(context) is { } oversized
             ? $"The cluster is healthy. {oversized}"
             : "The cluster is healthy and matches its spec.";
-        return scene.Quorum.Voters == 2
+        return context.Quorum.Voters == 2
             ? $"{summary} Two members tolerate no failure and can block node drains. Set spec.replicas to 3."
             : summary;
     }

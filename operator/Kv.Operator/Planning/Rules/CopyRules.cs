@@ -9,31 +9,34 @@ namespace Kv.Operator.Planning.Rules;
 internal static class CopyRules
 {
     /// <summary>Stops or adopts the pods that a backup tool has restored, and completes the choice of a copy.</summary>
-    public static ClusterAction? Prepare(PlanContext scene) =>
-        StopPodsOnCopies(scene) ?? AwaitRestore(scene) ?? ForgetOriginal(scene) ?? RetainOtherCopies(scene) ??
-        EndInspections(scene) ?? AdoptPod(scene);
+    public static ClusterAction? Prepare(PlanContext context) =>
+        StopPodsOnCopies(context) ?? AwaitRestore(context) ?? ForgetOriginal(context) ?? RetainOtherCopies(context) ??
+        EndInspections(context) ?? AdoptPod(context);
 
     /// <summary>Inspects the volumes, then takes the most recent one.</summary>
     /// <param name="volumes">The usable volumes of one cluster. At least one was not written here, or may not be.
     /// </param>
-    public static ClusterAction Choose(PlanContext scene, ObservedVolume[] volumes)
+    public static ClusterAction Choose(PlanContext context, ObservedVolume[] volumes)
     {
-        if (volumes.Select(volume => StartInspection(scene, volume)).FirstOrDefault(each => each is not null) is { } go)
+        if (volumes.Select(volume => StartInspection(context, volume))
+            .FirstOrDefault(each => each is not null) is { } go)
+        {
             return go;
+        }
 
         bool mayBeHere = volumes.All(volume => volume.Origin != VolumeOrigin.Copy);
         var found = new List<(ObservedVolume Volume, VolumeContents Contents)>();
         foreach (ObservedVolume volume in volumes)
         {
-            ObservedPod pod = PodOf(scene, volume)!;
+            ObservedPod pod = PodOf(context, volume)!;
             if (pod.Inspection!.Failure is { } failure)
-                return ReportFailure(scene, volume, failure, mayBeHere);
+                return ReportFailure(context, volume, failure, mayBeHere);
             if (pod.Inspection.Contents is not { } contents)
             {
                 string problem = pod.ProblemText.Length > 0
                     ? $" ({pod.ProblemText.TrimEnd('.')}; to go on without it, delete the claim data-{pod.Member})"
                     : "";
-                return scene.Wait($"pod {pod.Member} to inspect its restored volume{problem}");
+                return context.Wait($"pod {pod.Member} to inspect its restored volume{problem}");
             }
 
             found.Add((volume, contents));
@@ -42,7 +45,7 @@ internal static class CopyRules
         var usable = found.Where(each => each.Contents.Problem is null).ToList();
         if (usable.Count > 0 && mayBeHere && usable.All(each => each.Contents.HasOwnAddress))
             return new ClusterAction.ResumeVolume(volumes[0].Member, volumes[0].Uid, "Its data was written here.");
-        if (DoubtOf(scene, found) is { } doubt)
+        if (DoubtOf(context, found) is { } doubt)
             return new ClusterAction.Blocked(Obstacle.ResumeUncertain, doubt);
 
         ObservedVolume newest = usable.MaxBy(each => (each.Contents.Term, each.Contents.Index)).Volume;
@@ -52,11 +55,11 @@ internal static class CopyRules
             newest.MarkedFor,
             $"It is the most recent of {usable.Count} copied volumes. It becomes a new cluster with its own ID.")
         {
-            EndsAdoption = scene.Desired.Adopts,
+            EndsAdoption = context.Desired.Adopts,
         };
     }
 
-    private static string? DoubtOf(PlanContext scene, List<(ObservedVolume Volume, VolumeContents Contents)> found)
+    private static string? DoubtOf(PlanContext context, List<(ObservedVolume Volume, VolumeContents Contents)> found)
     {
         VolumeContents[] usable = [.. found.Select(each => each.Contents).Where(each => each.Problem is null)];
         string problems = string.Concat(found.Where(each => each.Contents.Problem is not null).Select(each =>
@@ -78,20 +81,21 @@ internal static class CopyRules
         int voters = usable.MaxBy(each => (each.Term, each.Index))!.Voters;
         bool wasChosen = found is [{ Volume.CopyOf: not 0 }];
         int restored = usable.Count(each => !each.IsLearner);
-        return new Quorum(voters, restored).Holds || wasChosen || IsChosen(scene)
+        return new Quorum(voters, restored).Holds || wasChosen || IsChosen(context)
             ? null
             : $"Only {restored} of {voters} members' volumes were restored with usable data, so the latest " +
                 $"writes may be missing.{problems} Restore more of them, or set {ResumeRules.Field} to Copy to " +
                 "start from the most recent one.";
     }
 
-    private static bool IsChosen(PlanContext scene) => scene.Desired.ResumeFrom != 0 || scene.Desired.TakesCopies;
+    private static bool IsChosen(PlanContext context) => context.Desired.ResumeFrom != 0 || context.Desired.TakesCopies;
 
     /// <summary>An image without the command can still resume volumes, if the user confirms that they belong here.
     /// </summary>
-    private static ClusterAction ReportFailure(PlanContext scene, ObservedVolume volume, string failure, bool mayBeHere)
+    private static ClusterAction ReportFailure(
+        PlanContext context, ObservedVolume volume, string failure, bool mayBeHere)
     {
-        if (mayBeHere && scene.Desired.ResumeFrom != 0)
+        if (mayBeHere && context.Desired.ResumeFrom != 0)
             return new ClusterAction.ResumeVolume(volume.Member, volume.Uid, $"{ResumeRules.Field} names its cluster.");
         string choice = mayBeHere
             ? $" If the volumes were written under this name and namespace, you can instead set {ResumeRules.Field} " +
@@ -104,29 +108,30 @@ internal static class CopyRules
             $"go on without it.{choice}");
     }
 
-    private static ClusterAction? StartInspection(PlanContext scene, ObservedVolume volume)
+    private static ClusterAction? StartInspection(PlanContext context, ObservedVolume volume)
     {
-        if (PodOf(scene, volume) is not { } pod)
+        if (PodOf(context, volume) is not { } pod)
             return new ClusterAction.InspectVolume(volume.Member, volume.Uid, "It may be a copy.");
         if (pod is { IsOurs: false, IsLeftOver: false })
             return FormationRules.RefuseForeignPod(pod);
         bool isCurrent = pod is { IsOurs: true, IsTerminating: false } && pod.Inspection?.ClaimUid == volume.Uid &&
-            (pod.Inspection.Contents is not null || (pod.Template == scene.Desired.Template && !pod.IsFinished));
-        return isCurrent ? null : Stop(scene, pod, "Its volume must be inspected first.");
+            (pod.Inspection.Contents is not null || (pod.Template == context.Desired.Template && !pod.IsFinished));
+        return isCurrent ? null : Stop(context, pod, "Its volume must be inspected first.");
     }
 
     /// <summary>Velero's file system backup fills a volume through its restored pod, so that pod must stay.</summary>
-    private static ClusterAction.Wait? AwaitRestore(PlanContext scene) =>
-        scene.Observed.Pods.FirstOrDefault(pod => pod is { IsBeingRestored: true, IsTerminating: false }) is { } pod &&
-        !scene.Quorum.Holds && !scene.Members.Any(member => member.HasData)
-            ? scene.Wait(
+    private static ClusterAction.Wait? AwaitRestore(PlanContext context) =>
+        context.Observed.Pods.FirstOrDefault(
+            pod => pod is { IsBeingRestored: true, IsTerminating: false }) is { } pod &&
+        !context.Quorum.Holds && !context.Members.Any(member => member.HasData)
+            ? context.Wait(
                 $"the backup tool to restore the volume of {pod.Member} (if that has failed, delete the pod and its " +
                 "claim)")
             : null;
 
-    private static ClusterAction.DeletePod? StopPodsOnCopies(PlanContext scene) => scene.Observed.Volumes
+    private static ClusterAction.DeletePod? StopPodsOnCopies(PlanContext context) => context.Observed.Volumes
         .Where(volume => volume.Origin == VolumeOrigin.Copy)
-        .Select(volume => PodOf(scene, volume))
+        .Select(volume => PodOf(context, volume))
         .FirstOrDefault(pod => pod is { IsTerminating: false, IsBeingRestored: false, Inspection: null } and
             ({ IsOurs: true } or { IsLeftOver: true })) is { } running
         ? new ClusterAction.DeletePod(
@@ -134,68 +139,68 @@ internal static class CopyRules
         : null;
 
     /// <summary>A restored status, or one that has outlived all its volumes, describes the original.</summary>
-    private static ClusterAction? ForgetOriginal(PlanContext scene)
+    private static ClusterAction? ForgetOriginal(PlanContext context)
     {
         bool IsRestored(MemberContext member) =>
             member.Volume is { IsStale: false, IsTerminating: false } volume &&
             (volume.IsLeftOver || volume.Origin == VolumeOrigin.Copy) &&
-            volume.MarkedFor == scene.Observed.Record.ClusterId;
-        bool hasOwnData = scene.Observed.Volumes.Any(volume =>
+            volume.MarkedFor == context.Observed.Record.ClusterId;
+        bool hasOwnData = context.Observed.Volumes.Any(volume =>
             volume is { IsOurs: true, IsRetained: false, IsLost: false, Origin: VolumeOrigin.Here, MarkedFor: not 0 });
-        bool isReplaced = scene is { HasFormed: true, Observed: { Members: null, Record.Recovery: null } } &&
-            !hasOwnData && scene.Members.Any(IsRestored);
+        bool isReplaced = context is { HasFormed: true, Observed: { Members: null, Record.Recovery: null } } &&
+            !hasOwnData && context.Members.Any(IsRestored);
         if (!isReplaced)
             return null;
 
         // A lost claim would bring the original's ID back into the status.
         const string Why = "All volumes in the status were lost or replaced by restored ones.";
-        return scene.Observed.Volumes.FirstOrDefault(volume =>
+        return context.Observed.Volumes.FirstOrDefault(volume =>
             volume is { IsOurs: true, IsRetained: false, IsLost: true, IsTerminating: false }) is { } lost
             ? new ClusterAction.FenceVolume(lost.Member, lost.Uid, Recovery: 0, Why)
             : new ClusterAction.ForgetCluster(Why);
     }
 
-    private static ClusterAction.FenceVolume? RetainOtherCopies(PlanContext scene)
+    private static ClusterAction.FenceVolume? RetainOtherCopies(PlanContext context)
     {
-        if (scene.Observed.Volumes.FirstOrDefault(volume => volume.IsChosenCopy) is not { } chosen)
+        if (context.Observed.Volumes.FirstOrDefault(volume => volume.IsChosenCopy) is not { } chosen)
             return null;
-        ObservedVolume? other = scene.Observed.Volumes.FirstOrDefault(volume =>
+        ObservedVolume? other = context.Observed.Volumes.FirstOrDefault(volume =>
             volume is { IsLeftOver: true, IsStale: false, IsTerminating: false } &&
-            (volume.MarkedFor == chosen.CopyOf || scene.Desired.TakesCopies) &&
-            scene.Desired.SerialOf(volume.Member) >= 0);
+            (volume.MarkedFor == chosen.CopyOf || context.Desired.TakesCopies) &&
+            context.Desired.SerialOf(volume.Member) >= 0);
         return other is null
             ? null
             : new ClusterAction.FenceVolume(
                 other.Member, other.Uid, Recovery: 0, $"The new cluster starts from the volume of {chosen.Member}.");
     }
 
-    private static ClusterAction? EndInspections(PlanContext scene)
+    private static ClusterAction? EndInspections(PlanContext context)
     {
-        bool isDecided = scene.Members.Count > 0 ||
-            scene.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: false });
-        ObservedPod? pod = scene.Observed.Pods.Where(pod => pod.Inspection is not null)
+        bool isDecided = context.Members.Count > 0 ||
+            context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: false });
+        ObservedPod? pod = context.Observed.Pods.Where(pod => pod.Inspection is not null)
             .OrderBy(pod => pod.IsTerminating).FirstOrDefault();
 
         // A pod on a dead node never ends, and must not keep a cluster that has formed from being maintained.
-        return isDecided && pod is not null && !(pod.IsTerminating && scene.HasFormed)
-            ? Stop(scene, pod, "The inspection is over.")
+        return isDecided && pod is not null && !(pod.IsTerminating && context.HasFormed)
+            ? Stop(context, pod, "The inspection is over.")
             : null;
     }
 
     /// <summary>A restored pod on its member's own volume keeps serving until a rolling restart replaces it.</summary>
-    private static ClusterAction? AdoptPod(PlanContext scene)
+    private static ClusterAction? AdoptPod(PlanContext context)
     {
-        if (scene.Members.FirstOrDefault(member => member.Pod is { IsLeftOver: true }) is not { Pod: { } pod } member)
+        if (context.Members.FirstOrDefault(member => member.Pod is { IsLeftOver: true }) is not { Pod: { } pod } member)
             return null;
-        return member.HasData && scene.HasFormed && !pod.IsTerminating
+        return member.HasData && context.HasFormed && !pod.IsTerminating
             ? new ClusterAction.AdoptPod(pod.Member, pod.Uid, "It was restored with its volume.")
-            : Stop(scene, pod, "It belongs to an earlier cluster of this name.");
+            : Stop(context, pod, "It belongs to an earlier cluster of this name.");
     }
 
-    private static ClusterAction Stop(PlanContext scene, ObservedPod pod, string why) => pod.IsTerminating
-        ? scene.Wait($"pod {pod.Member} to terminate")
+    private static ClusterAction Stop(PlanContext context, ObservedPod pod, string why) => pod.IsTerminating
+        ? context.Wait($"pod {pod.Member} to terminate")
         : new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, why);
 
-    private static ObservedPod? PodOf(PlanContext scene, ObservedVolume volume) =>
-        scene.Observed.Pods.FirstOrDefault(pod => pod.Member == volume.Member);
+    private static ObservedPod? PodOf(PlanContext context, ObservedVolume volume) =>
+        context.Observed.Pods.FirstOrDefault(pod => pod.Member == volume.Member);
 }

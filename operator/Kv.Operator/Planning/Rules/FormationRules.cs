@@ -4,21 +4,21 @@ namespace Kv.Operator.Planning.Rules;
 /// members could split and could not be changed halfway.</summary>
 public static class FormationRules
 {
-    public static ClusterAction? AddFinalizer(PlanContext scene) =>
-        scene.Observed.HasFinalizer || !scene.Desired.NeedsFinalizer
+    public static ClusterAction? AddFinalizer(PlanContext context) =>
+        context.Observed.HasFinalizer || !context.Desired.NeedsFinalizer
             ? null
             : new ClusterAction.AddFinalizer("Adding the finalizer to the new cluster.");
 
     /// <summary>Another owner's objects are never taken over, overwritten or deleted.</summary>
-    public static ClusterAction? RefuseForeignObjects(PlanContext scene)
+    public static ClusterAction? RefuseForeignObjects(PlanContext context)
     {
-        foreach (MemberContext member in scene.Members)
+        foreach (MemberContext member in context.Members)
         {
-            if (ResumeRules.ResolveCollision(scene, member) is { } resolution)
+            if (ResumeRules.ResolveCollision(context, member) is { } resolution)
                 return resolution;
             if (member.Volume is { IsOurs: false })
             {
-                string choice = scene.HasFormed ? "" : $" To start from its data, set {ResumeRules.Field} to Copy.";
+                string choice = context.HasFormed ? "" : $" To start from its data, set {ResumeRules.Field} to Copy.";
                 return new ClusterAction.Blocked(
                     Obstacle.ForeignObject,
                     $"The PersistentVolumeClaim for {member.Name} already exists and does not belong to this " +
@@ -38,61 +38,61 @@ public static class FormationRules
 
     /// <summary>Rebuilds the record from the volumes if the status was lost, for example after a restore of Kubernetes'
     /// own etcd.</summary>
-    public static ClusterAction? RebuildStatus(PlanContext scene)
+    public static ClusterAction? RebuildStatus(PlanContext context)
     {
-        if (ResumeRules.Resume(scene) is { } resuming)
+        if (ResumeRules.Resume(context) is { } resuming)
             return resuming;
 
         ObservedVolume[] ours =
         [
-            .. scene.Observed.Volumes
+            .. context.Observed.Volumes
                 .Where(volume => volume is { IsOurs: true, IsRetained: false, IsTerminating: false }),
         ];
-        if (!scene.HasFormed && ours.FirstOrDefault(volume => volume.MarkedFor != 0) is { } marked)
+        if (!context.HasFormed && ours.FirstOrDefault(volume => volume.MarkedFor != 0) is { } marked)
         {
             return new ClusterAction.RecordClusterId(
                 marked.MarkedFor, $"Restored the cluster ID from the volume of {marked.Member}.");
         }
 
-        if (ours.FirstOrDefault(volume => scene.Observed.Record.Find(volume.Member) is null) is { } unknown)
-            return RebuildStatus(scene, unknown);
+        if (ours.FirstOrDefault(volume => context.Observed.Record.Find(volume.Member) is null) is { } unknown)
+            return RebuildStatus(context, unknown);
 
-        ObservedPod? stray = scene.Observed.Pods.FirstOrDefault(pod =>
+        ObservedPod? stray = context.Observed.Pods.FirstOrDefault(pod =>
             pod is { IsTerminating: false, IsBeingRestored: false } and ({ IsOurs: true } or { IsLeftOver: true }) &&
-            scene.Observed.Record.Find(pod.Member) is null);
+            context.Observed.Record.Find(pod.Member) is null);
         return stray is null
-            ? RecallFromMembers(scene)
+            ? RecallFromMembers(context)
             : new ClusterAction.DeletePod(
                 stray.Member, stray.Uid, stray.Version, "The pod belongs to no known member.");
     }
 
     /// <summary>Records a member that the operator added but has no record of, because the request seemed to have
     /// failed. As a learner it would block other joins, so it must be promoted or removed.</summary>
-    private static ClusterAction.RebuildStatus? RecallFromMembers(PlanContext scene)
+    private static ClusterAction.RebuildStatus? RecallFromMembers(PlanContext context)
     {
-        MemberEntry? stray = (scene.Observed.Members ?? []).FirstOrDefault(entry =>
-            scene.HasFormed && scene.Desired.SerialOf(entry.Member) >= 0 &&
-            scene.Observed.Record.Find(entry.Member) is null);
+        MemberEntry? stray = (context.Observed.Members ?? []).FirstOrDefault(entry =>
+            context.HasFormed && context.Desired.SerialOf(entry.Member) >= 0 &&
+            context.Observed.Record.Find(entry.Member) is null);
         return stray is null
             ? null
             : new ClusterAction.RebuildStatus(
                 stray.Member,
-                scene.Desired.SerialOf(stray.Member),
+                context.Desired.SerialOf(stray.Member),
                 MemberPhase.Joining,
                 "It is in the member list but was missing from the status.");
     }
 
-    public static ClusterAction? Bootstrap(PlanContext scene)
+    public static ClusterAction? Bootstrap(PlanContext context)
     {
-        if (scene.HasFormed)
+        if (context.HasFormed)
             return null;
-        if (scene.IsAdopting && !scene.Observed.Volumes.Any(volume => volume.IsChosenCopy))
-            return AdoptionRules.Begin(scene);
+        if (context.IsAdopting && !context.Observed.Volumes.Any(volume => volume.IsChosenCopy))
+            return AdoptionRules.Begin(context);
 
-        if (scene.Members is not [{ } seed, ..])
+        if (context.Members is not [{ } seed, ..])
         {
-            bool hadAnother = scene.Observed.Record.Recovery is null &&
-                scene.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: true, MarkedFor: not 0 });
+            bool hadAnother = context.Observed.Record.Recovery is null &&
+                context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: true, MarkedFor: not 0 });
             if (hadAnother)
             {
                 return new ClusterAction.Blocked(
@@ -101,19 +101,19 @@ public static class FormationRules
                     "remain. Delete them to start an empty cluster, or create a new KvCluster from a snapshot.");
             }
 
-            int serial = scene.NextFreeSerial();
+            int serial = context.NextFreeSerial();
             return new ClusterAction.Join(
-                scene.Desired.MemberName(serial), serial, IsSeed: true, "It is the cluster's first member.");
+                context.Desired.MemberName(serial), serial, IsSeed: true, "It is the cluster's first member.");
         }
 
         bool isCopy = seed.Volume is { IsChosenCopy: true };
-        if (!isCopy && seed.Pod is null && scene.Observed.SnapshotProblem is { } problem)
+        if (!isCopy && seed.Pod is null && context.Observed.SnapshotProblem is { } problem)
             return new ClusterAction.Blocked(Obstacle.RestoreFailed, problem);
         if (seed.Volume is null)
             return new ClusterAction.CreateVolume(seed.Name, "This is the cluster's first member.");
         if (seed.Volume.IsTerminating)
-            return ReattachRules.Unmount(scene, seed);
-        if (!isCopy && VolumeRules.CorrectClass(scene, seed) is { } correction)
+            return ReattachRules.Unmount(context, seed);
+        if (!isCopy && VolumeRules.CorrectClass(context, seed) is { } correction)
             return correction;
         if (seed.Pod is null)
         {
@@ -121,7 +121,7 @@ public static class FormationRules
                 seed.Name, PodStart.FormCluster, "", "The first member forms the cluster.");
         }
 
-        if ((VolumeRules.GrowFirst(scene, seed) ?? ReattachRules.DeleteDeadPod(scene)) is { } mending)
+        if ((VolumeRules.GrowFirst(context, seed) ?? ReattachRules.DeleteDeadPod(context)) is { } mending)
             return mending;
 
         if (seed.Pod.Trouble == PodProblem.InitFailing)
@@ -129,12 +129,12 @@ public static class FormationRules
             string task = isCopy ? "detach its copied data" : "restore the snapshot";
             return new ClusterAction.Blocked(
                 Obstacle.RestoreFailed,
-                $"{seed.Name} cannot {task}: {seed.Pod.ProblemText}.{VolumeRules.SuffixOf(scene, seed)}");
+                $"{seed.Name} cannot {task}: {seed.Pod.ProblemText}.{VolumeRules.SuffixOf(context, seed)}");
         }
 
-        return seed.Answer is null || scene.Observed.Members is null
-            ? scene.Wait($"{seed.Name} to form the cluster{seed.ProblemSuffix}")
-            : Latch(seed, scene.Observed.Members);
+        return seed.Answer is null || context.Observed.Members is null
+            ? context.Wait($"{seed.Name} to form the cluster{seed.ProblemSuffix}")
+            : Latch(seed, context.Observed.Members);
     }
 
     private static ClusterAction Latch(MemberContext seed, IReadOnlyList<MemberEntry> members)
@@ -148,13 +148,13 @@ public static class FormationRules
                 $"size {members.Count}. Check whether its volume holds another cluster's data.");
     }
 
-    private static ClusterAction? RebuildStatus(PlanContext scene, ObservedVolume volume)
+    private static ClusterAction? RebuildStatus(PlanContext context, ObservedVolume volume)
     {
-        int serial = scene.Desired.SerialOf(volume.Member);
+        int serial = context.Desired.SerialOf(volume.Member);
         if (serial < 0)
             return null;
 
-        if (!scene.HasFormed)
+        if (!context.HasFormed)
         {
             string why = volume.IsChosenCopy ? "It has the copied data." : "An unused volume already exists for it.";
             return new ClusterAction.Join(volume.Member, serial, IsSeed: true, why);

@@ -66,9 +66,10 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
 
     /// <summary>The next value of <see cref="Settled"/>. It changes only once all members run the new image, so
     /// reverting the spec is enough to roll back a bad one.</summary>
-    public string? Settle(PlanContext scene)
+    public string? Settle(PlanContext context)
     {
-        bool isDone = scene.HasFormed && scene.Members.All(member => member is { IsUpdated: true, IsHealthy: true });
+        bool isDone =
+            context.HasFormed && context.Members.All(member => member is { IsUpdated: true, IsHealthy: true });
         return Named is null || isDone ? ForMembers : Settled;
     }
 }

@@ -5,48 +5,48 @@ public static class LifecycleRules
 {
     /// <summary>Deletes a cluster in any state. It makes no membership changes, because the last members could not
     /// commit them. Volumes are handled only once no process can write to them.</summary>
-    public static ClusterAction? Delete(PlanContext scene)
+    public static ClusterAction? Delete(PlanContext context)
     {
-        if (!scene.Desired.IsDeleting)
+        if (!context.Desired.IsDeleting)
             return null;
-        if (!scene.Observed.HasFinalizer)
+        if (!context.Observed.HasFinalizer)
             return new ClusterAction.Nothing("The cluster is deleted.");
 
-        ObservedPod[] pods = [.. scene.Observed.Pods.Where(pod => pod.IsOurs && !IsAbandoned(scene, pod))];
+        ObservedPod[] pods = [.. context.Observed.Pods.Where(pod => pod.IsOurs && !IsAbandoned(context, pod))];
         if (pods.FirstOrDefault(pod => !pod.IsTerminating) is { } pod)
             return new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, "The cluster is being deleted.");
         if (pods.Length > 0)
-            return scene.Wait($"pod {pods[0].Member} to terminate");
+            return context.Wait($"pod {pods[0].Member} to terminate");
 
-        return Volumes(scene) ?? new ClusterAction.RemoveFinalizer("Cleanup is complete. Removing the finalizer.");
+        return Volumes(context) ?? new ClusterAction.RemoveFinalizer("Cleanup is complete. Removing the finalizer.");
     }
 
-    public static ClusterAction? Pause(PlanContext scene) =>
-        scene.Desired.IsPaused
+    public static ClusterAction? Pause(PlanContext context) =>
+        context.Desired.IsPaused
             ? new ClusterAction.Nothing("Reconciliation is paused. Set spec.paused to false to resume.")
             : null;
 
-    public static ClusterAction? RefuseInvalid(PlanContext scene) =>
-        scene.Desired.Problem is { } problem ? new ClusterAction.Blocked(Obstacle.InvalidSpec, problem) : null;
+    public static ClusterAction? RefuseInvalid(PlanContext context) =>
+        context.Desired.Problem is { } problem ? new ClusterAction.Blocked(Obstacle.InvalidSpec, problem) : null;
 
-    private static ClusterAction? Volumes(PlanContext scene)
+    private static ClusterAction? Volumes(PlanContext context)
     {
-        foreach (ObservedVolume volume in scene.Observed.Volumes)
+        foreach (ObservedVolume volume in context.Observed.Volumes)
         {
             if (!volume.IsOurs || volume.IsRetained)
                 continue;
-            bool isKept = scene.Desired.WhenDeleted == VolumeRetentionPolicy.Retain && !volume.IsTerminating;
+            bool isKept = context.Desired.WhenDeleted == VolumeRetentionPolicy.Retain && !volume.IsTerminating;
             if (isKept)
             {
                 return new ClusterAction.RetainVolume(
                     volume.Member, volume.Uid, "spec.storage.retention.whenDeleted is Retain.");
             }
 
-            if (volume.HoldsOtherThan(scene.Observed.Record.ClusterId) && !volume.IsTerminating)
+            if (volume.HoldsOtherThan(context.Observed.Record.ClusterId) && !volume.IsTerminating)
                 return new ClusterAction.RetainVolume(volume.Member, volume.Uid, "It holds another cluster's data.");
 
             return volume.IsTerminating
-                ? scene.Wait($"the volume of {volume.Member} to be deleted")
+                ? context.Wait($"the volume of {volume.Member} to be deleted")
                 : new ClusterAction.DeleteVolume(
                     volume.Member, volume.Uid, volume.Version, "The cluster is being deleted.");
         }
@@ -56,6 +56,6 @@ public static class LifecycleRules
 
     /// <summary>The pod of a replaced member on a dead node may never end, and its volume is already retained.
     /// </summary>
-    private static bool IsAbandoned(PlanContext scene, ObservedPod pod) =>
-        pod is { IsTerminating: true, NodeDownSince: not null } && scene.Observed.Record.Find(pod.Member) is null;
+    private static bool IsAbandoned(PlanContext context, ObservedPod pod) =>
+        pod is { IsTerminating: true, NodeDownSince: not null } && context.Observed.Record.Find(pod.Member) is null;
 }

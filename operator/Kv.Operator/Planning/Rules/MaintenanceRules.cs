@@ -5,28 +5,29 @@ public static class MaintenanceRules
 {
     /// <summary>Defragments members with much unused space, one at a time and the leader last. Runs only if all voters
     /// are healthy and no snapshot is in progress, because it would delay or restart the snapshot.</summary>
-    public static ClusterAction? Defragment(PlanContext scene)
+    public static ClusterAction? Defragment(PlanContext context)
     {
-        MemberContext? next = DueMember(scene);
-        return next is null || scene.Observed.IsSnapshotRunning
+        MemberContext? next = DueMember(context);
+        return next is null || context.Observed.IsSnapshotRunning
             ? null
             : new ClusterAction.Defragment(next.Name, "Its unused space has reached the defragmentation threshold.");
     }
 
     /// <summary>The next member to defragment, ignoring running snapshots; null if none is due.</summary>
-    internal static MemberContext? DueMember(PlanContext scene)
+    internal static MemberContext? DueMember(PlanContext context)
     {
-        long from = scene.Desired.DefragmentFromBytes;
-        if (from == 0 || !scene.Quorum.AreAllHealthy)
+        long from = context.Desired.DefragmentFromBytes;
+        if (from == 0 || !context.Quorum.AreAllHealthy)
             return null;
 
-        return scene.Voters
-            .Where(member => IsDue(scene, member) && member.Answer!.StoreBytes - member.Answer.StoreInUseBytes >= from)
+        return context.Voters
+            .Where(
+                member => IsDue(context, member) && member.Answer!.StoreBytes - member.Answer.StoreInUseBytes >= from)
             .OrderBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
             .FirstOrDefault();
     }
 
-    private static bool IsDue(PlanContext scene, MemberContext member) =>
+    private static bool IsDue(PlanContext context, MemberContext member) =>
         member.IsHealthy && (member.Record.DefragmentedAt is not { } last ||
-            scene.Now - last >= scene.Desired.Times.BetweenDefragmentations);
+            context.Now - last >= context.Desired.Times.BetweenDefragmentations);
 }

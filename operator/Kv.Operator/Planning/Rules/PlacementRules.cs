@@ -5,10 +5,10 @@ namespace Kv.Operator.Planning.Rules;
 /// voter, and can be cancelled at any time.</summary>
 public static class PlacementRules
 {
-    public static ClusterAction? Move(PlanContext scene)
+    public static ClusterAction? Move(PlanContext context)
     {
-        bool isCalm = !scene.IsAdopting && scene.Quorum.AreAllHealthy && scene.DoViewsAgree;
-        if (!isCalm || !(scene.Now >= NextMoveAt(scene)) || Placement.Of(scene)?.BestToMove() is not { } member)
+        bool isCalm = !context.IsAdopting && context.Quorum.AreAllHealthy && context.DoViewsAgree;
+        if (!isCalm || !(context.Now >= NextMoveAt(context)) || Placement.Of(context)?.BestToMove() is not { } member)
             return null;
         return new ClusterAction.EnterPhase(
             member.Name,
@@ -20,50 +20,53 @@ public static class PlacementRules
 
     /// <summary>Keeps the old member if its move cannot succeed, or delays a repair. The joining rules then find one
     /// member too many, and drop the new one.</summary>
-    public static ClusterAction? Cancel(PlanContext scene) =>
-        MoverOf(scene) is { } member && scene.Joiner is not { IsVoter: true } && WhyCancel(scene, member) is { } why
+    public static ClusterAction? Cancel(PlanContext context) =>
+        MoverOf(context) is { } member && context.Joiner is not { IsVoter: true }
+            && WhyCancel(context, member) is { } why
             ? new ClusterAction.EnterPhase(member.Name, MemberPhase.Ready, $"Its move was cancelled, because {why}.")
             : null;
 
     /// <summary>Where a joining member must not run; null if no move is in progress.</summary>
-    internal static AvoidedPlaces? PlacesToAvoid(PlanContext scene) =>
-        MoverOf(scene) is { } member ? Placement.Of(scene)?.PlacesToAvoid(member) : null;
+    internal static AvoidedPlaces? PlacesToAvoid(PlanContext context) =>
+        MoverOf(context) is { } member ? Placement.Of(context)?.PlacesToAvoid(member) : null;
 
     /// <summary>The earliest time for a move; null if the risk has not been reported yet. New pods postpone it, because
     /// the next step of a drain may change the placement again.</summary>
-    internal static DateTimeOffset? NextMoveAt(PlanContext scene)
+    internal static DateTimeOffset? NextMoveAt(PlanContext context)
     {
-        if (scene.Observed.AtRiskSince is not { } reported)
+        if (context.Observed.AtRiskSince is not { } reported)
             return null;
-        PlanTimeouts times = scene.Desired.Times;
+        PlanTimeouts times = context.Desired.Times;
         DateTimeOffset settled =
-            scene.Ready.Select(member => member.Pod?.CreatedAt ?? reported).Append(reported).Max() + times.MoveAfter;
-        DateTimeOffset? retry = scene.Observed.Record.MoveFailedAt + times.BetweenMoves;
+            context.Ready.Select(member => member.Pod?.CreatedAt ?? reported).Append(reported).Max() + times.MoveAfter;
+        DateTimeOffset? retry = context.Observed.Record.MoveFailedAt + times.BetweenMoves;
         return retry > settled ? retry : settled;
     }
 
     /// <summary>The moving member whose replacement has not joined yet.</summary>
-    private static MemberContext? MoverOf(PlanContext scene) =>
-        scene.IsComplete ? null : scene.Members.FirstOrDefault(member => member is { IsMoving: true, IsVoter: true });
+    private static MemberContext? MoverOf(PlanContext context) =>
+        context.IsComplete
+            ? null
+            : context.Members.FirstOrDefault(member => member is { IsMoving: true, IsVoter: true });
 
-    private static string? WhyCancel(PlanContext scene, MemberContext member)
+    private static string? WhyCancel(PlanContext context, MemberContext member)
     {
-        PlanTimeouts times = scene.Desired.Times;
+        PlanTimeouts times = context.Desired.Times;
         bool NeedsRepair(MemberContext each) =>
-            !each.HasData || scene.Now - each.Record.SilentSince >= times.SilentBeforeRestart;
-        if (scene.Ready.Append(member).FirstOrDefault(NeedsRepair) is { } sick)
-            return $"{sick.Name} needs repair";
-        if (scene.HasAlarm(AlarmKind.Corrupt))
+            !each.HasData || context.Now - each.Record.SilentSince >= times.SilentBeforeRestart;
+        if (context.Ready.Append(member).FirstOrDefault(NeedsRepair) is { } unhealthy)
+            return $"{unhealthy.Name} needs repair";
+        if (context.HasAlarm(AlarmKind.Corrupt))
             return "a member has a CORRUPT alarm";
 
-        MemberContext? joiner = scene.Joiner;
-        TimeSpan age = scene.Now - member.Record.Since;
+        MemberContext? joiner = context.Joiner;
+        TimeSpan age = context.Now - member.Record.Since;
         if (age >= times.LearnerDeadline)
             return "its replacement did not catch up in time";
         if (age >= times.MoveStartDeadline && joiner is not ({ Entry.HasStarted: true } or { Pod.StartedAt: not null }))
             return $"its replacement did not start in time{joiner?.ProblemSuffix}";
 
-        if (scene.Observed.UsableNodes is null || Placement.Of(scene) is not { } placement)
+        if (context.Observed.UsableNodes is null || Placement.Of(context) is not { } placement)
             return null;
         if (joiner?.Place is { } place)
             return placement.Improves(member, place) ? null : $"the node {place.Node} of its replacement is no better";

@@ -4,26 +4,26 @@ namespace Kv.Operator.Planning.Rules;
 /// come back, quorum returns without intervention.</summary>
 public static class QuorumRules
 {
-    public static ClusterAction? ReportLostData(PlanContext scene)
+    public static ClusterAction? ReportLostData(PlanContext context)
     {
-        MemberContext[] had = [.. scene.Members.Where(member => member.HadData)];
+        MemberContext[] had = [.. context.Members.Where(member => member.HadData)];
         bool isLost = had.Length > 0 && had.All(member => !member.HasData) &&
-            scene.Observed.Volumes.All(volume => volume.IsRetained || volume.MarkedFor == 0 || volume.IsLost) &&
-            !scene.Quorum.Holds;
+            context.Observed.Volumes.All(volume => volume.IsRetained || volume.MarkedFor == 0 || volume.IsLost) &&
+            !context.Quorum.Holds;
         return !isLost
             ? null
-            : RecoveryRules.RefuseRequest(scene) ?? new ClusterAction.Blocked(
+            : RecoveryRules.RefuseRequest(context) ?? new ClusterAction.Blocked(
                 Obstacle.DataLost,
                 "All volumes with the cluster's data are lost. " +
                 "Recover the cluster from a snapshot with the kvoperator.io/recover annotation.");
     }
 
-    public static ClusterAction? WaitForQuorum(PlanContext scene)
+    public static ClusterAction? WaitForQuorum(PlanContext context)
     {
-        if (scene.Quorum.Holds)
+        if (context.Quorum.Holds)
             return null;
 
-        if (scene.HasAlarm(AlarmKind.Corrupt) && scene.Observed.Members is not null)
+        if (context.HasAlarm(AlarmKind.Corrupt) && context.Observed.Members is not null)
         {
             return new ClusterAction.Blocked(
                 Obstacle.Corrupt,
@@ -32,21 +32,21 @@ public static class QuorumRules
         }
 
         // Full volumes may be why the members fail. Expanding them changes no membership and needs no quorum.
-        if (VolumeRules.GrowFirst(scene) is { } growing)
+        if (VolumeRules.GrowFirst(context) is { } growing)
             return growing;
 
         string missing = string.Join(
-            ", ", scene.Members.Where(member => !member.IsHealthy && member.Record.Phase != MemberPhase.Joining)
+            ", ", context.Members.Where(member => !member.IsHealthy && member.Record.Phase != MemberPhase.Joining)
                 .Select(member => member.Name + Trouble(member)));
         string text = missing.Length == 0 ? "" : $". Unavailable members: {missing}";
-        bool isLost = scene.Observed.Record.QuorumLostSince is { } since &&
-            scene.Now - since >= scene.Desired.Times.QuorumLostAfter;
+        bool isLost = context.Observed.Record.QuorumLostSince is { } since &&
+            context.Now - since >= context.Desired.Times.QuorumLostAfter;
         return isLost
             ? new ClusterAction.Blocked(
                 Obstacle.QuorumLost,
                 $"The cluster has lost quorum{text}. Bring the members back or, if they are permanently lost, " +
                 "recover the cluster with the kvoperator.io/recover annotation.")
-            : scene.Wait($"a quorum of voters{text}");
+            : context.Wait($"a quorum of voters{text}");
     }
 
     private static string Trouble(MemberContext member) => member switch

@@ -6,8 +6,8 @@ public static class ReattachRules
 {
     /// <summary>Deletes pods that cannot recover: those in a terminal phase, and outdated ones that are not running.
     /// This also lets a corrected template replace a bad one.</summary>
-    public static ClusterAction? DeleteDeadPod(PlanContext scene) =>
-        scene.Members.Select(DeleteDeadPod).FirstOrDefault(action => action is not null);
+    public static ClusterAction? DeleteDeadPod(PlanContext context) =>
+        context.Members.Select(DeleteDeadPod).FirstOrDefault(action => action is not null);
 
     internal static ClusterAction? DeleteDeadPod(MemberContext member)
     {
@@ -25,12 +25,12 @@ public static class ReattachRules
             : null;
     }
 
-    public static ClusterAction? Reattach(PlanContext scene)
+    public static ClusterAction? Reattach(PlanContext context)
     {
-        foreach (MemberContext member in scene.Members)
+        foreach (MemberContext member in context.Members)
         {
             // If the member list is unavailable, this member's vote may be needed to restore quorum.
-            bool isWanted = scene.Observed.Members is null || member.Entry is not null;
+            bool isWanted = context.Observed.Members is null || member.Entry is not null;
             if (isWanted && member.Pod is null && member.HasData)
             {
                 return new ClusterAction.CreatePod(
@@ -43,15 +43,15 @@ public static class ReattachRules
 
     /// <summary>Waits for a terminating pod to be replaced. It may serve until it exits, so the cluster would otherwise
     /// look fully reconciled.</summary>
-    public static ClusterAction? AwaitTermination(PlanContext scene) =>
-        scene.Ready.FirstOrDefault(member => member.Pod is { IsTerminating: true }) is { } member
-            ? scene.Wait($"pod {member.Name} to terminate and be recreated")
+    public static ClusterAction? AwaitTermination(PlanContext context) =>
+        context.Ready.FirstOrDefault(member => member.Pod is { IsTerminating: true }) is { } member
+            ? context.Wait($"pod {member.Name} to terminate and be recreated")
             : null;
 
     /// <summary>Handles a volume deleted while its member was joining. Deletes the pod to release the claim, so that a
     /// new one can be created.</summary>
-    internal static ClusterAction Unmount(PlanContext scene, MemberContext member) =>
+    internal static ClusterAction Unmount(PlanContext context, MemberContext member) =>
         member.Pod is { IsTerminating: false } pod
             ? new ClusterAction.DeletePod(member.Name, pod.Uid, pod.Version, "Its volume was deleted.")
-            : scene.Wait($"the volume of {member.Name} to be deleted");
+            : context.Wait($"the volume of {member.Name} to be deleted");
 }

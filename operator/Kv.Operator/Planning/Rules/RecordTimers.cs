@@ -3,17 +3,17 @@ namespace Kv.Operator.Planning.Rules;
 /// <summary>Records in the status when each failure began, so that timeouts survive an operator restart.</summary>
 public static class RecordTimers
 {
-    public static ClusterRecord Refresh(DesiredCluster wanted, ObservedCluster found)
+    public static ClusterRecord Refresh(DesiredCluster desired, ObservedCluster observed)
     {
-        var scene = new PlanContext(wanted, found);
-        bool isQuorumLost = scene.HasFormed && !scene.Quorum.Holds;
-        return found.Record with
+        var context = new PlanContext(desired, observed);
+        bool isQuorumLost = context.HasFormed && !context.Quorum.Holds;
+        return observed.Record with
         {
-            MembersBeforeRoll = RollingUpdateRules.IsRollOver(scene) ? "" : found.Record.MembersBeforeRoll,
-            UpgradeSnapshot = UpgradeRules.IsOver(scene) ? null : found.Record.UpgradeSnapshot,
-            QuorumLostSince = isQuorumLost ? found.Record.QuorumLostSince ?? found.Now : null,
-            ReplacingSince = scene.IsReplacing ? found.Record.ReplacingSince ?? found.Now : null,
-            Members = [.. scene.Members.Select(member => Refresh(member, found.Now))],
+            MembersBeforeRoll = RollingUpdateRules.IsRollOver(context) ? "" : observed.Record.MembersBeforeRoll,
+            UpgradeSnapshot = UpgradeRules.IsOver(context) ? null : observed.Record.UpgradeSnapshot,
+            QuorumLostSince = isQuorumLost ? observed.Record.QuorumLostSince ?? observed.Now : null,
+            ReplacingSince = context.IsReplacing ? observed.Record.ReplacingSince ?? observed.Now : null,
+            Members = [.. context.Members.Select(member => Refresh(member, observed.Now))],
         };
     }
 

@@ -7,10 +7,10 @@ namespace Kv.Operator.Planning.Rules;
 /// </summary>
 public static class RepairRules
 {
-    public static ClusterAction? Repair(PlanContext scene)
+    public static ClusterAction? Repair(PlanContext context)
     {
-        MemberContext[] sick = [.. scene.Ready.Where(member => !member.IsHealthy || !member.HasData)];
-        ClusterAction[] actions = [.. sick.Select(member => Repair(scene, member))];
+        MemberContext[] unhealthy = [.. context.Ready.Where(member => !member.IsHealthy || !member.HasData)];
+        ClusterAction[] actions = [.. unhealthy.Select(member => Repair(context, member))];
 
         // Prefer acting on any member to waiting for another.
         return actions.FirstOrDefault(action => action is { IsPassive: false })
@@ -18,7 +18,7 @@ public static class RepairRules
             ?? actions.FirstOrDefault();
     }
 
-    private static ClusterAction Repair(PlanContext scene, MemberContext member)
+    private static ClusterAction Repair(PlanContext context, MemberContext member)
     {
         if (member.Entry is null)
             return Replace(member, BadData, "It was removed from the member list, but not by the operator.");
@@ -27,37 +27,37 @@ public static class RepairRules
         if (!member.HasData)
         {
             bool isSwapped = member.HasVolume; // nothing is known about the contents of the other volume
-            return ReplaceIfAllowed(scene, member, isSwapped ? Unhealthy : BadData, DescribeDataLoss(member));
+            return ReplaceIfAllowed(context, member, isSwapped ? Unhealthy : BadData, DescribeDataLoss(member));
         }
 
         if (member.Pod is { NodeDownSince: not null })
-            return OnDeadNode(scene, member);
+            return OnDeadNode(context, member);
         if (member.Pod is null or { IsTerminating: true })
-            return scene.Wait($"pod {member.Name} to terminate and be recreated");
-        if (CrashesAlone(scene, member))
+            return context.Wait($"pod {member.Name} to terminate and be recreated");
+        if (CrashesAlone(context, member))
         {
             return ReplaceIfAllowed(
-                scene,
+                context,
                 member,
                 member.Pod.ReportsBadData ? BadData : Unhealthy,
                 $"It keeps crashing while other members run with the same settings{member.ProblemSuffix}.");
         }
 
-        bool mayGrow = member.Pod.HasExternalFault && scene.Observed.ResizeRefusal is null;
-        if (mayGrow && VolumeRules.GrowFirst(scene, member) is { } growing)
+        bool mayGrow = member.Pod.HasExternalFault && context.Observed.ResizeRefusal is null;
+        if (mayGrow && VolumeRules.GrowFirst(context, member) is { } growing)
             return growing;
-        if (IsCanary(scene, member))
-            return Canary(scene, member);
+        if (IsCanary(context, member))
+            return Canary(context, member);
 
-        return Restart(scene, member);
+        return Restart(context, member);
     }
 
     /// <summary>A healthy member stays until its replacement votes. Any other is removed first, so the cluster must
     /// keep quorum without it.</summary>
     private static ClusterAction ReplaceIfAllowed(
-        PlanContext scene, MemberContext member, ReplacementCause cause, string why)
+        PlanContext context, MemberContext member, ReplacementCause cause, string why)
     {
-        return member.IsHealthy || scene.Quorum.AllowsRemovalOf(isHealthy: false)
+        return member.IsHealthy || context.Quorum.AllowsRemovalOf(isHealthy: false)
             ? Replace(member, cause, why)
             : new ClusterAction.Blocked(
                 Obstacle.QuorumAtRisk,
@@ -77,46 +77,46 @@ public static class RepairRules
 
     /// <summary>A crash loop is blamed on the member only if the same template works on another member. Running out of
     /// memory never is.</summary>
-    private static bool CrashesAlone(PlanContext scene, MemberContext member) =>
+    private static bool CrashesAlone(PlanContext context, MemberContext member) =>
         member.Pod is { Trouble: PodProblem.Crashing, HasExternalFault: false } pod &&
-        !member.IsOutdated && member.IsIdle && pod.Crashes >= scene.Desired.Times.CrashesMax &&
-        scene.Ready.Any(other => other is { IsHealthy: true, IsOutdated: false } && other != member);
+        !member.IsOutdated && member.IsIdle && pod.Crashes >= context.Desired.Times.CrashesMax &&
+        context.Ready.Any(other => other is { IsHealthy: true, IsOutdated: false } && other != member);
 
     /// <summary>Whether the member was healthy until an unfinished rolling update gave it the new template, which makes
     /// the template the suspect. A member that was already unhealthy is not a canary, because that would block its
     /// repair.</summary>
-    private static bool IsCanary(PlanContext scene, MemberContext member) =>
-        !member.IsOutdated && member.Record.RolledTo == scene.Desired.Template &&
-        scene.Ready.Any(other => other.IsOutdated);
+    private static bool IsCanary(PlanContext context, MemberContext member) =>
+        !member.IsOutdated && member.Record.RolledTo == context.Desired.Template &&
+        context.Ready.Any(other => other.IsOutdated);
 
-    private static ClusterAction Canary(PlanContext scene, MemberContext member)
+    private static ClusterAction Canary(PlanContext context, MemberContext member)
     {
-        bool isStalled = scene.Now - member.Pod!.CreatedAt >= scene.Desired.Times.RollDeadline;
+        bool isStalled = context.Now - member.Pod!.CreatedAt >= context.Desired.Times.RollDeadline;
         return isStalled
             ? new ClusterAction.Blocked(
                 Obstacle.RolloutStalled,
                 $"{member.Name} is unhealthy with the new settings{member.ProblemSuffix}. " +
                 "The rolling update has stopped. Fix or revert the change to the spec.")
-            : scene.Wait($"{member.Name} to become healthy with the new settings{member.ProblemSuffix}");
+            : context.Wait($"{member.Name} to become healthy with the new settings{member.ProblemSuffix}");
     }
 
-    private static ClusterAction Restart(PlanContext scene, MemberContext member)
+    private static ClusterAction Restart(PlanContext context, MemberContext member)
     {
         // The kubelet retries by itself, and a new member's pod would meet the same fault.
         if (member.Pod is { AwaitsStart: true, Trouble: PodProblem.None or PodProblem.NotStarting })
-            return scene.Wait($"pod {member.Name} to start{member.ProblemSuffix}");
+            return context.Wait($"pod {member.Name} to start{member.ProblemSuffix}");
 
-        ClusterAction.Wait wait = scene.Wait($"{member.Name} to recover{member.ProblemSuffix}");
-        PlanTimeouts times = scene.Desired.Times;
+        ClusterAction.Wait wait = context.Wait($"{member.Name} to recover{member.ProblemSuffix}");
+        PlanTimeouts times = context.Desired.Times;
         bool isHopeless = member.Pod!.Trouble is PodProblem.Unschedulable or PodProblem.ImageMissing ||
             member.Pod.HasExternalFault;
         bool isSlow = member.Answer is { ServesReads: true };
-        if (isHopeless || isSlow || member.SilentFor(scene.Now) < times.SilentBeforeRestart)
+        if (isHopeless || isSlow || member.SilentFor(context.Now) < times.SilentBeforeRestart)
             return wait;
 
         int restarts = member.Record.Restarts;
         TimeSpan pause = times.BetweenRestarts * Math.Pow(2, Math.Max(0, restarts - 1));
-        bool isEarly = member.Record.RestartedAt is { } last && scene.Now - last < pause;
+        bool isEarly = member.Record.RestartedAt is { } last && context.Now - last < pause;
         if (isEarly)
             return wait;
         if (restarts < times.RestartsMax)
@@ -129,24 +129,24 @@ public static class RepairRules
         // The kubelet reports the pod ready, so the operator's network path is at fault, not the member's data.
         if (member.Pod.ReadySince is not null)
         {
-            return scene.Wait(
+            return context.Wait(
                 $"{member.Name} to respond to the operator. " +
                 "Its pod is ready, so check the network and any NetworkPolicy between them");
         }
 
-        return ReplaceIfAllowed(scene, member, Unhealthy, $"It is still unhealthy after {restarts} restarts.");
+        return ReplaceIfAllowed(context, member, Unhealthy, $"It is still unhealthy after {restarts} restarts.");
     }
 
     /// <summary>The pod may never end, and its process may still run. Removal from the member list fences it.</summary>
-    private static ClusterAction OnDeadNode(PlanContext scene, MemberContext member)
+    private static ClusterAction OnDeadNode(PlanContext context, MemberContext member)
     {
-        TimeSpan timeout = scene.Desired.Times.NodeTimeout;
+        TimeSpan timeout = context.Desired.Times.NodeTimeout;
         long seconds = (long)timeout.TotalSeconds;
         bool isDead = member is { HasNodeTimedOut: true, Answer: not { ServesReads: true } } &&
-            scene.Now - member.Record.SilentSince >= timeout;
+            context.Now - member.Record.SilentSince >= timeout;
         return isDead
-            ? ReplaceIfAllowed(scene, member, Unhealthy, $"Its node has been down for at least {seconds} seconds.")
-            : scene.Wait(
+            ? ReplaceIfAllowed(context, member, Unhealthy, $"Its node has been down for at least {seconds} seconds.")
+            : context.Wait(
                 $"the node of {member.Name} to come back. " +
                 $"The member is replaced after {seconds} seconds (spec.repair.nodeTimeoutSeconds)");
     }

@@ -7,18 +7,18 @@ internal static class ResumeRules
 {
     internal const string Field = "spec.storage.resumeFrom";
 
-    public static ClusterAction? Resume(PlanContext scene)
+    public static ClusterAction? Resume(PlanContext context)
     {
-        if (scene.HasFormed || scene.Members.Count > 0 || scene.Observed.Record.Recovery is not null)
+        if (context.HasFormed || context.Members.Count > 0 || context.Observed.Record.Recovery is not null)
             return null;
 
-        if (scene.Observed.Volumes.Any(volume => volume.IsChosenCopy))
+        if (context.Observed.Volumes.Any(volume => volume.IsChosenCopy))
             return null;
 
         ObservedVolume[] marked =
         [
-            .. scene.Observed.Volumes.Where(volume => volume is { MarkedFor: not 0, IsTerminating: false } &&
-                scene.Desired.SerialOf(volume.Member) >= 0),
+            .. context.Observed.Volumes.Where(volume => volume is { MarkedFor: not 0, IsTerminating: false } &&
+                context.Desired.SerialOf(volume.Member) >= 0),
         ];
         ObservedVolume[] old = [.. marked.Where(volume => volume.IsLeftOver)];
         ObservedVolume[] usable = [.. old.Where(volume => volume is { IsStale: false, IsLost: false })];
@@ -26,45 +26,48 @@ internal static class ResumeRules
         // The first claim that changes owner records the choice, so a restarted operator completes the same one.
         if (marked.FirstOrDefault(volume => volume is { IsOurs: true, IsRetained: false }) is { } taken)
             return TakeNext(usable.Where(volume => volume.Origin != VolumeOrigin.Copy), taken.MarkedFor);
-        if (scene.Desired.ResumeFrom is not 0 and var chosen)
+        if (context.Desired.ResumeFrom is not 0 and var chosen)
         {
-            return Use(scene, usable, chosen)
+            return Use(context, usable, chosen)
                 ?? Ask($"{Field} names the cluster {chosen:x}, which has no usable volume.", usable);
         }
 
-        if (scene.Desired.TakesCopies && usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
-            return CopyRules.Choose(scene, usable);
-        if (scene.Desired.TakesCopies && usable.Length == 0)
-            return Ask($"{Field} is Copy, but no usable claim has a name such as data-{scene.Desired.Name}-0.", usable);
+        if (context.Desired.TakesCopies && usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
+            return CopyRules.Choose(context, usable);
+        if (context.Desired.TakesCopies && usable.Length == 0)
+        {
+            return Ask(
+                $"{Field} is Copy, but no usable claim has a name such as data-{context.Desired.Name}-0.", usable);
+        }
 
-        if (old.Length == 0 || scene.Desired.IgnoresOldVolumes)
+        if (old.Length == 0 || context.Desired.IgnoresOldVolumes)
             return null;
 
         // The cluster that was running when the backup was taken is meant, not those that it had set aside.
         if (Array.Find(usable, volume => volume.IsRestoredWithSpec) is { } running)
             usable = [.. usable.Where(volume => volume.MarkedFor == running.MarkedFor)];
-        return DoubtOf(scene, usable) is { } doubt ? Ask(doubt, usable) : Use(scene, usable, usable[0].MarkedFor);
+        return DoubtOf(context, usable) is { } doubt ? Ask(doubt, usable) : Use(context, usable, usable[0].MarkedFor);
     }
 
     /// <summary>Handles a joining member whose claim was left by a deleted KvCluster.</summary>
-    public static ClusterAction? ResolveCollision(PlanContext scene, MemberContext member)
+    public static ClusterAction? ResolveCollision(PlanContext context, MemberContext member)
     {
         if (member is not { Record.Phase: MemberPhase.Joining, Volume: { IsLeftOver: true } volume, Pod: null })
             return null;
-        if (member.Entry is null && (!scene.HasFormed || scene.Observed.Members is not null))
+        if (member.Entry is null && (!context.HasFormed || context.Observed.Members is not null))
             return new ClusterAction.Forget(member.Name, "A volume of an earlier cluster has its number.");
-        return member.Entry is null || volume.IsStale || volume.HoldsOtherThan(scene.Observed.Record.ClusterId)
+        return member.Entry is null || volume.IsStale || volume.HoldsOtherThan(context.Observed.Record.ClusterId)
             ? null
             : new ClusterAction.ResumeVolume(member.Name, volume.Uid, "Its member is still in the member list.");
     }
 
-    private static string? DoubtOf(PlanContext scene, ObservedVolume[] usable)
+    private static string? DoubtOf(PlanContext context, ObservedVolume[] usable)
     {
         if (usable.Length == 0)
             return "A deleted cluster of this name left only lost volumes or volumes of removed members.";
         if (usable.Any(volume => volume.MarkedFor != usable[0].MarkedFor))
             return "Several deleted clusters of this name left volumes.";
-        if (scene.Desired.HasBootstrap && !usable.Any(volume => volume.IsRestoredWithSpec))
+        if (context.Desired.HasBootstrap && !usable.Any(volume => volume.IsRestoredWithSpec))
             return "A deleted cluster of this name left volumes, but spec.bootstrap names another source of data.";
 
         if (usable.Any(volume => volume.Origin == VolumeOrigin.Copy))
@@ -73,19 +76,19 @@ internal static class ResumeRules
         HashSet<string> voters = [.. usable.SelectMany(volume => volume.Voters)];
         Quorum quorum = voters.Count > 0
             ? new Quorum(voters.Count, usable.Count(volume => voters.Contains(volume.Member)))
-            : new Quorum(scene.Desired.Replicas, usable.Length);
+            : new Quorum(context.Desired.Replicas, usable.Length);
         return quorum.Holds
             ? null
             : $"A deleted cluster of this name left volumes for only {quorum.Healthy} of {quorum.Voters} members. " +
                 "If it has no quorum after it resumes, recover it with the kvoperator.io/recover annotation.";
     }
 
-    private static ClusterAction? Use(PlanContext scene, ObservedVolume[] usable, ulong clusterId)
+    private static ClusterAction? Use(PlanContext context, ObservedVolume[] usable, ulong clusterId)
     {
         ObservedVolume[] volumes = [.. usable.Where(volume => volume.MarkedFor == clusterId)];
         return volumes.All(volume => volume.Origin == VolumeOrigin.Here)
             ? TakeNext(volumes, clusterId)
-            : CopyRules.Choose(scene, volumes);
+            : CopyRules.Choose(context, volumes);
     }
 
     private static ClusterAction.ResumeVolume? TakeNext(IEnumerable<ObservedVolume> usable, ulong clusterId) =>

@@ -5,31 +5,31 @@ namespace Kv.Operator.Planning.Rules;
 public static class UpgradeRules
 {
     /// <summary>Reports once that the snapshot is skipped because no destination is configured.</summary>
-    public static ClusterAction? SkipSnapshot(PlanContext scene) =>
-        scene.Desired.Upgrade is { TakesSnapshot: true, HasDestination: false } upgrade && RecordOf(scene) is null
+    public static ClusterAction? SkipSnapshot(PlanContext context) =>
+        context.Desired.Upgrade is { TakesSnapshot: true, HasDestination: false } upgrade && RecordOf(context) is null
             ? new ClusterAction.SkipSnapshot(
                 upgrade.From,
                 $"Upgrading to {upgrade.To} without a snapshot, because neither spec.upgrade.destination nor " +
                 "spec.snapshots is set.")
             : null;
 
-    public static ClusterAction? TakeSnapshot(PlanContext scene)
+    public static ClusterAction? TakeSnapshot(PlanContext context)
     {
-        if (scene.Desired.Upgrade is not { TakesSnapshot: true, HasDestination: true } upgrade)
+        if (context.Desired.Upgrade is not { TakesSnapshot: true, HasDestination: true } upgrade)
             return null;
-        if (RecordOf(scene) is not { } asked)
-            return Ask(scene, upgrade, attempt: 1);
+        if (RecordOf(context) is not { } asked)
+            return Ask(context, upgrade, attempt: 1);
         if (asked.Step != UpgradeSnapshotStep.Taking)
             return null;
 
-        return scene.Observed.UpgradeSnapshot switch
+        return context.Observed.UpgradeSnapshot switch
         {
             { HasOutdatedDestination: true, EndedAt: null } misplaced => new ClusterAction.DropSnapshot(
                 asked.Name,
                 misplaced.Uid,
                 misplaced.Version,
                 $"Recreating the snapshot {asked.Name} because its destination changed."),
-            { HasOutdatedDestination: true } => scene.Wait(
+            { HasOutdatedDestination: true } => context.Wait(
                 $"the snapshot {asked.Name} to be deleted and recreated with the new destination"),
             null => new ClusterAction.TakeSnapshot(
                 asked.Name,
@@ -37,34 +37,36 @@ public static class UpgradeRules
                 asked.At,
                 upgrade.From,
                 $"The upgrade to {upgrade.To} starts once the snapshot is verified."),
-            { IsOurs: false } => Ask(scene, upgrade, asked.Attempt + 1),
+            { IsOurs: false } => Ask(context, upgrade, asked.Attempt + 1),
             { IsGood: true } => new ClusterAction.AcceptSnapshot(
                 asked.Name, $"The snapshot {asked.Name} is verified. The upgrade can start."),
-            { EndedAt: { } ended } when scene.Now - ended >= scene.Desired.Times.BetweenUpgradeSnapshots =>
-                Ask(scene, upgrade, asked.Attempt + 1),
+            { EndedAt: { } ended } when context.Now - ended >= context.Desired.Times.BetweenUpgradeSnapshots =>
+                Ask(context, upgrade, asked.Attempt + 1),
             { EndedAt: not null } failed => Report(asked, upgrade, failed),
             { Trouble.Length: > 0 } waiting => Report(asked, upgrade, waiting),
-            _ => scene.Wait($"the snapshot {asked.Name} to complete before the upgrade to {upgrade.To}"),
+            _ => context.Wait($"the snapshot {asked.Name} to complete before the upgrade to {upgrade.To}"),
         };
     }
 
     /// <summary>Whether all members are updated and healthy, so that the snapshot record can be discarded.</summary>
-    internal static bool IsOver(PlanContext scene) =>
-        scene.Desired is { Upgrade: null, Problem: null } && scene.Observed.Members is not null &&
-        scene.Ready.All(member => member is { IsUpdated: true, IsHealthy: true });
+    internal static bool IsOver(PlanContext context) =>
+        context.Desired is { Upgrade: null, Problem: null } && context.Observed.Members is not null &&
+        context.Ready.All(member => member is { IsUpdated: true, IsHealthy: true });
 
     /// <summary>The snapshot record for this upgrade. It is matched by source image, so it stays valid if the target
     /// version changes halfway.</summary>
-    private static UpgradeSnapshot? RecordOf(PlanContext scene) =>
-        scene.Observed.Record.UpgradeSnapshot is { } known && known.From == scene.Desired.Upgrade!.From ? known : null;
+    private static UpgradeSnapshot? RecordOf(PlanContext context) =>
+        context.Observed.Record.UpgradeSnapshot is { } known && known.From == context.Desired.Upgrade!.From
+            ? known
+            : null;
 
-    private static ClusterAction.TakeSnapshot Ask(PlanContext scene, DesiredUpgrade upgrade, int attempt)
+    private static ClusterAction.TakeSnapshot Ask(PlanContext context, DesiredUpgrade upgrade, int attempt)
     {
-        string name = $"{scene.Desired.Name}-before-{upgrade.To}";
+        string name = $"{context.Desired.Name}-before-{upgrade.To}";
         return new ClusterAction.TakeSnapshot(
             attempt == 1 ? name : $"{name}-{attempt}",
             attempt,
-            scene.Now,
+            context.Now,
             upgrade.From,
             $"The upgrade to {upgrade.To} starts once the snapshot is verified.");
     }

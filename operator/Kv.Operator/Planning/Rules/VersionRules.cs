@@ -5,46 +5,46 @@ namespace Kv.Operator.Planning.Rules;
 public static class VersionRules
 {
     /// <summary>Reports an unsupported version change.</summary>
-    public static ClusterAction? Refuse(PlanContext scene) => scene.Desired.VersionRefusal is { } refusal
+    public static ClusterAction? Refuse(PlanContext context) => context.Desired.VersionRefusal is { } refusal
         ? new ClusterAction.Blocked(Obstacle.UnsupportedVersion, refusal + " The members keep their current version.")
         : null;
 
     /// <summary>Detects an image whose tag differs from the version it runs, which would invalidate later upgrade
     /// checks.</summary>
-    public static ClusterAction? CompareToDesired(PlanContext scene)
+    public static ClusterAction? CompareToDesired(PlanContext context)
     {
-        if (scene.Desired.Version is not { } wanted)
+        if (context.Desired.Version is not { } desired)
             return null;
 
-        bool isRelease = Releases.IsRelease(wanted);
+        bool isRelease = Releases.IsRelease(desired);
         string? Reported(MemberContext member) => isRelease ? member.Answer?.Release : member.Answer?.Version;
-        MemberContext? other = scene.Ready.FirstOrDefault(member =>
+        MemberContext? other = context.Ready.FirstOrDefault(member =>
             member is { IsHealthy: true, IsOutdated: false } && Reported(member) is { Length: > 0 } reported &&
-            VersionSteps.Parse(reported) != wanted);
+            VersionSteps.Parse(reported) != desired);
         string kind = isRelease ? "release" : "version";
         return other is null
             ? null
             : new ClusterAction.Blocked(
                 Obstacle.UnexpectedVersion,
-                $"The image of {other.Name} is tagged {wanted}, but the member reports {kind} " +
+                $"The image of {other.Name} is tagged {desired}, but the member reports {kind} " +
                 $"{Reported(other)}. Use an image whose tag matches its {kind}.");
     }
 
     /// <summary>An upgrade is complete when all members report the same storage version.</summary>
-    public static ClusterAction? AwaitData(PlanContext scene)
+    public static ClusterAction? AwaitData(PlanContext context)
     {
-        int versions = scene.Ready.Where(member => member.IsHealthy)
+        int versions = context.Ready.Where(member => member.IsHealthy)
             .Select(member => member.Answer!.DataVersion).Distinct(StringComparer.Ordinal).Count();
-        return versions > 1 ? scene.Wait("all members to agree on the storage version") : null;
+        return versions > 1 ? context.Wait("all members to agree on the storage version") : null;
     }
 
     /// <summary>All members must eventually report the same cluster version, and it must not be newer than any member.
     /// It may be older: kv-node keeps it low enough for etcd 3.5 to join.</summary>
-    public static ClusterAction? CompareCluster(PlanContext scene)
+    public static ClusterAction? CompareCluster(PlanContext context)
     {
         (MemberContext Member, Version Cluster)[] said =
         [
-            .. scene.Ready.Where(member => member.IsHealthy)
+            .. context.Ready.Where(member => member.IsHealthy)
                 .Select(member => (member, VersionSteps.Parse(member.Answer!.ClusterVersion)!))
                 .Where(each => each.Item2 is not null),
         ];
@@ -61,13 +61,13 @@ public static class VersionRules
 
         if (said.Select(each => each.Cluster).Distinct().Count() <= 1)
             return null;
-        bool isLate = scene.Ready.All(member => member.Pod is { ReadySince: { } since } &&
-            scene.Now - since >= scene.Desired.Times.RollDeadline);
+        bool isLate = context.Ready.All(member => member.Pod is { ReadySince: { } since } &&
+            context.Now - since >= context.Desired.Times.RollDeadline);
         string answers = string.Join(", ", said.Select(each => $"{each.Member.Name} reports {each.Cluster}"));
         return isLate
             ? new ClusterAction.Blocked(
                 Obstacle.UnexpectedVersion,
                 $"The members disagree on the cluster version: {answers}. Check their logs.")
-            : scene.Wait($"all members to agree on the cluster version ({answers})");
+            : context.Wait($"all members to agree on the cluster version ({answers})");
     }
 }

@@ -22,12 +22,12 @@ internal sealed record AccessRequest(
     }
 
     /// <summary>The message for a Forbidden error.</summary>
-    public string ToText(Identity who)
+    public string ToText(Identity identity)
     {
         if (Resource.Length == 0)
-            return $"User \"{who.Name}\" cannot {Verb} path \"{Path}\"";
+            return $"User \"{identity.Name}\" cannot {Verb} path \"{Path}\"";
         string where = Namespace.Length == 0 ? "at the cluster scope" : $"in the namespace \"{Namespace}\"";
-        return $"User \"{who.Name}\" cannot {Verb} resource \"{Resource}\" in API group \"{Group}\" {where}";
+        return $"User \"{identity.Name}\" cannot {Verb} resource \"{Resource}\" in API group \"{Group}\" {where}";
     }
 
     private static bool Has(JsonObject rule, string field, string wanted) =>

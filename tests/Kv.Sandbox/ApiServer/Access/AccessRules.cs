@@ -28,18 +28,19 @@ internal sealed class AccessRules(ObjectStore store)
         _objects = null;
     }
 
-    public async Task<bool> IsAllowedAsync(Identity who, AccessRequest question, CancellationToken cancelled)
+    public async Task<bool> IsAllowedAsync(
+        Identity identity, AccessRequest question, CancellationToken cancellationToken)
     {
-        bool isAllowed = await AnswerAsync(who, question, cancelled);
-        OnDecision(who, question, isAllowed);
+        bool isAllowed = await AnswerAsync(identity, question, cancellationToken);
+        OnDecision(identity, question, isAllowed);
         return isAllowed;
     }
 
-    private async Task<bool> AnswerAsync(Identity who, AccessRequest question, CancellationToken cancelled)
+    private async Task<bool> AnswerAsync(Identity identity, AccessRequest question, CancellationToken cancellationToken)
     {
-        if (who.IsMaster)
+        if (identity.IsMaster)
             return true;
-        bool isKnown = who.Groups.Contains(Identity.Authenticated);
+        bool isKnown = identity.Groups.Contains(Identity.Authenticated);
         if (question.Resource.Length == 0)
         {
             return question.Path is "/healthz" or "/livez" or "/readyz" or "/version"
@@ -53,17 +54,17 @@ internal sealed class AccessRules(ObjectStore store)
             return true;
         }
 
-        IReadOnlyList<JsonObject> rules = await GetRulesAsync(who, question.Namespace, cancelled);
+        IReadOnlyList<JsonObject> rules = await GetRulesAsync(identity, question.Namespace, cancellationToken);
         return rules.Any(question.IsAllowedBy);
     }
 
     /// <summary>The rules bound to a user in a namespace.</summary>
     public async Task<IReadOnlyList<JsonObject>> GetRulesAsync(
-        Identity who, string space, CancellationToken cancelled)
+        Identity identity, string space, CancellationToken cancellationToken)
     {
-        IReadOnlyList<JsonObject> objects = _objects ?? await LoadAsync(cancelled);
+        IReadOnlyList<JsonObject> objects = _objects ?? await LoadAsync(cancellationToken);
         List<JsonObject> rules = [];
-        foreach (JsonObject binding in objects.Where(each => IsBindingFor(each, who, space)))
+        foreach (JsonObject binding in objects.Where(each => IsBindingFor(each, identity, space)))
         {
             string? kind = binding.Text("roleRef", "kind");
             JsonObject? role = objects.FirstOrDefault(each =>
@@ -76,25 +77,25 @@ internal sealed class AccessRules(ObjectStore store)
         return rules;
     }
 
-    private static bool IsBindingFor(JsonObject binding, Identity who, string space)
+    private static bool IsBindingFor(JsonObject binding, Identity identity, string space)
     {
         bool isHere = binding.Text("kind") == "ClusterRoleBinding"
             || (binding.Text("kind") == "RoleBinding" && binding.Text("metadata", "namespace") == space);
         return isHere && binding.Items("subjects").Any(subject => subject.Text("kind") switch
         {
-            "User" => subject.Text("name") == who.Name,
-            "Group" => who.Groups.Contains(subject.Text("name") ?? ""),
-            "ServiceAccount" => who.Name == Identity.OfServiceAccount(
+            "User" => subject.Text("name") == identity.Name,
+            "Group" => identity.Groups.Contains(subject.Text("name") ?? ""),
+            "ServiceAccount" => identity.Name == Identity.OfServiceAccount(
                 subject.Text("namespace") ?? binding.Text("metadata", "namespace") ?? "",
                 subject.Text("name") ?? "").Name,
             _ => false,
         });
     }
 
-    private async Task<IReadOnlyList<JsonObject>> LoadAsync(CancellationToken cancelled)
+    private async Task<IReadOnlyList<JsonObject>> LoadAsync(CancellationToken cancellationToken)
     {
         int changes = Volatile.Read(ref _changes);
-        StoredList all = await store.ListAsync(Prefix, after: null, limit: 0, revision: 0, cancelled);
+        StoredList all = await store.ListAsync(Prefix, after: null, limit: 0, revision: 0, cancellationToken);
         IReadOnlyList<JsonObject> objects = [.. all.Objects.Select(each => each.Value)];
         if (changes == Volatile.Read(ref _changes))
             _objects = objects;

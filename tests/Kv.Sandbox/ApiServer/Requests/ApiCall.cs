@@ -10,13 +10,13 @@ using Microsoft.AspNetCore.Http;
 namespace Kv.Sandbox.ApiServer.Requests;
 
 /// <summary>A request for objects of one kind.</summary>
-internal sealed class ApiCall(HttpContext http, Identity who, ResourceType type, ApiPath path)
+internal sealed class ApiCall(HttpContext http, Identity identity, ResourceType type, ApiPath path)
 {
     private const int BodyBytesMax = 3 * 1024 * 1024;
 
     public HttpContext Http => http;
 
-    public Identity Who => who;
+    public Identity Who => identity;
 
     public ResourceType Type => type;
 
@@ -28,7 +28,7 @@ internal sealed class ApiCall(HttpContext http, Identity who, ResourceType type,
 
     public string Subresource => path.Subresource;
 
-    public CancellationToken Cancelled => http.RequestAborted;
+    public CancellationToken CancellationToken => http.RequestAborted;
 
     /// <summary>The request's RBAC verb.</summary>
     public string Verb { get; } = VerbOf(http, path);
@@ -61,7 +61,7 @@ internal sealed class ApiCall(HttpContext http, Identity who, ResourceType type,
         using var buffer = new MemoryStream();
         byte[] part = new byte[16 * 1024];
         int count;
-        while ((count = await http.Request.Body.ReadAsync(part, Cancelled)) > 0)
+        while ((count = await http.Request.Body.ReadAsync(part, CancellationToken)) > 0)
         {
             buffer.Write(part, 0, count);
             if (buffer.Length > BodyBytesMax)

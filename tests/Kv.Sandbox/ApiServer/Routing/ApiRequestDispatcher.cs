@@ -19,11 +19,11 @@ internal sealed class ApiRequestDispatcher(ServerParts parts, ResourceHandler re
     {
         try
         {
-            Identity who = Authenticate(http);
+            Identity identity = Authenticate(http);
             if (ApiPath.TryParse(http.Request.Path.Value ?? "", out ApiPath? path))
-                await resources.AnswerAsync(http, who, path);
+                await resources.AnswerAsync(http, identity, path);
             else
-                await AnswerPlainAsync(http, who);
+                await AnswerPlainAsync(http, identity);
         }
         catch (RefusedException fault) when (!http.Response.HasStarted)
         {
@@ -55,13 +55,13 @@ internal sealed class ApiRequestDispatcher(ServerParts parts, ResourceHandler re
         return parts.Tokens.Find(header[Scheme.Length..].Trim()) ?? throw RefusedException.Unauthorized();
     }
 
-    private async Task AnswerPlainAsync(HttpContext http, Identity who)
+    private async Task AnswerPlainAsync(HttpContext http, Identity identity)
     {
         string path = (http.Request.Path.Value ?? "").TrimEnd('/');
         var question = new AccessRequest(
             http.Request.Method.ToLowerInvariant(), "", "", "", "", path.Length == 0 ? "/" : path);
-        if (!await parts.Access.IsAllowedAsync(who, question, http.RequestAborted))
-            throw RefusedException.Forbidden($"forbidden: {question.ToText(who)}");
+        if (!await parts.Access.IsAllowedAsync(identity, question, http.RequestAborted))
+            throw RefusedException.Forbidden($"forbidden: {question.ToText(identity)}");
         if (http.Request.Method is not ("GET" or "HEAD"))
             throw RefusedException.MethodNotAllowed();
         string[] steps = path.Split('/', StringSplitOptions.RemoveEmptyEntries);

@@ -31,12 +31,12 @@ internal sealed class ResourceHandler : IDisposable
         _reviews = new AccessReviews(parts);
     }
 
-    public async Task AnswerAsync(HttpContext http, Identity who, ApiPath path)
+    public async Task AnswerAsync(HttpContext http, Identity identity, ApiPath path)
     {
         ResourceType? type = _parts.Types.Find(path.Group, path.Version, path.Resource);
         if (type is null || (path.Namespace.Length > 0 && !type.IsNamespaced))
             throw RefusedException.NoSuchPath();
-        var call = new ApiCall(http, who, type, path);
+        var call = new ApiCall(http, identity, type, path);
         await RequireAccessAsync(call, path, call.Verb);
         if (BuiltInTypes.Reviews.Contains(type))
             await AnswerReviewAsync(call);
@@ -69,7 +69,8 @@ internal sealed class ResourceHandler : IDisposable
             case "update" when call.Name.Length > 0:
                 JsonObject wanted = await call.ReadObjectAsync();
                 JsonObject updated = await _writer.UpdateAsync(
-                    call.Type, call.Namespace, call.Name, _ => wanted.Copy(), WriteOptions.Of(call), call.Cancelled);
+                    call.Type, call.Namespace, call.Name, _ => wanted.Copy(), WriteOptions.Of(call),
+                    call.CancellationToken);
                 await SendObjectAsync(call, updated, 200);
                 break;
             case "patch" when call.Name.Length > 0:
@@ -96,7 +97,7 @@ internal sealed class ResourceHandler : IDisposable
         bool isNamespaceItself = path is { Group: "", Resource: "namespaces" } && path.Name.Length > 0;
         var question = new AccessRequest(
             verb, path.Group, resource, isNamespaceItself ? path.Name : path.Namespace, name);
-        if (await _parts.Access.IsAllowedAsync(call.Who, question, call.Cancelled))
+        if (await _parts.Access.IsAllowedAsync(call.Who, question, call.CancellationToken))
             return;
         string subject = path.Name.Length == 0
             ? $"{call.Type.QualifiedPlural} is forbidden"
@@ -120,7 +121,7 @@ internal sealed class ResourceHandler : IDisposable
         if (call.Type.IsNamespaced && space.Length == 0)
             throw RefusedException.MethodNotAllowed();
         JsonObject created = await _writer.CreateAsync(
-            call.Type, space, value, WriteOptions.Of(call), call.Cancelled);
+            call.Type, space, value, WriteOptions.Of(call), call.CancellationToken);
         await SendObjectAsync(call, created, 201);
     }
 
@@ -128,7 +129,7 @@ internal sealed class ResourceHandler : IDisposable
     {
         JsonObject options = await ReadDeleteOptionsAsync(call);
         JsonObject answer = await _remover.DeleteAsync(
-            call.Type, call.Namespace, call.Name, options, IsDryRun(call, options), call.Cancelled);
+            call.Type, call.Namespace, call.Name, options, IsDryRun(call, options), call.CancellationToken);
         await Answer.SendAsync(call.Http, answer, 200);
     }
 
@@ -142,7 +143,7 @@ internal sealed class ResourceHandler : IDisposable
             {
                 await _remover.DeleteAsync(
                     call.Type, item.Text("metadata", "namespace") ?? "", item.Text("metadata", "name") ?? "",
-                    options, IsDryRun(call, options), call.Cancelled);
+                    options, IsDryRun(call, options), call.CancellationToken);
             }
             catch (RefusedException fault) when (fault.Code == 404)
             {

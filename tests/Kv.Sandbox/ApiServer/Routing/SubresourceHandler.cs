@@ -51,9 +51,9 @@ internal sealed class SubresourceHandler(ServerParts parts, ObjectWriter writer,
     {
         if (call.Verb == "get")
         {
-            StoredObject found = await parts.Store.GetAsync(call.Key, call.Cancelled)
+            StoredObject stored = await parts.Store.GetAsync(call.Key, call.CancellationToken)
                 ?? throw RefusedException.NotFound(call.Type, call.Name);
-            await Answer.SendAsync(call.Http, ScaleConverter.Of(call.Type, found.Value), 200);
+            await Answer.SendAsync(call.Http, ScaleConverter.Of(call.Type, stored.Value), 200);
             return;
         }
 
@@ -63,7 +63,7 @@ internal sealed class SubresourceHandler(ServerParts parts, ObjectWriter writer,
             : ObjectPatcher.ToChange(call.Type, call.MediaType, body);
         JsonObject changed = await writer.UpdateAsync(
             call.Type, call.Namespace, call.Name, value => ScaleConverter.Change(call.Type, value, change),
-            WriteOptions.Of(call), call.Cancelled);
+            WriteOptions.Of(call), call.CancellationToken);
         await Answer.SendAsync(call.Http, ScaleConverter.Of(call.Type, changed), 200);
     }
 
@@ -72,7 +72,7 @@ internal sealed class SubresourceHandler(ServerParts parts, ObjectWriter writer,
         JsonObject binding = await call.ReadObjectAsync();
         string node = binding.Text("target", "name") ?? "";
         string key = call.Key;
-        StoredObject pod = await parts.Store.GetAsync(key, call.Cancelled)
+        StoredObject pod = await parts.Store.GetAsync(key, call.CancellationToken)
             ?? throw RefusedException.NotFound(call.Type, call.Name);
         if (pod.Value.Text("spec", "nodeName") is { Length: > 0 } before)
         {
@@ -89,14 +89,14 @@ internal sealed class SubresourceHandler(ServerParts parts, ObjectWriter writer,
             ["lastProbeTime"] = null,
             ["lastTransitionTime"] = Patches.ManagedFields.Writer.Now,
         });
-        if (await parts.Store.TryPutAsync(key, bound, pod.Revision, call.Cancelled) is null)
+        if (await parts.Store.TryPutAsync(key, bound, pod.Revision, call.CancellationToken) is null)
             throw RefusedException.Changed(call.Type, call.Name);
         await Answer.SendAsync(call.Http, Success(), 201);
     }
 
     private async Task IssueTokenAsync(ApiCall call)
     {
-        StoredObject account = await parts.Store.GetAsync(call.Key, call.Cancelled)
+        StoredObject account = await parts.Store.GetAsync(call.Key, call.CancellationToken)
             ?? throw RefusedException.NotFound(call.Type, call.Name);
         JsonObject request = await call.ReadObjectAsync();
         long seconds = Math.Max(
@@ -117,11 +117,11 @@ internal sealed class SubresourceHandler(ServerParts parts, ObjectWriter writer,
     private async Task FinalizeAsync(ApiCall call)
     {
         JsonObject wanted = await call.ReadObjectAsync();
-        StoredObject current = await parts.Store.GetAsync(call.Key, call.Cancelled)
+        StoredObject current = await parts.Store.GetAsync(call.Key, call.CancellationToken)
             ?? throw RefusedException.NotFound(call.Type, call.Name);
         JsonObject next = current.Value.Copy();
         next.Ensure("spec")["finalizers"] = wanted.At("spec", "finalizers")?.DeepClone();
-        if (await writer.TryStoreAsync(call.Type, call.Key, next, current.Revision, call.Cancelled) is null)
+        if (await writer.TryStoreAsync(call.Type, call.Key, next, current.Revision, call.CancellationToken) is null)
             throw RefusedException.Changed(call.Type, call.Name);
         await Answer.SendAsync(call.Http, next, 200);
     }

@@ -30,10 +30,10 @@ internal sealed class ObjectStore : IDisposable
         _watch = new Watch.WatchClient(_channel);
     }
 
-    public async Task<StoredObject?> GetAsync(string key, CancellationToken cancelled)
+    public async Task<StoredObject?> GetAsync(string key, CancellationToken cancellationToken)
     {
         RangeResponse answer = await _kv.RangeAsync(
-            new RangeRequest { Key = ByteString.CopyFromUtf8(key) }, cancellationToken: cancelled);
+            new RangeRequest { Key = ByteString.CopyFromUtf8(key) }, cancellationToken: cancellationToken);
         return answer.Kvs.Count == 0 ? null : ToObject(answer.Kvs[0]);
     }
 
@@ -43,7 +43,7 @@ internal sealed class ObjectStore : IDisposable
     /// <param name="revision">Zero for the latest.</param>
     /// <exception cref="RevisionGoneException">The revision was compacted.</exception>
     public async Task<StoredList> ListAsync(
-        string prefix, string? after, long limit, long revision, CancellationToken cancelled)
+        string prefix, string? after, long limit, long revision, CancellationToken cancellationToken)
     {
         var request = new RangeRequest
         {
@@ -54,7 +54,7 @@ internal sealed class ObjectStore : IDisposable
         };
         try
         {
-            RangeResponse answer = await _kv.RangeAsync(request, cancellationToken: cancelled);
+            RangeResponse answer = await _kv.RangeAsync(request, cancellationToken: cancellationToken);
             long at = revision > 0 ? revision : answer.Header.Revision;
             return new StoredList([.. answer.Kvs.Select(ToObject)], at, answer.Count - answer.Kvs.Count);
         }
@@ -64,17 +64,18 @@ internal sealed class ObjectStore : IDisposable
         }
     }
 
-    public async Task<long> GetRevisionAsync(CancellationToken cancelled)
+    public async Task<long> GetRevisionAsync(CancellationToken cancellationToken)
     {
         RangeResponse answer = await _kv.RangeAsync(
-            new RangeRequest { Key = ByteString.CopyFromUtf8("/"), CountOnly = true }, cancellationToken: cancelled);
+            new RangeRequest { Key = ByteString.CopyFromUtf8("/"), CountOnly = true },
+            cancellationToken: cancellationToken);
         return answer.Header.Revision;
     }
 
     /// <summary>Writes an object if it is at the expected revision, where zero means absent. Returns null on a
     /// conflict.</summary>
     public async Task<StoredObject?> TryPutAsync(
-        string key, JsonObject value, long expected, CancellationToken cancelled)
+        string key, JsonObject value, long expected, CancellationToken cancellationToken)
     {
         JsonObject copy = value.Copy();
         copy.Map("metadata")?.Remove("resourceVersion");
@@ -86,7 +87,7 @@ internal sealed class ObjectStore : IDisposable
                 Value = ByteString.CopyFrom(copy.ToUtf8()),
             },
         };
-        TxnResponse answer = await CommitAsync(key, expected, put, cancelled);
+        TxnResponse answer = await CommitAsync(key, expected, put, cancellationToken);
         if (!answer.Succeeded)
             return null;
         SetRevision(copy, answer.Header.Revision);
@@ -95,33 +96,34 @@ internal sealed class ObjectStore : IDisposable
 
     /// <summary>Deletes an object if it is at the expected revision. Returns the deletion's revision, or null on a
     /// conflict.</summary>
-    public async Task<long?> TryDeleteAsync(string key, long expected, CancellationToken cancelled)
+    public async Task<long?> TryDeleteAsync(string key, long expected, CancellationToken cancellationToken)
     {
         var delete = new RequestOp
         {
             RequestDeleteRange = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(key) },
         };
-        TxnResponse answer = await CommitAsync(key, expected, delete, cancelled);
+        TxnResponse answer = await CommitAsync(key, expected, delete, cancellationToken);
         return answer.Succeeded ? answer.Header.Revision : null;
     }
 
-    public async Task CompactAsync(long revision, CancellationToken cancelled) =>
-        await _kv.CompactAsync(new CompactionRequest { Revision = revision }, cancellationToken: cancelled);
+    public async Task CompactAsync(long revision, CancellationToken cancellationToken) =>
+        await _kv.CompactAsync(new CompactionRequest { Revision = revision }, cancellationToken: cancellationToken);
 
     /// <summary>Streams changes under a prefix, from a revision until cancelled. Requests a progress notification every
     /// <paramref name="progress"/>.</summary>
     /// <exception cref="RevisionGoneException">The revision was compacted.</exception>
     public async IAsyncEnumerable<StoredChange> WatchAsync(
-        string prefix, long from, TimeSpan progress, [EnumeratorCancellation] CancellationToken cancelled)
+        string prefix, long from, TimeSpan progress, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call = _watch.Watch(cancellationToken: cancelled);
+        using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call =
+            _watch.Watch(cancellationToken: cancellationToken);
         // Start one revision earlier: as in etcd, a watch from a future revision gets no progress notifications.
-        await call.RequestStream.WriteAsync(ToWatch(prefix, Math.Max(1, from - 1)), cancelled);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        await call.RequestStream.WriteAsync(ToWatch(prefix, Math.Max(1, from - 1)), cancellationToken);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task asking = AskForProgressAsync(call.RequestStream, progress, ended.Token);
         try
         {
-            while (await call.ResponseStream.MoveNext(cancelled))
+            while (await call.ResponseStream.MoveNext(cancellationToken))
             {
                 WatchResponse answer = call.ResponseStream.Current;
                 if (answer.CompactRevision > 0)
@@ -144,15 +146,15 @@ internal sealed class ObjectStore : IDisposable
     public void Dispose() => _channel.Dispose();
 
     private static async Task AskForProgressAsync(
-        IClientStreamWriter<WatchRequest> requests, TimeSpan every, CancellationToken cancelled)
+        IClientStreamWriter<WatchRequest> requests, TimeSpan every, CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(every);
         try
         {
-            while (await timer.WaitForNextTickAsync(cancelled))
+            while (await timer.WaitForNextTickAsync(cancellationToken))
             {
                 var request = new WatchRequest { ProgressRequest = new WatchProgressRequest() };
-                await requests.WriteAsync(request, cancelled);
+                await requests.WriteAsync(request, cancellationToken);
             }
         }
         catch (Exception fault) when (
@@ -163,7 +165,7 @@ internal sealed class ObjectStore : IDisposable
     }
 
     private async Task<TxnResponse> CommitAsync(
-        string key, long expected, RequestOp operation, CancellationToken cancelled)
+        string key, long expected, RequestOp operation, CancellationToken cancellationToken)
     {
         var transaction = new TxnRequest
         {
@@ -179,7 +181,7 @@ internal sealed class ObjectStore : IDisposable
             },
             Success = { operation },
         };
-        return await _kv.TxnAsync(transaction, cancellationToken: cancelled);
+        return await _kv.TxnAsync(transaction, cancellationToken: cancellationToken);
     }
 
     private static WatchRequest ToWatch(string prefix, long from) => new()

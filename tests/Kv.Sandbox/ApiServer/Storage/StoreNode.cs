@@ -28,7 +28,8 @@ internal sealed class StoreNode : IAsyncDisposable
         : Path.Combine(AppContext.BaseDirectory, "kv-node");
 
     /// <summary>Starts the node on a data directory and waits until it serves.</summary>
-    public static async Task<StoreNode> StartAsync(string directory, IPAddress address, CancellationToken cancelled)
+    public static async Task<StoreNode> StartAsync(
+        string directory, IPAddress address, CancellationToken cancellationToken)
     {
         string client = $"http://{address}:{FreePort(address)}";
         string peer = $"http://{address}:{FreePort(address)}";
@@ -44,7 +45,7 @@ internal sealed class StoreNode : IAsyncDisposable
             readyLine: "ready to serve client requests");
         try
         {
-            await process.Ready.WaitAsync(StartMax, cancelled);
+            await process.Ready.WaitAsync(StartMax, cancellationToken);
             return new StoreNode(process, new Uri(client));
         }
         catch

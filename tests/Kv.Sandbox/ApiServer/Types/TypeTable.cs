@@ -6,7 +6,7 @@ internal sealed class TypeTable
 {
     private volatile Snapshot _now = new(BuiltInTypes.All, BuiltInTypes.Reviews,
         new Dictionary<string, IReadOnlyList<ResourceType>>());
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     public IReadOnlyList<ResourceType> All => _now.All;
 
@@ -23,7 +23,7 @@ internal sealed class TypeTable
     /// <summary>Replaces a CRD's served versions. An empty list removes the CRD.</summary>
     public void Replace(string definition, IReadOnlyList<ResourceType> types)
     {
-        lock (_gate)
+        lock (_lock)
         {
             var custom = new Dictionary<string, IReadOnlyList<ResourceType>>(_now.Custom, StringComparer.Ordinal);
             if (types.Count == 0)

@@ -16,16 +16,16 @@ internal sealed class AccessReviews(ServerParts parts)
         answer.Default("metadata", new JsonObject());
         answer["status"] = call.Type.Kind switch
         {
-            "SelfSubjectAccessReview" => await JudgeAsync(call.Who, review, call.Cancelled),
-            "SubjectAccessReview" => await JudgeAsync(SubjectOf(review), review, call.Cancelled),
-            "SelfSubjectRulesReview" => await ListRulesAsync(call.Who, review, call.Cancelled),
+            "SelfSubjectAccessReview" => await JudgeAsync(call.Who, review, call.CancellationToken),
+            "SubjectAccessReview" => await JudgeAsync(SubjectOf(review), review, call.CancellationToken),
+            "SelfSubjectRulesReview" => await ListRulesAsync(call.Who, review, call.CancellationToken),
             "TokenReview" => Authenticate(review),
             _ => new JsonObject { ["userInfo"] = ToUser(call.Who) },
         };
         return answer;
     }
 
-    private async Task<JsonObject> JudgeAsync(Identity who, JsonObject review, CancellationToken cancelled)
+    private async Task<JsonObject> JudgeAsync(Identity identity, JsonObject review, CancellationToken cancellationToken)
     {
         JsonNode? resource = review.At("spec", "resourceAttributes");
         JsonNode? path = review.At("spec", "nonResourceAttributes");
@@ -39,20 +39,21 @@ internal sealed class AccessReviews(ServerParts parts)
             resource.Text("namespace") ?? "",
             resource.Text("name") ?? "",
             path.Text("path") ?? "");
-        bool isAllowed = await parts.Access.IsAllowedAsync(who, question, cancelled);
+        bool isAllowed = await parts.Access.IsAllowedAsync(identity, question, cancellationToken);
         return new JsonObject { ["allowed"] = isAllowed };
     }
 
     private static Identity SubjectOf(JsonObject review) =>
         new(review.Text("spec", "user") ?? "", [.. review.Texts("spec", "groups")]);
 
-    private async Task<JsonObject> ListRulesAsync(Identity who, JsonObject review, CancellationToken cancelled)
+    private async Task<JsonObject> ListRulesAsync(
+        Identity identity, JsonObject review, CancellationToken cancellationToken)
     {
         string space = review.Text("spec", "namespace") ?? "";
-        IReadOnlyList<JsonObject> rules = who.IsMaster
+        IReadOnlyList<JsonObject> rules = identity.IsMaster
             ? [new JsonObject { ["verbs"] = new JsonArray("*"), ["apiGroups"] = new JsonArray("*"),
                 ["resources"] = new JsonArray("*") }]
-            : await parts.Access.GetRulesAsync(who, space, cancelled);
+            : await parts.Access.GetRulesAsync(identity, space, cancellationToken);
         return new JsonObject
         {
             ["resourceRules"] = new JsonArray([.. rules.Select(rule => rule.DeepClone())]),
@@ -63,15 +64,15 @@ internal sealed class AccessReviews(ServerParts parts)
 
     private JsonObject Authenticate(JsonObject review)
     {
-        Identity? who = parts.Tokens.Find(review.Text("spec", "token") ?? "");
-        return who is null
+        Identity? identity = parts.Tokens.Find(review.Text("spec", "token") ?? "");
+        return identity is null
             ? new JsonObject { ["authenticated"] = false, ["error"] = "the token is not known" }
-            : new JsonObject { ["authenticated"] = true, ["user"] = ToUser(who) };
+            : new JsonObject { ["authenticated"] = true, ["user"] = ToUser(identity) };
     }
 
-    private static JsonObject ToUser(Identity who) => new()
+    private static JsonObject ToUser(Identity identity) => new()
     {
-        ["username"] = who.Name,
-        ["groups"] = JsonFields.ToArray(who.Groups),
+        ["username"] = identity.Name,
+        ["groups"] = JsonFields.ToArray(identity.Groups),
     };
 }

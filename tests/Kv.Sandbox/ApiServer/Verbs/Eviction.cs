@@ -13,11 +13,11 @@ internal sealed class Eviction(ServerParts parts, ObjectWriter writer, ObjectRem
 {
     public async Task<JsonObject> EvictAsync(ApiCall call, JsonObject body)
     {
-        StoredObject pod = await parts.Store.GetAsync(call.Key, call.Cancelled)
+        StoredObject pod = await parts.Store.GetAsync(call.Key, call.CancellationToken)
             ?? throw RefusedException.NotFound(call.Type, call.Name);
         ResourceType budgets = parts.Types.Find("policy", "v1", "poddisruptionbudgets")!;
         StoredList all = await parts.Store.ListAsync(
-            budgets.PrefixOf(call.Namespace), after: null, limit: 0, revision: 0, call.Cancelled);
+            budgets.PrefixOf(call.Namespace), after: null, limit: 0, revision: 0, call.CancellationToken);
         JsonObject[] covering =
         [
             .. all.Objects.Select(each => each.Value).Where(each =>
@@ -39,7 +39,7 @@ internal sealed class Eviction(ServerParts parts, ObjectWriter writer, ObjectRem
         }
 
         JsonObject options = body.Map("deleteOptions")?.Copy() ?? [];
-        await remover.DeleteAsync(call.Type, call.Namespace, call.Name, options, isDryRun, call.Cancelled);
+        await remover.DeleteAsync(call.Type, call.Namespace, call.Name, options, isDryRun, call.CancellationToken);
         return new JsonObject
         {
             ["kind"] = "Status",
@@ -56,7 +56,7 @@ internal sealed class Eviction(ServerParts parts, ObjectWriter writer, ObjectRem
         {
             string name = budget.Text("metadata", "name") ?? "";
             WriteOptions options = WriteOptions.Internal("eviction") with { Subresource = "status" };
-            await writer.UpdateAsync(budgets, call.Namespace, name, Take, options, call.Cancelled);
+            await writer.UpdateAsync(budgets, call.Namespace, name, Take, options, call.CancellationToken);
         }
     }
 

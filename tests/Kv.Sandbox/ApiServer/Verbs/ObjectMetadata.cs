@@ -129,10 +129,10 @@ internal static class ObjectMetadata
 
     private static JsonObject Wish(ResourceType type, JsonObject value)
     {
-        JsonObject wish = value.Copy();
-        wish.Remove("metadata");
+        JsonObject requested = value.Copy();
+        requested.Remove("metadata");
         if (type.HasStatus || type.Schema is null)
-            wish.Remove("status");
-        return wish;
+            requested.Remove("status");
+        return requested;
     }
 }

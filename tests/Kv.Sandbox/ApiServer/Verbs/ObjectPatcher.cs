@@ -27,7 +27,7 @@ internal sealed class ObjectPatcher(ObjectWriter writer, Func<ApiCall, Task> req
             return await ApplyAsync(call, ApiCall.ParseObject(body), options with { IsApply = true });
         Func<JsonObject, JsonObject> change = ToChange(call.Type, call.MediaType, body);
         JsonObject changed = await writer.UpdateAsync(
-            call.Type, call.Namespace, call.Name, change, options, call.Cancelled);
+            call.Type, call.Namespace, call.Name, change, options, call.CancellationToken);
         return (changed, false);
     }
 
@@ -81,7 +81,8 @@ internal sealed class ObjectPatcher(ObjectWriter writer, Func<ApiCall, Task> req
             applied.Ensure("metadata")["namespace"] = call.Namespace;
         try
         {
-            return (await writer.UpdateAsync(call.Type, call.Namespace, call.Name, Change, options, call.Cancelled),
+            return (await writer.UpdateAsync(
+                call.Type, call.Namespace, call.Name, Change, options, call.CancellationToken),
                 false);
         }
         catch (RefusedException fault) when (fault.Code == 404 && options.Subresource.Length == 0)
@@ -95,7 +96,7 @@ internal sealed class ObjectPatcher(ObjectWriter writer, Func<ApiCall, Task> req
 
             JsonObject created = ApplyPatch.Apply(call.Type, live: null, applied, by, options.IsForced);
             JsonObject value = await writer.CreateAsync(
-                call.Type, call.Namespace, created, options, call.Cancelled);
+                call.Type, call.Namespace, created, options, call.CancellationToken);
             return (value, true);
         }
 

@@ -13,9 +13,9 @@ internal sealed class ObjectReader(ServerParts parts)
 {
     public async Task<JsonObject> GetAsync(ApiCall call)
     {
-        StoredObject found = await parts.Store.GetAsync(call.Key, call.Cancelled)
+        StoredObject stored = await parts.Store.GetAsync(call.Key, call.CancellationToken)
             ?? throw RefusedException.NotFound(call.Type, call.Name);
-        return ObjectWriter.ToServed(call.Type, found.Value);
+        return ObjectWriter.ToServed(call.Type, stored.Value);
     }
 
     /// <summary>Returns the matching objects and the list metadata.</summary>
@@ -57,7 +57,7 @@ internal sealed class ObjectReader(ServerParts parts)
     {
         try
         {
-            return await parts.Store.ListAsync(prefix, after, limit, revision, call.Cancelled);
+            return await parts.Store.ListAsync(prefix, after, limit, revision, call.CancellationToken);
         }
         catch (RevisionGoneException)
         {

@@ -17,12 +17,17 @@ internal sealed class ObjectRemover(ServerParts parts, ObjectWriter writer)
     /// <param name="options">DeleteOptions.</param>
     /// <returns>The object if it is still there, else a Status of success.</returns>
     public async Task<JsonObject> DeleteAsync(
-        ResourceType type, string space, string name, JsonObject options, bool isDryRun, CancellationToken cancelled)
+        ResourceType type,
+        string space,
+        string name,
+        JsonObject options,
+        bool isDryRun,
+        CancellationToken cancellationToken)
     {
         string key = type.KeyOf(space, name);
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            StoredObject current = await parts.Store.GetAsync(key, cancelled)
+            StoredObject current = await parts.Store.GetAsync(key, cancellationToken)
                 ?? throw RefusedException.NotFound(type, name);
             RequirePreconditions(type, name, current.Value, options);
             JsonObject next = Mark(type, current.Value, options);
@@ -32,7 +37,7 @@ internal sealed class ObjectRemover(ServerParts parts, ObjectWriter writer)
                 : ObjectWriter.ToServed(type, next);
             if (isDryRun || (!isGone && JsonFields.AreSame(current.Value, next)))
                 return answer;
-            if (await writer.TryStoreAsync(type, key, next, current.Revision, cancelled) is not { } stored)
+            if (await writer.TryStoreAsync(type, key, next, current.Revision, cancellationToken) is not { } stored)
                 continue;
             return isGone ? answer : ObjectWriter.ToServed(type, stored);
         }

@@ -16,7 +16,7 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
     private const int AttemptsMax = 20;
 
     public async Task<JsonObject> CreateAsync(
-        ResourceType type, string space, JsonObject value, WriteOptions options, CancellationToken cancelled)
+        ResourceType type, string space, JsonObject value, WriteOptions options, CancellationToken cancellationToken)
     {
         JsonObject created = (type.Conversion?.ToStored(value) ?? value).Copy();
         Identify(type, space, created);
@@ -24,9 +24,9 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         if (metadata.Text("resourceVersion") is { Length: > 0 })
             throw RefusedException.BadRequest("resourceVersion should not be set on objects to be created");
         if (type.Schema is not null)
-            await RequireDefinitionAsync(type, cancelled);
+            await RequireDefinitionAsync(type, cancellationToken);
         if (type.IsNamespaced)
-            await RequireNamespaceAsync(type, space, cancelled);
+            await RequireNamespaceAsync(type, space, cancellationToken);
         if (type.HasStatus)
             created.Remove("status");
         ObjectMetadata.Begin(metadata);
@@ -37,12 +37,12 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         string key = type.KeyOf(space, name);
         if (options.IsDryRun)
         {
-            return await parts.Store.GetAsync(key, cancelled) is null
+            return await parts.Store.GetAsync(key, cancellationToken) is null
                 ? ToServed(type, created)
                 : throw RefusedException.AlreadyExists(type, name);
         }
 
-        StoredObject stored = await parts.Store.TryPutAsync(key, created, expected: 0, cancelled)
+        StoredObject stored = await parts.Store.TryPutAsync(key, created, expected: 0, cancellationToken)
             ?? throw RefusedException.AlreadyExists(type, name);
         OnWritten(type, stored.Value);
         return ToServed(type, stored.Value);
@@ -56,12 +56,12 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         string name,
         Func<JsonObject, JsonObject> change,
         WriteOptions options,
-        CancellationToken cancelled)
+        CancellationToken cancellationToken)
     {
         string key = type.KeyOf(space, name);
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            StoredObject current = await parts.Store.GetAsync(key, cancelled)
+            StoredObject current = await parts.Store.GetAsync(key, cancellationToken)
                 ?? throw RefusedException.NotFound(type, name);
             JsonObject wanted = change(ToServed(type, current.Value.Copy()));
             wanted = type.Conversion?.ToStored(wanted) ?? wanted;
@@ -76,7 +76,7 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
             JsonObject next = Next(type, current.Value, wanted, options);
             if (options.IsDryRun || IsSame(current.Value, next))
                 return ToServed(type, options.IsDryRun ? next : current.Value);
-            if (await TryStoreAsync(type, key, next, current.Revision, cancelled) is { } stored)
+            if (await TryStoreAsync(type, key, next, current.Revision, cancellationToken) is { } stored)
                 return ToServed(type, stored);
         }
 
@@ -96,17 +96,17 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
 
     /// <summary>Stores the object, or deletes it if nothing blocks its pending deletion any more.</summary>
     public async Task<JsonObject?> TryStoreAsync(
-        ResourceType type, string key, JsonObject next, long expected, CancellationToken cancelled)
+        ResourceType type, string key, JsonObject next, long expected, CancellationToken cancellationToken)
     {
         if (ObjectMetadata.IsFinished(type, next))
         {
-            if (await parts.Store.TryDeleteAsync(key, expected, cancelled) is null)
+            if (await parts.Store.TryDeleteAsync(key, expected, cancellationToken) is null)
                 return null;
             OnRemoved(type, next);
             return next;
         }
 
-        StoredObject? stored = await parts.Store.TryPutAsync(key, next, expected, cancelled);
+        StoredObject? stored = await parts.Store.TryPutAsync(key, next, expected, cancellationToken);
         if (stored is not null)
             OnWritten(type, stored.Value);
         return stored?.Value;
@@ -157,20 +157,21 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         }
     }
 
-    private async Task RequireDefinitionAsync(ResourceType type, CancellationToken cancelled)
+    private async Task RequireDefinitionAsync(ResourceType type, CancellationToken cancellationToken)
     {
         ResourceType definitions = parts.Types.Find("apiextensions.k8s.io", "v1", "customresourcedefinitions")!;
-        StoredObject? found = await parts.Store.GetAsync(definitions.KeyOf("", type.QualifiedPlural), cancelled);
-        if (found?.Value.Text("metadata", "deletionTimestamp") is not null)
+        StoredObject? stored =
+            await parts.Store.GetAsync(definitions.KeyOf("", type.QualifiedPlural), cancellationToken);
+        if (stored?.Value.Text("metadata", "deletionTimestamp") is not null)
             throw RefusedException.Forbidden("create not allowed while custom resource definition is terminating");
     }
 
-    private async Task RequireNamespaceAsync(ResourceType type, string space, CancellationToken cancelled)
+    private async Task RequireNamespaceAsync(ResourceType type, string space, CancellationToken cancellationToken)
     {
         ResourceType namespaces = parts.Types.Find("", "v1", "namespaces")!;
-        StoredObject found = await parts.Store.GetAsync(namespaces.KeyOf("", space), cancelled)
+        StoredObject stored = await parts.Store.GetAsync(namespaces.KeyOf("", space), cancellationToken)
             ?? throw RefusedException.NotFound(namespaces, space);
-        if (found.Value.Text("metadata", "deletionTimestamp") is null)
+        if (stored.Value.Text("metadata", "deletionTimestamp") is null)
             return;
         JsonObject details = RefusedException.DetailsOf(type, "");
         details["causes"] = new JsonArray(new JsonObject

@@ -15,7 +15,7 @@ internal sealed class PodLogs(ServerParts parts) : IDisposable
 
     public async Task SendAsync(ApiCall call)
     {
-        StoredObject pod = await parts.Store.GetAsync(call.Key, call.Cancelled)
+        StoredObject pod = await parts.Store.GetAsync(call.Key, call.CancellationToken)
             ?? throw RefusedException.NotFound(call.Type, call.Name);
         string[] containers =
         [
@@ -29,7 +29,7 @@ internal sealed class PodLogs(ServerParts parts) : IDisposable
         string nodeName = pod.Value.Text("spec", "nodeName") ?? "";
         StoredObject? node = nodeName.Length == 0
             ? null
-            : await parts.Store.GetAsync(nodes.KeyOf("", nodeName), call.Cancelled);
+            : await parts.Store.GetAsync(nodes.KeyOf("", nodeName), call.CancellationToken);
         if (node is null || AddressOf(node) is not { } address)
             throw RefusedException.BadRequest($"pod {call.Name} does not have a host assigned");
         string path = $"{call.Namespace}/{call.Name}/{container}";
@@ -45,17 +45,17 @@ internal sealed class PodLogs(ServerParts parts) : IDisposable
         try
         {
             using HttpResponseMessage log = await _http.GetAsync(
-                url, HttpCompletionOption.ResponseHeadersRead, call.Cancelled);
+                url, HttpCompletionOption.ResponseHeadersRead, call.CancellationToken);
             if (log.StatusCode != HttpStatusCode.OK)
-                throw RefusedException.BadRequest(await log.Content.ReadAsStringAsync(call.Cancelled));
+                throw RefusedException.BadRequest(await log.Content.ReadAsStringAsync(call.CancellationToken));
             answer.ContentType = "text/plain";
-            await using Stream text = await log.Content.ReadAsStreamAsync(call.Cancelled);
+            await using Stream text = await log.Content.ReadAsStreamAsync(call.CancellationToken);
             byte[] part = new byte[16 * 1024];
             int count;
-            while ((count = await text.ReadAsync(part, call.Cancelled)) > 0)
+            while ((count = await text.ReadAsync(part, call.CancellationToken)) > 0)
             {
-                await answer.Body.WriteAsync(part.AsMemory(0, count), call.Cancelled);
-                await answer.Body.FlushAsync(call.Cancelled);
+                await answer.Body.WriteAsync(part.AsMemory(0, count), call.CancellationToken);
+                await answer.Body.FlushAsync(call.CancellationToken);
             }
         }
         catch (HttpRequestException fault)

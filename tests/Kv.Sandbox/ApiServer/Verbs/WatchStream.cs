@@ -35,7 +35,7 @@ internal sealed class WatchStream
     public async Task RunAsync()
     {
         long timeout = _call.Number("timeoutSeconds", TimeoutSecondsByDefault);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_call.Cancelled);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_call.CancellationToken);
         ended.CancelAfter(TimeSpan.FromSeconds(Math.Max(timeout, 1)));
         long version = _call.Number("resourceVersion", 0);
         bool sendsInitial = _call.IsSet("sendInitialEvents");
@@ -60,49 +60,49 @@ internal sealed class WatchStream
         }
     }
 
-    private async Task<long> SendAllAsync(bool endsWithBookmark, CancellationToken cancelled)
+    private async Task<long> SendAllAsync(bool endsWithBookmark, CancellationToken cancellationToken)
     {
         (IReadOnlyList<JsonObject> items, JsonObject metadata) = await _reader.ListAsync(_call);
         foreach (JsonObject item in items)
-            await SendAsync("ADDED", item, cancelled);
+            await SendAsync("ADDED", item, cancellationToken);
         long revision = long.Parse(metadata.Text("resourceVersion")!, CultureInfo.InvariantCulture);
         if (endsWithBookmark)
-            await SendBookmarkAsync(revision, isEndOfInitial: true, cancelled);
+            await SendBookmarkAsync(revision, isEndOfInitial: true, cancellationToken);
         return revision;
     }
 
-    private async Task SendChangesAsync(long after, CancellationToken cancelled)
+    private async Task SendChangesAsync(long after, CancellationToken cancellationToken)
     {
         bool wantsBookmarks = _call.IsSet("allowWatchBookmarks");
         string prefix = _call.Type.PrefixOf(_call.Namespace);
         long sent = after;
         await foreach (StoredChange change in _parts.Store.WatchAsync(
-            prefix, after + 1, _parts.BookmarkInterval, cancelled))
+            prefix, after + 1, _parts.BookmarkInterval, cancellationToken))
         {
             if (!change.IsProgress)
-                await SendAsync(change, cancelled);
+                await SendAsync(change, cancellationToken);
             else if (wantsBookmarks && change.Revision >= sent)
-                await SendBookmarkAsync(change.Revision, isEndOfInitial: false, cancelled);
+                await SendBookmarkAsync(change.Revision, isEndOfInitial: false, cancellationToken);
             sent = Math.Max(sent, change.Revision);
         }
     }
 
-    private async Task SendAsync(StoredChange change, CancellationToken cancelled)
+    private async Task SendAsync(StoredChange change, CancellationToken cancellationToken)
     {
         JsonObject? now = ToFitting(change.Now);
         JsonObject? before = ToFitting(change.Before);
         switch (now, before)
         {
             case (not null, null):
-                await SendAsync("ADDED", now, cancelled);
+                await SendAsync("ADDED", now, cancellationToken);
                 break;
             case (not null, not null):
-                await SendAsync("MODIFIED", now, cancelled);
+                await SendAsync("MODIFIED", now, cancellationToken);
                 break;
             case (null, not null):
                 before.Ensure("metadata")["resourceVersion"] =
                     change.Revision.ToString(CultureInfo.InvariantCulture);
-                await SendAsync("DELETED", before, cancelled);
+                await SendAsync("DELETED", before, cancellationToken);
                 break;
         }
     }
@@ -113,7 +113,7 @@ internal sealed class WatchStream
         return served is not null && _selectors.Fit(served) ? served : null;
     }
 
-    private async Task SendAsync(string type, JsonObject value, CancellationToken cancelled)
+    private async Task SendAsync(string type, JsonObject value, CancellationToken cancellationToken)
     {
         JsonObject shown = value;
         if (_table is not null)
@@ -122,10 +122,10 @@ internal sealed class WatchStream
             _hasSentColumns = true;
         }
 
-        await WriteAsync(new JsonObject { ["type"] = type, ["object"] = shown }, cancelled);
+        await WriteAsync(new JsonObject { ["type"] = type, ["object"] = shown }, cancellationToken);
     }
 
-    private async Task SendBookmarkAsync(long revision, bool isEndOfInitial, CancellationToken cancelled)
+    private async Task SendBookmarkAsync(long revision, bool isEndOfInitial, CancellationToken cancellationToken)
     {
         JsonObject metadata = new() { ["resourceVersion"] = revision.ToString(CultureInfo.InvariantCulture) };
         if (isEndOfInitial)
@@ -134,20 +134,20 @@ internal sealed class WatchStream
         JsonObject mark = _table is null
             ? new JsonObject { ["kind"] = type.Kind, ["apiVersion"] = type.ApiVersion, ["metadata"] = metadata }
             : _table.ToTable([], metadata, withColumns: false);
-        await WriteAsync(new JsonObject { ["type"] = "BOOKMARK", ["object"] = mark }, cancelled);
+        await WriteAsync(new JsonObject { ["type"] = "BOOKMARK", ["object"] = mark }, cancellationToken);
     }
 
     private Task SendGoneAsync(long version, long oldest)
     {
         JsonObject status = RefusedException.Expired(
             $"too old resource version: {version} ({oldest})").ToStatus();
-        return WriteAsync(new JsonObject { ["type"] = "ERROR", ["object"] = status }, _call.Cancelled);
+        return WriteAsync(new JsonObject { ["type"] = "ERROR", ["object"] = status }, _call.CancellationToken);
     }
 
-    private async Task WriteAsync(JsonObject line, CancellationToken cancelled)
+    private async Task WriteAsync(JsonObject line, CancellationToken cancellationToken)
     {
-        await _call.Http.Response.Body.WriteAsync(line.ToUtf8(), cancelled);
-        await _call.Http.Response.Body.WriteAsync("\n"u8.ToArray(), cancelled);
-        await _call.Http.Response.Body.FlushAsync(cancelled);
+        await _call.Http.Response.Body.WriteAsync(line.ToUtf8(), cancellationToken);
+        await _call.Http.Response.Body.WriteAsync("\n"u8.ToArray(), cancellationToken);
+        await _call.Http.Response.Body.FlushAsync(cancellationToken);
     }
 }

@@ -10,7 +10,7 @@ namespace Kv.Server.Tracing;
 /// └─ range                       (or range_stream, txn)
 ///    └─ read_index               the ReadIndex round, if one is needed
 /// </code></summary>
-internal static class ReadSpan
+internal static class ReadTracing
 {
     public const string Range = "range";
     public const string RangeStream = "range_stream";

@@ -10,7 +10,7 @@ using Kv.Kubernetes.Metrics;
 namespace Kv.Kubernetes.Client;
 
 /// <inheritdoc cref="IKubernetesClient"/>
-public sealed class KubernetesClient : IKubernetesClient
+public sealed class KubernetesApiClient : IKubernetesClient
 {
     private const string PartialObject = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
     private const string PartialList = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
@@ -21,7 +21,7 @@ public sealed class KubernetesClient : IKubernetesClient
     private readonly ApiTransport _transport;
     private readonly TimeProvider _time;
 
-    public KubernetesClient(
+    public KubernetesApiClient(
         KubernetesClientConfiguration config,
         RuntimeMetrics metrics,
         TimeProvider? time = null,
