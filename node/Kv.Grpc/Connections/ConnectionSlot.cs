@@ -73,8 +73,19 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
     {
         long now = Interlocked.Add(ref _bytes, bytes);
         long grains = (now >> GrainBits) - ((now - bytes) >> GrainBits);
-        if (grains != 0)
-            quota.AddBytes(grains * GrainBytes);
+        if (grains == 0)
+            return;
+        quota.AddBytes(grains * GrainBytes);
+
+        // A closed connection frees its memory only as its handlers end. Others must not grow faster than that.
+        if (grains > 0 && now > ModestBytes && quota.Bytes - quota.BytesMax > quota.BytesMax / 4)
+            Evict(ConnectionLimit.Memory);
+    }
+
+    public bool TryAddBytes(long bytes)
+    {
+        AddBytes(bytes);
+        return !IsEvicted;
     }
 
     public void Evict(ConnectionLimit limit)

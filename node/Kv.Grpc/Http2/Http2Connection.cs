@@ -29,6 +29,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     // After this long, a thread leaves the connection's remaining calls and serves other work first.
     private const int TimeSliceMilliseconds = 5;
 
+    // A call that does not finish at once adds work for the thread pool, which also carries the peers' heartbeats.
+    // While more than this waits there, such a call ends the time slice.
+    private const int PoolBacklogMax = 128;
+
     // How long a closing connection waits for its client to read the last frames.
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan EvictedLinger = TimeSpan.FromMilliseconds(100);
@@ -216,18 +220,20 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     private void Work()
     {
         long until = Environment.TickCount64 + TimeSliceMilliseconds;
+        bool hasTimeLeft;
         do
         {
-            RunCalls(until);
+            hasTimeLeft = RunCalls(until);
             RunIoLoop();
             if (!HasCallsToRun)
                 return;
         }
-        while (Environment.TickCount64 < until);
+        while (hasTimeLeft);
         Wake();
     }
 
-    private void RunCalls(long until)
+    // Returns false if the time slice is over.
+    private bool RunCalls(long until)
     {
         bool isHelped = false;
         while (_answered.TryDequeue(out Http2Stream? stream) || (MayRunCalls && _begun.TryDequeue(out stream)))
@@ -238,22 +244,24 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
                 isHelped = true;
             }
 
-            Run(stream);
-            if (Environment.TickCount64 >= until)
-                return;
+            bool isAwaited = Run(stream);
+            if (Environment.TickCount64 >= until || (isAwaited && ThreadPool.PendingWorkItemCount > PoolBacklogMax))
+                return false;
         }
+
+        return true;
     }
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a call: whatever answering throws ends this request and no other.")]
-    private void Run(Http2Stream stream)
+    private bool Run(Http2Stream stream)
     {
         GrpcCall call = stream.HostContext ?? _application.CreateContext(stream);
         Task answering;
         try
         {
             answering = call.WaitedFor is not null ? call.Entry!.InvokeAsync(call)
-                : Slot.IsEvicted ? Refuse(stream)
+                : Slot.IsEvicted || _session.IsAbandoned ? Refuse(stream)
                 : _application.ProcessRequestAsync(call);
         }
         catch (Exception fault)
@@ -262,17 +270,18 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         }
 
         if (ReferenceEquals(answering, GrpcCall.Waiting))
-            return;
+            return false;
         if (answering.IsCompleted)
         {
             End(stream, call, answering);
-            return;
+            return false;
         }
 
         int callBytes = call is { Share.IsActive: true, Entry: RawUnaryEntry } ? 0 : SessionMemory.TypedCallBytes;
         if (callBytes != 0)
             Slot.AddBytes(callBytes);
         stream.Await(call, answering, callBytes);
+        return true;
     }
 
     private void End(Http2Stream stream, GrpcCall call, Task answering)

@@ -74,6 +74,9 @@ internal sealed unsafe class Http2Session : IDisposable
     /// <summary>The number of frames other than DATA that wait to be sent.</summary>
     public long QueuedFrames => (long)Nghttp2.QueuedFrames(_session);
 
+    /// <summary>Whether the session was disposed with so many streams that not all of them know it yet.</summary>
+    public bool IsAbandoned { get; private set; }
+
     /// <summary>The exception that a callback threw, if any. It is fatal to the connection.</summary>
     public Exception? Fault { get; private set; }
 
@@ -203,9 +206,10 @@ internal sealed unsafe class Http2Session : IDisposable
         _self.Free();
         _headers.Dispose();
         _trailers.Dispose();
-        foreach (Http2Stream? stream in _streams)
-            stream?.Close(isGivenUp: true);
+        var closer = new StreamCloser(new Queue<Http2Stream>(_streams.OfType<Http2Stream>()));
+        IsAbandoned = closer.IsPaced;
         _streams.Clear();
+        closer.Execute();
     }
 
     // nghttp2 calls the methods below through SessionCallbacks.

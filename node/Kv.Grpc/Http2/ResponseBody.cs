@@ -10,7 +10,8 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
 {
     private const int FirstBytes = 1024;
     private const int NotShown = -1;
-    private const long Closed = long.MinValue / 2;
+    private const int ReaderEnd = 1;
+    private const int WriterEnd = 2;
 
     private readonly Pipe _pipe = new(options);
     private readonly byte[] _first = new byte[FirstBytes];
@@ -21,9 +22,11 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     /// <summary>Bytes in the pipe that the application has not flushed yet.</summary>
     private long _unflushed;
 
-    /// <summary>Flushed bytes that are still in the pipe, for which the connection's slot is charged. Negative after
-    /// <see cref="Close"/>, because the application may flush again.</summary>
+    /// <summary>Flushed bytes that are still in the pipe, for which the connection's slot is charged.</summary>
     private long _unsent;
+
+    /// <summary>The pipe frees its memory only when both of its ends are done.</summary>
+    private int _done;
 
     /// <summary>The number of bytes of <see cref="_first"/> that the I/O loop may send. Once it is set, neither it nor
     /// the decision to use the pipe changes.</summary>
@@ -33,7 +36,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     public bool HasBegun { get; private set; }
 
     /// <summary>Thread-safe.</summary>
-    public long UnsentBytes => Math.Max(Volatile.Read(ref _unsent), 0);
+    public long UnsentBytes => Volatile.Read(ref _unsent);
 
     // The members below are used by the connection's I/O loop.
 
@@ -82,9 +85,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         if (!isGivenUp && !_isPiped)
             return;
         _pipe.Reader.Complete();
-        long left = Interlocked.Exchange(ref _unsent, Closed);
-        if (left > 0)
-            stream.Connection.Slot.AddBytes(-left);
+        OnDone(ReaderEnd);
     }
 
     /// <summary>Prepares for another response. The reader and the writer must both have completed.</summary>
@@ -97,6 +98,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         _written = 0;
         _sent = 0;
         _unsent = 0;
+        _done = 0;
         _shown = NotShown;
     }
 
@@ -145,6 +147,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         {
             ChargeUnflushed();
             _pipe.Writer.Complete(exception);
+            OnDone(WriterEnd);
         }
 
         Show();
@@ -158,8 +161,16 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
 
     private void Charge(long bytes)
     {
-        if (bytes != 0 && Interlocked.Add(ref _unsent, bytes) >= 0)
-            stream.Connection.Slot.AddBytes(bytes);
+        if (bytes == 0)
+            return;
+        Interlocked.Add(ref _unsent, bytes);
+        stream.Connection.Slot.AddBytes(bytes);
+    }
+
+    private void OnDone(int end)
+    {
+        if ((Interlocked.Or(ref _done, end) | end) == (ReaderEnd | WriterEnd))
+            stream.Connection.Slot.AddBytes(-Interlocked.Exchange(ref _unsent, 0));
     }
 
     // Must run before the pipe becomes readable, because the fixed buffer has to be sent first.

@@ -37,6 +37,9 @@ public sealed class GrpcCall : ServerCallContext
     /// token, and known sooner.</summary>
     public bool IsAbandoned => Transport.Slot is { IsEvicted: true };
 
+    /// <summary>An object that stands for the client's connection, or null if there is none.</summary>
+    public object? Connection => Transport.Payer;
+
     /// <summary>The method being called.</summary>
     public GrpcMethod Called => Entry!.Method;
 
@@ -189,6 +192,10 @@ public sealed class GrpcCall : ServerCallContext
         Transport.Payer?.AddBytes(bytes);
     }
 
+    /// <summary>Returns a function that does what <see cref="Charge"/> does, from any thread. The caller must release
+    /// the bytes itself. The function returns false if the connection is being closed for holding too much.</summary>
+    public Func<long, bool>? ConnectionAccount() => Transport.Payer is { } slot ? slot.TryAddBytes : null;
+
     /// <summary>Parks the call until an event of its own, as <see cref="WaitingCalls"/> does for a shared one. Unlike
     /// awaiting, this allocates nothing.</summary>
     /// <returns>The action that runs the handler again, or null if the handler must await the event itself.</returns>
@@ -202,8 +209,11 @@ public sealed class GrpcCall : ServerCallContext
 
     /// <summary>Starts a response of a streaming method, bypassing Grpc.AspNetCore. Write exactly this many bytes, then
     /// await <see cref="SendAsync"/>.</summary>
-    public MessageWriter BeginMessage(int bytes)
+    /// <exception cref="OperationCanceledException">The connection is being closed for holding too much.</exception>
+    public MessageWriter BeginMessage(long bytes)
     {
+        if (bytes > CallBudget.SmallBytes && Transport.Payer is { IsEvicted: true })
+            throw new OperationCanceledException("The client's connection held too much memory.");
         Reply.DeclareLength(bytes);
         return Reply;
     }

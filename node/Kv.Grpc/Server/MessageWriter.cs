@@ -7,7 +7,7 @@ namespace Kv.Grpc;
 /// <summary>Writes one message directly into the response pipe. The length is usually known only at the end, so the
 /// writer reserves space for the prefix and fills it in before the pipe is flushed.
 ///
-/// For a message that is too large to buffer, call <see cref="DeclareLength"/> first. <see cref="FlushAsync"/> then
+/// For a message that is too large to buffer, call <see cref="DeclareLength"/> first. <see cref="FlushAsync()"/> then
 /// sends the part written so far and waits until the client can accept more.</summary>
 public sealed class MessageWriter : IBufferWriter<byte>
 {
@@ -84,6 +84,17 @@ public sealed class MessageWriter : IBufferWriter<byte>
         if (flushed.IsCompleted || !waiting.TryReset())
             throw new OperationCanceledException("The client stopped reading the response.");
         _waiting = waiting;
+    }
+
+    /// <summary>Like <see cref="FlushAsync()"/>, but without a time limit.</summary>
+    public async ValueTask FlushAsync(CancellationToken cancellationToken)
+    {
+        Invariant.Require(IsDeclared || _compresses);
+        if (_compresses)
+            return;
+        HandOver();
+        if ((await _pipe!.FlushAsync(cancellationToken)).IsCompleted)
+            throw new OperationCanceledException("The client disconnected.");
     }
 
     /// <param name="pipe">The response pipe.</param>

@@ -29,7 +29,7 @@ internal sealed class TypedResponseBody(GrpcCall call) : PipeWriter
         {
             Invariant.Require(bytes == MessageFrame.PrefixBytes);
             _remainingBytes = BinaryPrimitives.ReadUInt32BigEndian(_prefix.Span[1..]);
-            call.Reply.DeclareLength(_remainingBytes);
+            call.BeginMessage(_remainingBytes);
         }
         else
         {

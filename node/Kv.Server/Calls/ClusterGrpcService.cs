@@ -64,7 +64,7 @@ internal sealed class ClusterGrpcService(
     {
         authorizer.RequireRoot(context);
         await reconfiguration.PromoteAsync(
-            request.ID, Authorizer.TokenOf(context) ?? "", context.CancellationToken);
+            request.ID, Authorizer.TokenOf(context) ?? "", context);
         return new MemberPromoteResponse { Header = headers.WithoutRevision(), Members = { All() } };
     }
 

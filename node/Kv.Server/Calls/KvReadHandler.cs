@@ -227,7 +227,7 @@ internal sealed class KvReadHandler(
                 call.CancellationToken.ThrowIfCancellationRequested();
 
                 // A part of the usual size is copied, so that a slow client pins no pages.
-                MessageWriter message = call.BeginMessage(checked((int)part.EncodedBytes));
+                MessageWriter message = call.BeginMessage(part.EncodedBytes);
                 if (part.EncodedBytes <= 2L * messageBytes)
                     part.WriteTo(message);
                 else

@@ -61,7 +61,7 @@ internal sealed class LeaseGrpcService(
             long id = requestStream.Current.ID;
             GrpcErrors.ThrowIfRefused(authorizer.CheckLease(caller, id)); // renewing a lease also keeps its keys alive
             var response = new LeaseKeepAliveResponse { Header = headers.Now(), ID = id };
-            response.TTL = await ttlHandler.RenewAsync(id, context.CancellationToken);
+            response.TTL = await ttlHandler.RenewAsync(id, context);
             await responseStream.WriteAsync(response, context.CancellationToken);
         }
     }
@@ -72,7 +72,7 @@ internal sealed class LeaseGrpcService(
         Caller caller = authorizer.RequireUser(context);
         await reads.ConfirmAsync();
         context.CancellationToken.ThrowIfCancellationRequested(); // listing the keys is costly
-        LeaseTimeToLiveResponse response = await ttlHandler.TimeToLiveAsync(request, context.CancellationToken);
+        LeaseTimeToLiveResponse response = await ttlHandler.TimeToLiveAsync(request, context);
         response.Header = headers.Now();
         if (!authorizer.IsRoot(caller))
         {

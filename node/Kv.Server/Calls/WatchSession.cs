@@ -30,7 +30,7 @@ internal sealed class WatchSession
         _authorizer = authorizer;
         _observer = observer;
         _context = context;
-        _stream = hub.OpenStream(() => _ready.Writer.TryWrite(true));
+        _stream = hub.OpenStream(() => _ready.Writer.TryWrite(true), context.ConnectionAccount());
     }
 
     /// <summary>Runs until the client cancels the call or sends a malformed request.</summary>
@@ -84,11 +84,12 @@ internal sealed class WatchSession
         }
     }
 
-    private static async Task WriteRestAsync(WatchOutput output, MessageWriter message)
+    // Nothing is pinned meanwhile, so the client may pause for as long as it likes.
+    private async Task WriteRestAsync(WatchOutput output, MessageWriter message)
     {
         while (output.HasMore)
         {
-            await message.FlushAsync();
+            await message.FlushAsync(_context.CancellationToken);
             output.WriteMore(message);
         }
 

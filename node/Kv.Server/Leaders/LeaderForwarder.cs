@@ -1,4 +1,7 @@
+using System.Runtime.CompilerServices;
 using System.Threading.Channels;
+using Grpc.Core;
+using Kv.Grpc;
 using Kv.Peers;
 using Kv.Peers.Outbound;
 using Kv.Raft;
@@ -14,30 +17,48 @@ internal sealed class LeaderForwarder(
     ReplicaView view, MembershipStore members, PeerClient peers, TimeProvider time, TimeSpan timeout)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    private static readonly int RequestsMax = (int)Math.Clamp(ResourceLimits.OpenFiles / 64, 4, 512);
 
     // Each forwarded request needs a connection, on this member and on the leader's peer port. This holds one item per
     // request in progress, and the others wait in order.
-    private readonly Channel<bool> _forwarding =
-        Channel.CreateBounded<bool>((int)Math.Clamp(ResourceLimits.OpenFiles / 64, 4, 512));
+    private readonly Channel<bool> _forwarding = Channel.CreateBounded<bool>(RequestsMax);
+
+    // Only a few requests of each connection wait there, so that a flood on one cannot make another's lease expire.
+    private readonly ConditionalWeakTable<object, Channel<bool>> _shares = [];
 
     public PeerClient Peers => peers;
 
     /// <summary>Runs <paramref name="here"/> if this member is the leader, otherwise <paramref name="there"/> with a
     /// URL of the leader. Retries until the result is not null. Throws with etcd's status on timeout.</summary>
-    public async Task<T> AskAsync<T>(
-        Func<Task<T?>> here, Func<Uri, CancellationToken, Task<T?>> there, CancellationToken cancellationToken)
+    public Task<T> AskAsync<T>(
+        Func<Task<T?>> here, Func<Uri, CancellationToken, Task<T?>> there, ServerCallContext call)
+        where T : class => AskAsync(here, there, (call as GrpcCall)?.Connection ?? call, call.CancellationToken);
+
+    internal async Task<T> AskAsync<T>(
+        Func<Task<T?>> here,
+        Func<Uri, CancellationToken, Task<T?>> there,
+        object connection,
+        CancellationToken cancellationToken)
         where T : class
     {
+        Channel<bool> share = _shares.GetValue(connection, static _ => Channel.CreateBounded<bool>(RequestsMax / 4));
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(timeout);
         try
         {
-            while (true)
+            await share.Writer.WriteAsync(true, limit.Token);
+            try
             {
-                T? answer = view.IsLeader ? await here() : await TryForwardAsync(there, limit.Token);
-                if (answer is not null)
-                    return answer;
-                await Task.Delay(Pause, time, limit.Token);
+                while (true)
+                {
+                    if ((view.IsLeader ? await here() : await TryForwardAsync(there, limit.Token)) is { } answer)
+                        return answer;
+                    await Task.Delay(Pause, time, limit.Token);
+                }
+            }
+            finally
+            {
+                share.Reader.TryRead(out _);
             }
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)

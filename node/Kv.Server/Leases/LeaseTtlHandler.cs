@@ -33,7 +33,7 @@ internal sealed class LeaseTtlHandler(
 
     /// <summary>Renews a lease and returns its TTL in seconds, or 0 if the lease does not exist. Throws with etcd's
     /// status if no leader responds.</summary>
-    public async Task<long> RenewAsync(long id, CancellationToken cancellationToken)
+    public async Task<long> RenewAsync(long id, ServerCallContext call)
     {
         if (expiryTracker.Renew(id, leadership.ProvenTerm, out long ttl) == LeaseRenewal.Renewed)
             return ttl;
@@ -41,7 +41,7 @@ internal sealed class LeaseTtlHandler(
         Renewal renewal = await leader.AskAsync(
             async () => ToRenewal(await RenewHereAsync(id)),
             async (url, limit) => ToRenewal(await leader.Peers.KeepAliveAsync(url, id, limit)),
-            cancellationToken);
+            call);
         return renewal.Ttl;
     }
 
@@ -50,15 +50,14 @@ internal sealed class LeaseTtlHandler(
 
     /// <summary>Returns a lease's remaining TTL and, if requested, its keys. The TTL is -1 if the lease does not exist.
     /// </summary>
-    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(
-        LeaseTimeToLiveRequest request, CancellationToken cancellationToken)
+    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, ServerCallContext call)
     {
         if (IsPrimary)
             return TimeToLiveHere(request);
         return await leader.AskAsync(
             () => Task.FromResult<LeaseTimeToLiveResponse?>(IsPrimary ? TimeToLiveHere(request) : null),
             async (url, limit) => ToLife(request, await leader.Peers.TimeToLiveAsync(url, request, limit)),
-            cancellationToken);
+            call);
     }
 
     public async ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveForPeerAsync(

@@ -77,12 +77,12 @@ internal sealed class Reconfiguration(
     /// <summary>Promotes a learner. This runs on the leader, because only the leader knows whether the learner is in
     /// sync.</summary>
     /// <param name="token">The client's auth token, forwarded for the leader to check.</param>
-    public async Task PromoteAsync(ulong id, string token, CancellationToken cancellationToken)
+    public async Task PromoteAsync(ulong id, string token, ServerCallContext call)
     {
         Answered answered = await leader.AskAsync<Answered>(
             async () => Final(await PromoteHereAsync(id)),
             async (url, limit) => Final(await leader.Peers.PromoteAsync(url, id, token, limit)),
-            cancellationToken);
+            call);
         if (answered.Answer.IsRefused)
             throw ToException(answered.Answer);
     }

@@ -125,10 +125,9 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         await using PlainHttpServers plainServers = _plainServers;
         WatchHub hub = OpenHub(member, replicated);
         NodeGauges.ConnectWatch(metrics.Watch, hub.Counters);
-        var expiryTracker = new LeaseExpiryTracker(store.Leases, TimeProvider.System, new LeaseExpiryOptions
-        {
-            Renewed = metrics.Leases.Renewed.Increment,
-        });
+        var leaseClock = new LeaseClock(TimeProvider.System);
+        var expiryTracker = new LeaseExpiryTracker(
+            store.Leases, leaseClock, new LeaseExpiryOptions { Renewed = metrics.Leases.Renewed.Increment });
         var services = new NodeServices(
             configuration, member, replicated, peerSide.Transport, opened.Peers, hub, expiryTracker,
             opened.Logins, diagnostics);
@@ -150,6 +149,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         await BackgroundLoops.RunAsync(
             OnFault,
             firstTicks,
+            leaseClock.RunAsync(_stop.Token),
             leaseExpiry.RunAsync(_stop.Token),
             replicated.QuotaMonitor.RunAsync(services.Quota, _stop.Token),
             CreateCompactor(store, replicated, services).RunAsync(_stop.Token),

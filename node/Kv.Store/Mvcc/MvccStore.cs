@@ -97,6 +97,25 @@ public sealed class MvccStore : IHistory
         return (count, keyBytes);
     }
 
+    /// <summary>Counts the keys that a read of the range visits, including deleted ones. Thread-safe.</summary>
+    /// <param name="countMax">Counting may stop once the count is higher.</param>
+    internal long CountSlots(KeyRange range, long countMax)
+    {
+        if (range.IsSingle)
+            return 1;
+
+        long count = 0;
+        var scan = new IndexScan(range);
+        lock (_space.IndexLock)
+        {
+            while (count <= countMax && _space.Index.MoveNext(ref scan, out _, out int from, out int to))
+                count += to - from + 1;
+        }
+
+        scan.Dispose();
+        return count;
+    }
+
     /// <summary>The number of a key's older revisions that take memory until a compaction. Thread-safe.</summary>
     public int CountPast(ReadOnlySpan<byte> key)
     {

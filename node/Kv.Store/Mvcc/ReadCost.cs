@@ -7,7 +7,7 @@ public static class ReadCost
     private const long QuickKeysMax = 5000;
 
     public static bool IsLong(MvccStore store, KeyRange range) =>
-        !range.IsSingle && store.MeasureKeys(range, QuickKeysMax).Count > QuickKeysMax;
+        !range.IsSingle && store.CountSlots(range, QuickKeysMax) > QuickKeysMax;
 
     /// <summary>Counts both branches of an encoded transaction that passed <see cref="RequestChecks"/>.</summary>
     public static bool IsLongTxn(MvccStore store, ReadOnlySpan<byte> txn)
@@ -23,7 +23,7 @@ public static class ReadCost
         foreach (ReadOnlySpan<byte> encoded in txn.Compares)
         {
             if (left >= 0 && CompareView.TryRead(encoded, out CompareView compare))
-                left -= store.MeasureKeys(compare.Range, left).Count;
+                left -= store.CountSlots(compare.Range, left);
         }
 
         Spend(store, txn.Branch(true), ref left);
@@ -39,7 +39,7 @@ public static class ReadCost
             if (operation.Kind == RequestOpKind.Txn)
                 Spend(store, operation.Request, ref left);
             else if (operation.Kind == RequestOpKind.Range && RangeRequestView.TryRead(operation.Request, out var read))
-                left -= store.MeasureKeys(read.Range, left).Count;
+                left -= store.CountSlots(read.Range, left);
         }
     }
 }

@@ -65,7 +65,6 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
         Invariant.Require(from <= current);
 
         _current = current;
-        _index.RevisionBytesMax = isMemoryShort ? ShortBytesMax : limits.RevisionBytesMax;
         long end = isMemoryShort
             ? history.ReadChanges(from, ShortRevisionsMax, ShortBytesMax, this)
             : Read(from, current, picked.Request.Fragment);

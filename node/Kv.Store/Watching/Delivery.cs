@@ -4,7 +4,11 @@ namespace Kv.Store.Watching;
 /// streams were full.</summary>
 internal sealed class Delivery(WatchCounters counters)
 {
+    // Smaller deliveries are limited by the streams' own buffers.
+    private const long ChargedCostMin = 16 * 1024;
+
     private readonly List<WatchStream> _toWake = [];
+    private readonly List<WatchStream> _served = [];
 
     public List<Watcher> Refused { get; } = [];
 
@@ -26,6 +30,9 @@ internal sealed class Delivery(WatchCounters counters)
                     DeliverFrom(member, events, headerRevision);
             }
 
+            foreach (WatchStream stream in _served)
+                stream.ChargeForEvents(group.Staged.Cost / _served.Count);
+            _served.Clear();
             group.Staged.Clear();
         }
     }
@@ -66,6 +73,8 @@ internal sealed class Delivery(WatchCounters counters)
             return;
         }
 
+        if (cost >= ChargedCostMin)
+            _served.Add(watcher.Stream);
         watcher.HasRecentEvents = true;
         counters.AddEvents(events.Length);
         if (mustWake)

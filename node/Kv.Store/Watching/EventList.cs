@@ -5,7 +5,7 @@ namespace Kv.Store.Watching;
 internal sealed class EventList
 {
     // An array that a burst has grown beyond this size is not reused.
-    private const int KeptMax = 4096;
+    private const int KeptMax = 256;
 
     private PendingEvent[] _events = [];
 
@@ -51,10 +51,11 @@ internal sealed class EventList
     }
 
     /// <summary>Moves the events to <paramref name="other"/>, which must be empty, by swapping arrays.</summary>
-    public void MoveTo(EventList other)
+    /// <param name="keptMax">This list does not take an array that is larger.</param>
+    public void MoveTo(EventList other, int keptMax)
     {
         Invariant.Require(other.Count == 0);
-        (_events, other._events) = (other._events, _events);
+        (_events, other._events) = (other._events.Length <= keptMax ? other._events : [], _events);
         (other.Count, other.Cost) = (Count, Cost);
         (Count, Cost) = (0, 0);
     }

@@ -8,9 +8,14 @@ namespace Kv.Store.Watching;
 /// history. Each addition is accepted or rejected as a whole.</para></summary>
 internal sealed class Outbox(WatchLimits limits, PendingTotal total)
 {
+    // A stream with more watchers leaves each only room for a few events, or their arrays would add up.
+    private const int FewWatchers = 8;
+    private const int FewEvents = 4;
+
     private readonly Lock _lock = new();
     private readonly Queue<Item> _queue = new();
     private long _cost;
+    private long _share;
     private int _events;
     private int _notices;
     private long _noticesEver;
@@ -21,6 +26,15 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
 
     /// <summary>The number of queued notices.</summary>
     public int Notices => Volatile.Read(ref _notices);
+
+    /// <summary>This stream's part of the memory of its events, which other streams may share.</summary>
+    public long Share => Volatile.Read(ref _share);
+
+    public void AddShare(long bytes)
+    {
+        lock (_lock)
+            _share = Math.Min(_share + bytes, _cost); // the consumer may have sent them already
+    }
 
     /// <summary>Adds a notice; true if the consumer must be woken.</summary>
     public bool Add(WatchNotice notice)
@@ -98,7 +112,8 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
                 batch.IsQueued = false;
                 _toldRevision = Math.Max(_toldRevision, batch.HeaderRevision);
                 headerRevision = _toldRevision;
-                batch.Events.MoveTo(events);
+                bool hasFew = watcher!.Stream.State.Watchers.Count <= FewWatchers;
+                batch.Events.MoveTo(events, hasFew ? int.MaxValue : FewEvents);
             }
 
             return true;
@@ -113,6 +128,8 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
         {
             if (_isClosed)
                 return false;
+            if (_share != 0)
+                _share -= (long)Math.Ceiling((double)_share * cost / _cost);
             _cost -= cost;
             _events -= events;
             total.Add(-cost, -events);

@@ -49,11 +49,16 @@ public sealed class WatchHub : IChangeSink
     public IWatchTrace? Trace { get => _dispatcher.Trace; init => _dispatcher.Trace = value; }
 
     /// <summary>Opens a stream; see <see cref="WatchStream"/> for when <paramref name="onReady"/> is called.</summary>
-    public WatchStream OpenStream(Action onReady)
+    /// <param name="charge">See <see cref="StreamAccount"/>.</param>
+    public WatchStream OpenStream(Action onReady, Func<long, bool>? charge = null)
     {
         Counters.AddStreams(1);
         long number = Interlocked.Increment(ref _lastStream);
-        return new WatchStream(this, _limits, _pending, _identity, onReady) { Number = number };
+        return new WatchStream(this, _limits, _pending, _identity, onReady)
+        {
+            Number = number,
+            Account = charge is null ? null : new StreamAccount(charge),
+        };
     }
 
     public void Publish(long revision, ReadOnlySpan<Change> changes)

@@ -26,12 +26,21 @@ public sealed class WatchOutput
     // Small enough for a pipe's pooled buffers, and large enough for many events.
     private const int PieceBytesMax = 16 * 1024;
 
+    // A larger response is written in parts, so that the streams share its events instead of each having a copy.
+    private const int WholeBytesMax = 256 * 1024;
+    private const int PartBytes = 128 * 1024;
+
     private readonly WatchIdentity _identity;
     private byte[] _head = new byte[HeadBytesMax];
     private int _headBytes;
     private EventList? _events;
     private Range _range;
     private StreamedRevision? _streamed;
+
+    // For a response that is written in parts: the bytes left, the next event, and how much of that has been written.
+    private int _left;
+    private int _next;
+    private int _offset;
 
     internal WatchOutput(WatchIdentity identity) => _identity = identity;
 
@@ -48,10 +57,30 @@ public sealed class WatchOutput
     public KvError Error { get; private set; }
 
     /// <summary>Whether the response is too large to buffer, and <see cref="WriteMore"/> has more of it.</summary>
-    public bool HasMore => _streamed is { HasMore: true } && Error == KvError.None;
+    public bool HasMore => _left > 0 || (_streamed is { HasMore: true } && Error == KvError.None);
 
     /// <summary>Appends the next piece of a large response, or sets <see cref="Error"/>.</summary>
-    public void WriteMore(IBufferWriter<byte> writer) => Error = _streamed!.Write(writer);
+    public void WriteMore(IBufferWriter<byte> writer)
+    {
+        if (_streamed is not null)
+        {
+            Error = _streamed.Write(writer);
+            return;
+        }
+
+        int length = Math.Min(_left, PartBytes);
+        for (Span<byte> part = writer.GetSpan(length)[..length]; !part.IsEmpty;)
+        {
+            ReadOnlySpan<byte> rest = _events!.Events[_next].Bytes.AsSpan(_offset);
+            int copied = Math.Min(rest.Length, part.Length);
+            rest[..copied].CopyTo(part);
+            part = part[copied..];
+            (_next, _offset) = copied == rest.Length ? (_next + 1, 0) : (_next, _offset + copied);
+        }
+
+        writer.Advance(length);
+        _left -= length;
+    }
 
     /// <summary>Appends the response to <paramref name="writer"/>, or only its start if <see cref="HasMore"/>.
     /// </summary>
@@ -60,6 +89,11 @@ public sealed class WatchOutput
         writer.Write(_head.AsSpan(0, _headBytes));
         if (_events is null)
             return;
+        if (EncodedBytes > WholeBytesMax)
+        {
+            (_left, _next, _offset) = (EncodedBytes - _headBytes, _range.Start.Value, 0);
+            return;
+        }
 
         Span<byte> piece = [];
         int used = 0;

@@ -7,6 +7,9 @@ namespace Kv.Store.Watching;
 /// wait and must not block.</summary>
 public sealed class WatchStream
 {
+    // A watcher, or a request or a notice that waits.
+    private const int ItemBytes = 512;
+
     private readonly WatchHub _hub;
     private readonly WatchLimits _limits;
     private readonly Action _onReady;
@@ -30,7 +33,9 @@ public sealed class WatchStream
 
     internal Outbox Outbox { get; }
 
-    /// <summary>The stream's watchers and other state. Only the hub's thread accesses it.</summary>
+    internal StreamAccount? Account { get; init; }
+
+    /// <summary>The stream's watchers and other state. Only the hub's thread changes it.</summary>
     internal StreamState State { get; } = new();
 
     /// <summary>Requests a new watcher. <paramref name="refuse"/> is called synchronously, and returns the reason to
@@ -39,6 +44,7 @@ public sealed class WatchStream
     {
         Interlocked.Increment(ref _requests);
         _hub.Ask(new HubRequest.Create(this, request, refuse?.Invoke(request.Range)));
+        UpdateAccount();
     }
 
     public void Cancel(long watchId)
@@ -61,6 +67,7 @@ public sealed class WatchStream
         if (_responseBuilder.TakeWritten(out long cost, out int events) && Outbox.Release(cost, events))
             _hub.Ask(new HubRequest.Room(this));
 
+        UpdateAccount();
         output = _responseBuilder.TryCut(Outbox);
         return output is not null;
     }
@@ -69,10 +76,17 @@ public sealed class WatchStream
     public void Close()
     {
         Outbox.Close();
+        Account?.Close();
         _hub.Ask(new HubRequest.Close(this));
     }
 
     internal void Wake() => _onReady();
+
+    internal void ChargeForEvents(long bytes)
+    {
+        Outbox.AddShare(bytes);
+        UpdateAccount();
+    }
 
     /// <summary>Called when the hub has handled a request. May wake the consumer so that a saturated stream resumes
     /// reading requests.</summary>
@@ -80,5 +94,13 @@ public sealed class WatchStream
     {
         if (Interlocked.Decrement(ref _requests) == _limits.RequestsMax / 2 && Outbox.Nudge())
             Wake();
+    }
+
+    // The call of a client that is being cut off ends only later. Until then its events are dropped.
+    private void UpdateAccount()
+    {
+        long items = (long)State.Watchers.Count + Math.Max(Volatile.Read(ref _requests), Outbox.Notices);
+        if (Account?.Set((items * ItemBytes) + Outbox.Share) == false)
+            Outbox.Close();
     }
 }

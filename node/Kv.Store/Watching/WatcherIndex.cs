@@ -23,10 +23,6 @@ internal sealed class WatcherIndex(IHistory history, WatchLimits limits)
     /// </summary>
     public long StagedCost { get; private set; }
 
-    /// <summary>A revision with more than this for a group is not buffered; see <see cref="StreamedRevision"/>.
-    /// </summary>
-    public long RevisionBytesMax { get; set; } = limits.RevisionBytesMax;
-
     public void Add(Watcher watcher)
     {
         WatchRange range = watcher.Request.Range;
@@ -103,7 +99,7 @@ internal sealed class WatcherIndex(IHistory history, WatchLimits limits)
     {
         if (group.Staged.Count == 0)
             _staged.Add(group);
-        long costMax = _stagedBytes > limits.StagedBytesMax ? SmallRevisionBytes : RevisionBytesMax;
+        long costMax = _stagedBytes > limits.StagedBytesMax ? SmallRevisionBytes : limits.RevisionBytesMax;
         group.Stage(staged, limits.RevisionEventsMax, costMax);
         _stagedBytes += WatchLimits.EventOverheadBytes;
         StagedCost += staged.Cost;

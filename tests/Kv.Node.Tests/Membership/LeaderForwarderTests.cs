@@ -35,6 +35,7 @@ public sealed class LeaderForwarderTests : IDisposable
         string answer = await Calls(Eventually.Deadline).AskAsync<string>(
             () => throw new InvalidOperationException("It does not lead."),
             (url, _) => asked++ == 0 ? throw fault : Task.FromResult<string?>(url.ToString()),
+            connection: this,
             CancellationToken.None);
         Assert.Equal(2, asked);
         Assert.Equal(new Uri(Leader.PeerUrls[0]).ToString(), answer);
@@ -47,11 +48,28 @@ public sealed class LeaderForwarderTests : IDisposable
         Task<string> answer = Calls(Eventually.Deadline).AskAsync<string>(
             () => Task.FromResult<string?>("here"),
             (_, given) => new TaskCompletionSource<string?>().Task.WaitAsync(given),
+            connection: this,
             CancellationToken.None);
         Assert.False(answer.IsCompleted);
 
         _view.OnSoftState(new SoftState(new NodeId(Leader.Id + 1), RaftRole.Leader), term: 2, leaderChanged: true);
         Assert.Equal("here", await answer.WaitAsync(Eventually.Deadline / 2));
+    }
+
+    [Fact]
+    public async Task A_flood_on_one_connection_leaves_room_for_another()
+    {
+        LeaderForwarder forwarder = Calls(Eventually.Deadline);
+        var released = new TaskCompletionSource<string?>();
+        Task<string> AskAsync(object connection, Task<string?> response) =>
+            forwarder.AskAsync(() => response, (_, _) => response, connection, CancellationToken.None);
+        Task<string>[] flood = [.. Enumerable.Range(0, 1000).Select(_ => AskAsync(this, released.Task))];
+
+        Assert.Equal("other", await AskAsync(new object(), Task.FromResult<string?>("other")));
+
+        Assert.DoesNotContain(flood, call => call.IsCompleted);
+        released.SetResult("flood");
+        await Task.WhenAll(flood);
     }
 
     [Fact]
@@ -61,6 +79,7 @@ public sealed class LeaderForwarderTests : IDisposable
             .AskAsync<string>(
                 () => throw new InvalidOperationException("It does not lead."),
                 (_, cancellationToken) => new TaskCompletionSource<string?>().Task.WaitAsync(cancellationToken),
+                connection: this,
                 CancellationToken.None));
         Assert.Equal("etcdserver: request timed out", thrown.Status.Detail);
     }
