@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Kv.Grpc.Local;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc;

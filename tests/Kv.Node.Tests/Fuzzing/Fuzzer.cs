@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Kv.Node.Tests.Fuzzing;
 
 /// <summary>Feeds mutated inputs to a target, and keeps those that reach new code to mutate them further.</summary>
@@ -32,6 +34,8 @@ internal sealed class Fuzzer(FuzzTarget target, int seed)
     /// <summary>The first input for each place that threw, in hexadecimal, with its exception.</summary>
     public IReadOnlyCollection<string> Findings => _findings.Values;
 
+    [SuppressMessage("Design", "CA1031:Do not catch general exception types",
+        Justification = "Every exception is a finding, which fails the test at its end.")]
     public void Step()
     {
         byte[] input = Pick(_corpus);

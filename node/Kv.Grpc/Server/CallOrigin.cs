@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Kv.Grpc.Local;
+namespace Kv.Grpc;
 
 /// <summary>The client for which an in-process call is made. Stored as a feature of the call.</summary>
 /// <param name="Certificate">The client's certificate, which identifies the call's user.</param>
