@@ -35,6 +35,27 @@ public sealed class ResponseBuffer(IResponseBudget? budget = null) : IBufferWrit
     internal static bool TryReserve(IBufferWriter<byte> writer, long bytes) =>
         bytes <= SmallBytes || writer is not ResponseBuffer buffer || buffer.TryReserve(bytes);
 
+    /// <summary>Grows an array. A fragmented heap may have no room for a large one, although the budget has.</summary>
+    internal static bool TryResize(ref byte[] bytes, long length)
+    {
+        try
+        {
+            if (length > bytes.Length)
+                Array.Resize(ref bytes, (int)length);
+            return true;
+        }
+        catch (OutOfMemoryException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Reserves and allocates the memory for a whole response.</summary>
+    internal static bool TryMakeRoom(IBufferWriter<byte> writer, long bytes) =>
+        bytes <= SmallBytes
+        || writer is not ResponseBuffer buffer
+        || (buffer.TryReserve(bytes) && TryResize(ref buffer._bytes, bytes));
+
     public void Advance(int count) => _end += count;
 
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;

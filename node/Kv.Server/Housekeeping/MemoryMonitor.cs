@@ -72,8 +72,9 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         bool isUrgent = !budget.IsMemoryFull && heap.UsedBytes > heap.LimitBytes * UrgentShare;
         TimeSpan due = isUrgent ? _nextUrgentCollection : _nextCollection;
         if (Now >= due && (budget.IsMemoryFull || heap.UsedBytes > heap.LimitBytes * CollectShare))
-            CheckFullness();
+            Measure();
         LimitConnections();
+        UpdateFullness();
         if (Now >= _nextSweep)
             Sweep();
         if (Now < _nextReview)
@@ -83,15 +84,20 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         TrimIfQuiet();
     }
 
-    private void CheckFullness()
+    private void Measure()
     {
         TimeSpan start = Now;
         heap.Collect();
         _nextCollection = start + ((Now - start) * CollectionSpacing);
         _nextUrgentCollection = start + ((Now - start) * UrgentSpacing);
+        _usedByOthers = heap.UsedBytes - Connections.Bytes;
+    }
+
+    // Connections do not make a member full, because they give way.
+    private void UpdateFullness()
+    {
         long used = heap.UsedBytes;
-        _usedByOthers = used - Connections.Bytes;
-        bool isFull = used > heap.LimitBytes * FullShare;
+        bool isFull = _usedByOthers > heap.LimitBytes * FullShare;
         if (isFull && !budget.IsMemoryFull)
             MemoryLog.NearlyFull(log, heap.LimitBytes, used);
         else if (!isFull && budget.IsMemoryFull)

@@ -10,7 +10,7 @@ internal sealed class ResponseBudget(IHeap heap, CallBudget calls, long bytesMax
     // Above this divisor of the heap's limit, the responses must also fit beside everything else in the heap. Smaller
     // ones are exempt, so that a full member still answers.
     private const int LargePart = 64;
-    private const double UsableShare = 0.8;
+    private const double UsableShare = 0.7;
 
     // Another collection is worthwhile after this much was allocated, or after this multiple of the last one's pause.
     private const int GarbagePart = 8;

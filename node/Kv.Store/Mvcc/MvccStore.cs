@@ -390,7 +390,7 @@ public sealed class MvccStore : IHistory
         IBufferWriter<byte> reply, in ReplyHeader header, long revision, ReadOnlySpan<byte> previous)
     {
         int length = WriteReplies.SizeOfPut(header, revision, previous.Length);
-        if (!ResponseBuffer.TryReserve(reply, length))
+        if (!ResponseBuffer.TryMakeRoom(reply, length))
             return KvError.AnswerTooLarge;
         var writer = new ProtoWriter(reply.GetSpan(length));
         WriteReplies.WritePut(ref writer, header, revision, previous);
@@ -410,7 +410,7 @@ public sealed class MvccStore : IHistory
         foreach (Revision previous in _previous)
             _slices.Add(view.Find(previous));
         long length = WriteReplies.SizeOfDelete(header, revision, deleted, _slices);
-        bool fits = length <= AnswerBytesMax && ResponseBuffer.TryReserve(reply, length);
+        bool fits = length <= AnswerBytesMax && ResponseBuffer.TryMakeRoom(reply, length);
         if (fits)
         {
             var writer = new ProtoWriter(reply.GetSpan((int)length));

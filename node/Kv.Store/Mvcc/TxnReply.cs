@@ -120,11 +120,8 @@ internal sealed class TxnReply
     {
         long capacity = needed <= _bytes.Length ? _bytes.Length : Math.Clamp(2L * _bytes.Length, needed, _bytesMax);
         long reserved = capacity > KeptBytesMax ? capacity : needed;
-        if (_destination is not null && !ResponseBuffer.TryReserve(_destination, reserved))
-            return false;
-        if (capacity > _bytes.Length)
-            Array.Resize(ref _bytes, (int)capacity);
-        return true;
+        return (_destination is null || ResponseBuffer.TryReserve(_destination, reserved))
+            && ResponseBuffer.TryResize(ref _bytes, capacity);
     }
 
     private void Clear()

@@ -49,7 +49,6 @@ internal static class CommandTable
         ("kind load", Verification.Not("kind needs a Docker engine")),
         ("minikube image load", Verification.Not("minikube needs a Docker engine or a virtual machine")),
         ("tests/tools/cluster.sh", Verification.Not("it needs root; tests/run.sh starts its real cluster with it")),
-        ("dotnet run --project tests/Kv.Sandbox", Verification.Followed),
         ("dotnet run -c Release --project node/Kv.Server", Verification.Followed),
         ("dotnet run -c Release --project tests/Kv.Simulation.Tests", Verification.Not("it takes minutes, or hours")),
         ("dotnet publish node/Kv.Server -c Release -r linux-x64", Verification.Not(
@@ -89,7 +88,6 @@ internal static class CommandTable
         ("etcdctl", Verification.Followed),
         ("curl", Verification.Followed),
         ("export", Verification.Followed),
-        ("unset", Verification.Followed),
         ("address", Verification.Followed),
         ("source docs/examples/use-secret.sh", Verification.Followed),
     ];
