@@ -11,7 +11,7 @@ public readonly record struct BlockedCall(string Name, string Path, int Samples)
 public sealed class DiskActivity
 {
     private readonly Lock _lock = new();
-    private readonly List<DiskCalls> _tracked = []; // guarded by _gate
+    private readonly List<DiskCalls> _tracked = []; // guarded by _lock
 
     /// <summary>Tracks the calls on a file or directory until the result is disposed.</summary>
     public DiskCalls Track(string path)

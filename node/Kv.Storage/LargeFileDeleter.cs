@@ -14,7 +14,7 @@ public sealed class LargeFileDeleter
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
 
     private readonly Lock _lock = new();
-    private readonly Queue<FileStream> _waiting = new(); // this field and the next are guarded by _gate
+    private readonly Queue<FileStream> _waiting = new(); // this field and the next are guarded by _lock
     private bool _isRunning;
 
     /// <summary>Deletes a file synchronously, if it exists.</summary>

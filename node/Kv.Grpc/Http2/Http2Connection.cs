@@ -466,7 +466,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         if (_session.Fault is { } fault)
             _faulted?.Invoke("HTTP/2", fault);
         _session.Dispose();
-        _memory.Close();
         _ = CloseAsync();
     }
 

@@ -206,7 +206,7 @@ internal sealed unsafe class Http2Session : IDisposable
         _self.Free();
         _headers.Dispose();
         _trailers.Dispose();
-        var closer = new StreamCloser(new Queue<Http2Stream>(_streams.OfType<Http2Stream>()));
+        var closer = new StreamCloser(new Queue<Http2Stream>(_streams.OfType<Http2Stream>()), _memory);
         IsAbandoned = closer.IsPaced;
         _streams.Clear();
         closer.Execute();

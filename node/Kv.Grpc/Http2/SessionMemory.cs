@@ -5,10 +5,10 @@ namespace Kv.Grpc.Http2;
 internal sealed class SessionMemory(ConnectionSlot slot)
 {
     /// <summary>A stream object with its call object, fixed buffers and empty pipes.</summary>
-    public const int StreamBytes = 4096;
+    public const int StreamBytes = 6 * 1024;
 
     /// <summary>What ASP.NET Core and a handler add to a call that is not a raw one.</summary>
-    public const int TypedCallBytes = 12 * 1024;
+    public const int TypedCallBytes = 10 * 1024;
 
     /// <summary>A frame in nghttp2's queue.</summary>
     public const int FrameBytes = 256;

@@ -113,8 +113,19 @@ public sealed class PlainHttpCall
         StatusCode = statusCode;
         ResponseHeaders.ContentType = contentType;
         ResponseHeaders.ContentLength = body.Length;
-        if (!HttpMethods.IsHead(Method))
+        if (HttpMethods.IsHead(Method))
+            return;
+
+        // The body and its copy in the pipe are both held until the client reads.
+        _transport.Slot?.AddBytes(2L * body.Length);
+        try
+        {
             await ResponseBody.WriteAsync(body, CancellationToken);
+        }
+        finally
+        {
+            _transport.Slot?.AddBytes(-2L * body.Length);
+        }
     }
 
     /// <summary>Aborts the response, so that the client does not treat it as complete.</summary>

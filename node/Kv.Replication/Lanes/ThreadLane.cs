@@ -14,7 +14,7 @@ public sealed class ThreadLane : ILane, IDisposable
     private readonly Queue<Action> _waiting = new();
     private readonly Action<string, Exception> _onFault;
     private readonly Thread _thread;
-    private bool _isSleeping; // this field and the next are guarded by _gate
+    private bool _isSleeping; // this field and the next are guarded by _lock
     private bool _isStopping;
 
     public ThreadLane(string name, Action<string, Exception> onFault)

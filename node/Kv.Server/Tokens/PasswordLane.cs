@@ -29,8 +29,8 @@ internal sealed class PasswordLane : IDisposable
     private readonly int _burst;
     private readonly int _cost;
     private readonly string _nobodys;
-    private double _promptAllowance; // guarded by _gate
-    private long _allowanceAt; // guarded by _gate
+    private double _promptAllowance; // guarded by _lock
+    private long _allowanceAt; // guarded by _lock
 
     /// <param name="cost">The bcrypt cost for new hashes: 2^cost rounds.</param>
     public PasswordLane(int cost)

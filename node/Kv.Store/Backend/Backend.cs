@@ -25,7 +25,7 @@ public sealed class Backend : IBucketReader, IDisposable
 
     private readonly BackendOptions _options;
     private readonly Action _commit;
-    private readonly List<PrunedRows> _pruned = []; // guarded by _gate
+    private readonly List<PrunedRows> _pruned = []; // guarded by _lock
     private readonly object _lock = new(); // guards changes of _view; a monitor, because the apply thread waits on it
     private PendingBatch _active;
     private StoreView _view;

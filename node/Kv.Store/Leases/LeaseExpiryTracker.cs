@@ -23,7 +23,7 @@ public sealed class LeaseExpiryTracker
     private readonly PriorityQueue<Lease, long> _looks = new();
     private readonly CheckpointSchedule _checkpoints;
     private readonly Lock _lock = new();
-    private List<Lease> _granted = []; // guarded by _gate
+    private List<Lease> _granted = []; // guarded by _lock
     private volatile bool _takesGrants;
     private ulong _term;
     private int _stale;
