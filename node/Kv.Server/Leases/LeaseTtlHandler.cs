@@ -88,6 +88,10 @@ internal sealed class LeaseTtlHandler(
     private async ValueTask<PeerResult<long>> RenewHereAsync(long id)
     {
         ulong term = await leadership.ProveAsync();
+
+        // A quorum that answers too slowly fails the renewal. The lease must not expire for that once it is fast again.
+        if (term == 0)
+            expiryTracker.Renew(id, leadership.Term, out _);
         LeaseRenewal renewal = expiryTracker.Renew(id, term, out long ttl);
         if (renewal == LeaseRenewal.NotFound)
         {

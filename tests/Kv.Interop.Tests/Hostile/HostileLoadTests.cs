@@ -41,10 +41,11 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
         await cluster.AskAsync<PutResponse>("m1", "KV/Put", new PutRequest { Key = Key, Lease = lease });
 
         using var stop = new CancellationTokenSource(Duration);
-        Task<int[]> renewing = Task.WhenAll(members.Select(member => RenewAsync(member, lease, stop.Token)));
+        Task<int>[] renewers = [.. members.Select(member => RenewAsync(member, lease, stop.Token))];
+        Task<int[]> renewing = Task.WhenAll(renewers);
         Task<int[]> loading = Task.WhenAll(Enumerable.Range(0, ClientCount)
             .Select(client => Task.Run(() => LoadAsync((seed * ClientCount) + client, members, stop.Token))));
-        await Task.WhenAny([loading, .. alarms]);
+        await Task.WhenAny([loading, .. alarms, .. renewers]);
         await stop.CancelAsync();
         output.WriteLine($"{(await loading).Sum()} bursts, {(await renewing).Sum()} renewals, revision {_revision}");
         Array.ForEach(members, ShowMessages);

@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Replication;
+using Kv.Store.Leases;
 
 namespace Kv.Node.Tests.Calls;
 
@@ -31,6 +32,26 @@ public sealed class KeepAliveTests
         Task<long> late = KeepAsync(call);
         (await server.NextRoundAsync()).Finish(ReadOutcome.Confirmed);
         Assert.Equal(60, await late.WaitAsync(Eventually.Deadline));
+    }
+
+    [Fact]
+    public async Task A_renewal_that_is_confirmed_too_slowly_gets_no_response_but_keeps_the_lease()
+    {
+        await using CallServer server = await CallServer.StartAsync();
+        server.Must(new() { LeaseGrant = new() { ID = LeaseId, TTL = 60 } });
+        server.Time.Advance(TimeSpan.FromSeconds(50));
+        using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
+            server.Leases.LeaseKeepAlive();
+        Task<long> kept = KeepAsync(call);
+        ReadBatch round = await server.NextRoundAsync();
+
+        server.Time.Advance(CallServer.ElectionTimeout);
+        round.Finish(ReadOutcome.Confirmed);
+
+        await Eventually.HoldsAsync(
+            () => server.ExpiryTracker.TryGetLifetime(LeaseId, out LeaseLifetime life) && life.RemainingTtl > 50,
+            "the lease is extended");
+        Assert.False(kept.IsCompleted);
     }
 
     /// <summary>Another member may have applied and acknowledged the grant before this one.</summary>
