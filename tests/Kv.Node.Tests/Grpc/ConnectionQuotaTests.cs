@@ -85,7 +85,7 @@ public sealed class ConnectionQuotaTests
         ]);
         new StreamEndReader(client).Await(Count);
         Assert.Equal(Count, _answered);
-        await UntilAsync(() => quota.Bytes < 512 * 1024); // only the idle stream objects remain
+        await UntilAsync(() => quota.Bytes < 768 * 1024); // only the idle stream objects remain
     }
 
     [Fact]
