@@ -4,14 +4,12 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Grpc;
 
-/// <summary>The memory of all pipes. Kestrel's pool keeps the peak of a burst for minutes, and the shared array pool
-/// keeps dozens of arrays of any size. Either can fill a small heap with memory that no limit counts. This pool keeps a
-/// fixed number of blocks, and no large arrays.</summary>
+/// <summary>The memory of all pipes. Kestrel's pool keeps the peak of a burst for minutes, which can fill a small heap
+/// with memory that no limit counts. This pool keeps a fixed number of blocks.</summary>
 internal sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
     private const int BlockBytes = 4096;
     private const int IdleMax = 2048;
-    private const int SharedBytesMax = 256 * 1024;
 
     private readonly ConcurrentQueue<Block> _idle = new();
     private int _idleCount;
@@ -26,10 +24,8 @@ internal sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
     {
-        if (minBufferSize > SharedBytesMax)
-            return new Block(GC.AllocateUninitializedArray<byte>(minBufferSize), pool: null);
         if (minBufferSize > BlockBytes)
-            return Shared.Rent(minBufferSize);
+            return new RentedArray(BoundedArrayPool.Rent(minBufferSize));
         if (!_idle.TryDequeue(out Block? block))
             return new Block(GC.AllocateUninitializedArray<byte>(BlockBytes), this);
         Interlocked.Decrement(ref _idleCount);
@@ -51,10 +47,23 @@ internal sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
         _idle.Enqueue(block);
     }
 
-    private sealed class Block(byte[] bytes, BlockPool? pool) : IMemoryOwner<byte>
+    private sealed class Block(byte[] bytes, BlockPool pool) : IMemoryOwner<byte>
     {
         public Memory<byte> Memory => bytes;
 
-        public void Dispose() => pool?.Return(this);
+        public void Dispose() => pool.Return(this);
+    }
+
+    private sealed class RentedArray(byte[] bytes) : IMemoryOwner<byte>
+    {
+        private byte[]? _bytes = bytes;
+
+        public Memory<byte> Memory => _bytes;
+
+        public void Dispose()
+        {
+            if (Interlocked.Exchange(ref _bytes, null) is { } rented)
+                BoundedArrayPool.Return(rented);
+        }
     }
 }

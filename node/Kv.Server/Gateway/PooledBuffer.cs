@@ -1,15 +1,15 @@
 using System.Buffers;
+using Kv.Grpc;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>A contiguous buffer from the shared pool, so that an idle stream keeps no memory and a busy one makes no
-/// garbage. Large arrays are not pooled, because the pool would keep dozens of each size.</summary>
+/// <summary>A contiguous buffer from a pool, so that an idle stream keeps no memory and a busy one makes no
+/// garbage.</summary>
 internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 {
     private const int FirstBytes = 4096;
-    private const int PooledBytesMax = 256 * 1024;
 
-    private byte[] _bytes = ArrayPool<byte>.Shared.Rent(FirstBytes);
+    private byte[] _bytes = BoundedArrayPool.Rent(FirstBytes);
     private int _length;
 
     public ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, _length);
@@ -23,11 +23,9 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         int needed = _length + Math.Max(sizeHint, 1);
         if (needed > _bytes.Length)
         {
-            byte[] larger = needed <= PooledBytesMax
-                ? ArrayPool<byte>.Shared.Rent(needed) // rounds up to a power of two
-                : GC.AllocateUninitializedArray<byte>(Math.Max(needed, _length + (_length / 2)));
+            byte[] larger = BoundedArrayPool.Rent(Math.Max(needed, _length + (_length / 2)));
             Written.CopyTo(larger);
-            Return();
+            BoundedArrayPool.Return(_bytes);
             _bytes = larger;
         }
 
@@ -36,13 +34,7 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 
     public void Dispose()
     {
-        Return();
+        BoundedArrayPool.Return(_bytes);
         (_bytes, _length) = ([], 0);
-    }
-
-    private void Return()
-    {
-        if (_bytes.Length <= PooledBytesMax)
-            ArrayPool<byte>.Shared.Return(_bytes);
     }
 }
