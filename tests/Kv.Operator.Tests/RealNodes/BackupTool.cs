@@ -59,7 +59,10 @@ internal static class BackupTool
         site.Client.ModifyAsync<V1PersistentVolume>(volume, null, found =>
         {
             found.Spec.PersistentVolumeReclaimPolicy = policy;
-            found.Spec.ClaimRef = frees ? null : found.Spec.ClaimRef;
+
+            // The name stays, or another test's claim could take the volume.
+            if (frees)
+                (found.Spec.ClaimRef.Uid, found.Spec.ClaimRef.ResourceVersion) = (null, null);
             return true;
         });
 
