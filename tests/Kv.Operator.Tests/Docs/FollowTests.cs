@@ -105,7 +105,7 @@ public sealed class FollowTests : IAsyncLifetime
         Assert.Contains("/store-restored condition met\nhello\nworld\n", output, StringComparison.Ordinal);
         Assert.Equal("5", await _kubectl.RunAsync("get", "kvc/store", "-o", "jsonpath={.spec.replicas}"));
         string image = await _kubectl.RunAsync("get", "pod/store-0", "-o", "jsonpath={.spec.containers[0].image}");
-        Assert.StartsWith($"{Registry}/kvoperator/kv-node:3.", image, StringComparison.Ordinal);
+        Assert.Equal($"{Registry}/kvoperator/kv-node:{Operator.Planning.Releases.Current}", image);
     }
 
     [Fact]
