@@ -79,7 +79,8 @@ public sealed class ResourceLimitTests : IDisposable
         var large = new PutRequest { Key = Put.Key, Value = ByteString.CopyFrom(new byte[50_000]) };
         await client.CallAsync<PutResponse>("KV/Put", large);
 
-        byte[] reads = Calls(9000, "/etcdserverpb.KV/Range", new RangeRequest { Key = Put.Key });
+        byte[] reads =
+            [.. RawHttp2.Opening(), .. Calls(9000, "/etcdserverpb.KV/Range", new RangeRequest { Key = Put.Key })];
         for (int count = 0; count < 5; count++)
             await SendUnlessClosedAsync(Connect(node.Endpoint), reads);
 
@@ -103,6 +104,9 @@ public sealed class ResourceLimitTests : IDisposable
 
         Socket socket = Connect(follower.Endpoint);
         socket.ReceiveTimeout = (int)WaitTimeout.TotalMilliseconds;
+
+        // With long cluster and member IDs, the responses exceed the default window.
+        await socket.SendAsync(RawHttp2.Opening(windowBytes: 1 << 20));
         await socket.SendAsync(Calls(Count, "/etcdserverpb.Lease/LeaseTimeToLive", new LeaseTimeToLiveRequest()));
         new StreamEndReader(socket).Await(Count);
 
@@ -130,7 +134,6 @@ public sealed class ResourceLimitTests : IDisposable
 
     private static byte[] Calls(int count, string path, IMessage request) =>
     [
-        .. RawHttp2.Opening(),
         .. Enumerable.Range(0, count).Select(call => (2 * call) + 1)
             .SelectMany(stream => RawHttp2.Call(stream, path).Concat(RawHttp2.Message(stream, request.ToByteArray()))),
     ];
