@@ -31,13 +31,13 @@ public sealed class ClusterMetricParityTests
         IReadOnlyList<MetricsPage> theirs = await MeasureAsync(NodeProgram.Etcd35);
         IReadOnlyList<MetricsPage> ours = await MeasureAsync(NodeProgram.Ours);
 
-        string[] wanted = Shapes(theirs);
-        string[] found = Shapes(ours);
-        string[] missing = [.. wanted.Except(found)];
-        string[] tooMuch = [.. found.Except(wanted).Where(shape => IsOfEtcd35(shape, theirs))];
+        string[] expected = Shapes(theirs);
+        string[] actual = Shapes(ours);
+        string[] missing = [.. expected.Except(actual)];
+        string[] extra = [.. actual.Except(expected).Where(shape => IsOfEtcd35(shape, theirs))];
         Assert.True(missing.Length == 0, "missing:\n" + string.Join('\n', missing));
-        Assert.True(tooMuch.Length == 0, "not in etcd:\n" + string.Join('\n', tooMuch));
-        Assert.InRange(wanted.Length, 25, 100);
+        Assert.True(extra.Length == 0, "not in etcd:\n" + string.Join('\n', extra));
+        Assert.InRange(expected.Length, 25, 100);
 
         Assert.Equal(Totals(theirs), Totals(ours));
     }
@@ -70,8 +70,11 @@ public sealed class ClusterMetricParityTests
         await cluster.UntilAsync("each has a connection to each other", async () =>
         {
             pages = await Task.WhenAll(cluster.Nodes.Values.Select(node => MetricsPage.ReadAsync(node.Url)));
-            int wanted = pages.Length * (pages.Length - 1);
-            return ActiveBetween(pages) == wanted && (!program.IsOurs || Sum(pages, Active) == wanted);
+
+            // After one failed message, etcd can report a connected peer as inactive until the next reconnection.
+            int pairs = pages.Length * (pages.Length - 1);
+            double active = ActiveBetween(pages);
+            return program.IsOurs ? active == pairs && Sum(pages, Active) == pairs : active > 0;
         });
         return pages;
     }
@@ -102,7 +105,6 @@ public sealed class ClusterMetricParityTests
         yield return $"have a leader {Sum(pages, "etcd_server_has_leader")}";
         yield return $"learners {Sum(pages, "etcd_server_is_learner")}";
         yield return $"promoted {Sum(pages, "etcd_server_learner_promote_successes")}";
-        yield return $"active {ActiveBetween(pages)}";
         yield return $"being applied {Sum(pages, "etcd_server_snapshot_apply_in_progress_total")}";
         foreach (string reason in pages
             .SelectMany(page => page.Series.Keys)
