@@ -17,6 +17,7 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
 
     private long _bytes;
     private long _usedAt = Stopwatch.GetTimestamp();
+    private int _idleBytes;
     private int _requests;
     private int _isEvicted;
     private volatile bool _isSpare;
@@ -32,12 +33,20 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
 
     public long Bytes => Volatile.Read(ref _bytes);
 
+    /// <summary>The part of <see cref="Bytes"/> that is kept only for reuse. A client that was busy once is not a heavy
+    /// one for that.</summary>
+    public int IdleBytes
+    {
+        get => Volatile.Read(ref _idleBytes);
+        set => Volatile.Write(ref _idleBytes, value);
+    }
+
     /// <summary>Whether new calls should be rejected, so that a busy client need not lose its connection.</summary>
     public bool IsFull => Bytes > quota.BytesMax / 4 * 3 || IsCrowded;
 
     /// <summary>Whether even priority calls should be rejected. The port stays over its limit while the calls of closed
     /// connections wait for the Raft log, and closing more connections would not help.</summary>
-    public bool IsCrowded => Bytes > ModestBytes && quota.Bytes > quota.BytesMax;
+    public bool IsCrowded => Bytes - IdleBytes > ModestBytes && quota.Bytes > quota.BytesMax;
 
     /// <summary>Whether a request other than a gRPC call is in progress.</summary>
     public bool IsBusy => Volatile.Read(ref _requests) > 0;
@@ -78,7 +87,7 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
         quota.AddBytes(grains * GrainBytes);
 
         // A closed connection frees its memory only as its handlers end. Others must not grow faster than that.
-        if (grains > 0 && now > ModestBytes && quota.Bytes - quota.BytesMax > quota.BytesMax / 4)
+        if (grains > 0 && now - IdleBytes > ModestBytes && quota.Bytes - quota.BytesMax > quota.BytesMax / 4)
             Evict(ConnectionLimit.Memory);
     }
 

@@ -368,6 +368,7 @@ internal sealed unsafe class Http2Session : IDisposable
             _memory.HeldBytes += SessionMemory.StreamBytes;
         }
 
+        _memory.SetIdleStreams(_idle.Count);
         stream.Begin(id);
         _streams[stream.Slot] = stream;
         return stream;
@@ -379,6 +380,7 @@ internal sealed unsafe class Http2Session : IDisposable
         if (_idle.Count < IdleStreamsMax && stream.HasEnded && stream.TryReuse())
         {
             _idle.Push(stream);
+            _memory.SetIdleStreams(_idle.Count);
         }
         else
         {

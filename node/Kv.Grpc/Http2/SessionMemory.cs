@@ -25,6 +25,8 @@ internal sealed class SessionMemory(ConnectionSlot slot)
     /// <summary>Stream objects, request headers and unread request bodies. Used only by the I/O loop.</summary>
     public long HeldBytes { get; set; }
 
+    public void SetIdleStreams(int count) => slot.IdleBytes = count * StreamBytes;
+
     /// <summary>Records the unsent rest of a response whose handler has returned. Thread-safe.</summary>
     public void AddTail(Http2Stream stream)
     {
