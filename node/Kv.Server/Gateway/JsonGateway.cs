@@ -3,6 +3,7 @@ using System.Runtime.ExceptionServices;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Grpc.Local;
+using Kv.Server.Http;
 using Kv.Store;
 
 namespace Kv.Server.Gateway;
@@ -122,7 +123,10 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         try
         {
             while (await json.WriteNextAsync())
+            {
                 await http.ResponseBody.FlushAsync(http.CancellationToken);
+                await BulkLane.Shared;
+            }
         }
         catch (RpcException) when (http.HasStarted)
         {
@@ -194,6 +198,8 @@ internal sealed class JsonGateway(LocalCallInvoker calls, int messageBytesMax, C
         {
             if (!http.HasStarted)
                 http.ResponseHeaders.ContentType = Json;
+            if (answers.Current.Length > WholeBytesMax)
+                await BulkLane.Shared;
 
             // One write makes one HTTP chunk. Some clients parse each chunk as a complete message.
             using var line = new PooledBuffer();

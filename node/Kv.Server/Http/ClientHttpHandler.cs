@@ -14,6 +14,8 @@ namespace Kv.Server.Http;
 internal sealed class ClientHttpHandler(
     MonitoringEndpoints site, JsonGateway? gateway, NodeConfiguration configuration, Func<bool> isAuthOn)
 {
+    private const int SmallBodyBytesMax = 64 * 1024;
+
     // The first sentence is etcd's. Clients such as Apache APISIX look for it.
     private const string NamedCertificate =
         "CommonName of client sending a request against gateway will be ignored and not used as expected. The JSON "
@@ -26,6 +28,12 @@ internal sealed class ClientHttpHandler(
 
     public async ValueTask AnswerAsync(PlainHttpCall call)
     {
+        // Otherwise a connection with pipelined requests would keep its thread until it has answered them all.
+        if (call.RequestHeaders.ContentLength > SmallBodyBytesMax)
+            await BulkLane.Shared;
+        else if (!call.IsHttp2)
+            await Task.Yield();
+
         if (gateway is null || !GatewayRoutes.Owns(call.Path))
         {
             await _pages(call);

@@ -18,6 +18,8 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
 {
     private const string Json = "application/json";
 
+    private readonly MetricsPage _page = new(metrics);
+
     public async ValueTask<PlainResponse> AnswerClientAsync(
         PlainRequest request, HttpSettings settings, CancellationToken cancellationToken)
     {
@@ -35,7 +37,7 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
     public async ValueTask<PlainResponse> AnswerMetricsAsync(
         PlainRequest request, CancellationToken cancellationToken) =>
         await health.TryAnswerAsync(request, cancellationToken)
-            ?? (request.Path == "/metrics" ? Metrics() : PlainResponse.NotFound());
+            ?? (request.Path == "/metrics" ? await MetricsAsync() : PlainResponse.NotFound());
 
     private async ValueTask<PlainResponse> AnswerOwnAsync(PlainRequest request, CancellationToken cancellationToken) =>
         request.Path switch
@@ -47,11 +49,9 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
             _ => await AnswerMetricsAsync(request, cancellationToken),
         };
 
-    private PlainResponse Metrics()
+    private async Task<PlainResponse> MetricsAsync()
     {
-        metrics.Health.ScrapesInFlight.Increment();
-        var text = PrometheusText.Write(metrics.Registry);
-        metrics.Health.ScrapesInFlight.Decrement();
+        ReadOnlyMemory<byte> text = await _page.GetAsync();
         metrics.Health.CountScrape(200);
         return new PlainResponse(200, PrometheusText.ContentType, text);
     }
