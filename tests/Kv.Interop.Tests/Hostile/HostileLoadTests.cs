@@ -16,6 +16,7 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
 {
     private const int ClientCount = 4;
     private const long Ttl = 10;
+    private const long ContainerBytes = 512 << 20;
 
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromMilliseconds(500);
     private static readonly ByteString Key = ByteString.CopyFromUtf8("kept");
@@ -45,9 +46,11 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
         Task<int[]> renewing = Task.WhenAll(renewers);
         Task<int[]> loading = Task.WhenAll(Enumerable.Range(0, ClientCount)
             .Select(client => Task.Run(() => LoadAsync((seed * ClientCount) + client, members, stop.Token))));
+        Task<long[]> peaks = Task.WhenAll(members.Select(member => PeakMemoryAsync(member, stop.Token)));
         await Task.WhenAny([loading, .. alarms, .. renewers]);
         await stop.CancelAsync();
         output.WriteLine($"{(await loading).Sum()} bursts, {(await renewing).Sum()} renewals, revision {_revision}");
+        output.WriteLine($"peak memory in MiB: {string.Join(", ", (await peaks).Select(bytes => bytes >> 20))}");
         Array.ForEach(members, ShowMessages);
         Assert.All(members, member => Assert.False(member.HasExited, member.Output));
 
@@ -56,6 +59,7 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
             await cluster.KillAsync(member.Settings.Name);
         Assert.All(await Task.WhenAll(alarms), alarm => Assert.True(alarm is null, alarm));
         Assert.DoesNotContain(0, await renewing);
+        Assert.All(await peaks, bytes => Assert.InRange(bytes, 1, ContainerBytes));
         await using TestCluster again =
             await TestCluster.ResumeAsync(NodeProgram.Ours, members.Select(member => member.Settings));
         foreach (string name in again.Nodes.Keys)
@@ -65,9 +69,23 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
     private static NodeSettings Limit(NodeSettings settings) => settings with
     {
         Limits = ["--nofile=1024"],
-        Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{384 << 20:x}" },
+        Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{ContainerBytes / 4 * 3:x}" },
         Extra = [$"--max-txn-ops={ExtremeRequests.TxnOperationsMax}", "--auto-compaction-retention=1m"],
     };
+
+    // The heap's limit does not cover native memory, but a container's limit does.
+    private static async Task<long> PeakMemoryAsync(NodeProcess member, CancellationToken cancellationToken)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        long peak = 0;
+        while (!cancellationToken.IsCancellationRequested && !member.HasExited)
+        {
+            peak = Math.Max(peak, NodeResourceUsage.MemoryOf(member));
+            await timer.WaitForNextTickAsync(CancellationToken.None);
+        }
+
+        return peak;
+    }
 
     // Completes with null when the member exits without such a line.
     private static async Task<string?> FirstAlarmAsync(NodeProcess member)

@@ -10,11 +10,14 @@ public sealed record NodeResourceUsage(long MemoryBytes, int Descriptors)
 {
     private const string Anonymous = "RssAnon:";
 
-    public static NodeResourceUsage Of(NodeProcess node)
+    public static NodeResourceUsage Of(NodeProcess node) =>
+        new(MemoryOf(node), Directory.GetFileSystemEntries($"/proc/{node.Id}/fd").Length);
+
+    public static long MemoryOf(NodeProcess node)
     {
         string line = File.ReadAllLines($"/proc/{node.Id}/status")
             .First(line => line.StartsWith(Anonymous, StringComparison.Ordinal));
         long kilobytes = long.Parse(line[Anonymous.Length..].Replace("kB", "").Trim(), CultureInfo.InvariantCulture);
-        return new NodeResourceUsage(kilobytes * 1024, Directory.GetFileSystemEntries($"/proc/{node.Id}/fd").Length);
+        return kilobytes * 1024;
     }
 }
