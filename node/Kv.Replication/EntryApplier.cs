@@ -44,13 +44,13 @@ public sealed class EntryApplier(
 
     /// <summary>Forces a commit so that the snapshot contains all applied entries. The apply thread does not wait for
     /// the commit.</summary>
-    public void TakeSnapshot(Message wanted, Action<OutgoingSnapshot> ready) =>
+    public void TakeSnapshot(Message request, Action<OutgoingSnapshot> ready) =>
         lane.Post(() => store.Backend.ForceCommit(() =>
         {
-            if (OutgoingSnapshot.Begin(store.Backend, wanted) is { } snapshot)
+            if (OutgoingSnapshot.Begin(store.Backend, request) is { } snapshot)
                 ready(snapshot);
             else
-                inbox.Post(ReplicaEvent.SnapshotSent(wanted.To, isSuccess: false));
+                inbox.Post(ReplicaEvent.SnapshotSent(request.To, isSuccess: false));
         }));
 
     public void Tick(TimeSpan now) => lane.Post(() => store.Backend.Tick(now));

@@ -15,7 +15,7 @@ public interface IStateMachine
 
     /// <summary>Prepares a snapshot for a follower in the background, and passes it to <paramref name="ready"/> on any
     /// thread. Reports a failure with <see cref="ReplicaEvent.SnapshotSent"/>.</summary>
-    void TakeSnapshot(Message wanted, Action<OutgoingSnapshot> ready);
+    void TakeSnapshot(Message request, Action<OutgoingSnapshot> ready);
 
     /// <summary>Runs time-based work. <paramref name="now"/> is measured from an arbitrary origin.</summary>
     void Tick(TimeSpan now);

@@ -12,16 +12,16 @@ public sealed class TranscriptMismatchException(string path, string expected, st
 
     private static string Describe(string path, string expected, string actual)
     {
-        string[] wanted = expected.Split('\n');
+        string[] desired = expected.Split('\n');
         string[] found = actual.Split('\n');
         int first = 0;
-        while (first < wanted.Length && first < found.Length && wanted[first] == found[first])
+        while (first < desired.Length && first < found.Length && desired[first] == found[first])
             first++;
 
         var text = new StringBuilder();
         text.Append($"{path}:{first + 1} is not answered as written (KV_REWRITE=1 writes the answers anew).\n");
-        Append(text, "  ", wanted, Math.Max(0, first - LinesBefore), first);
-        Append(text, "- ", wanted, first, first + LinesAfter);
+        Append(text, "  ", desired, Math.Max(0, first - LinesBefore), first);
+        Append(text, "- ", desired, first, first + LinesAfter);
         Append(text, "+ ", found, first, first + LinesAfter);
         return text.ToString();
     }

@@ -99,8 +99,10 @@ internal sealed class MemberConnection : IDisposable
 
     private static int? ToLimit(long bytes) => bytes > 0 ? int.CreateSaturating(bytes) : null;
 
-    private static TimeSpan ToPingTime(TimeSpan wanted, TimeSpan min) =>
-        wanted <= TimeSpan.Zero ? Timeout.InfiniteTimeSpan : TimeSpan.FromTicks(Math.Max(wanted.Ticks, min.Ticks));
+    private static TimeSpan ToPingTime(TimeSpan requested, TimeSpan min) =>
+        requested <= TimeSpan.Zero
+            ? Timeout.InfiniteTimeSpan
+            : TimeSpan.FromTicks(Math.Max(requested.Ticks, min.Ticks));
 
     private async ValueTask<Stream> ConnectAsync(CancellationToken cancellationToken)
     {

@@ -119,14 +119,14 @@ internal sealed class LocalCall<TRequest, TResponse>
 
     /// <summary>Returns at least the wanted number of bytes of the current response. The caller must then consume the
     /// bytes that it used.</summary>
-    public async ValueTask<ReadOnlySequence<byte>> ReadSomeAsync(long wanted)
+    public async ValueTask<ReadOnlySequence<byte>> ReadSomeAsync(long requested)
     {
-        _pieceBytesMax = Math.Max(_pieceBytesMax, wanted); // the reader keeps its buffer
+        _pieceBytesMax = Math.Max(_pieceBytesMax, requested); // the reader keeps its buffer
         ChargeFor(_pieceBytesMax);
         while (true)
         {
             ReadResult read = await ReadAsync(CancellationToken.None);
-            if (read.Buffer.Length >= wanted)
+            if (read.Buffer.Length >= requested)
                 return read.Buffer;
             WaitForMore(read);
             if (_isOver)

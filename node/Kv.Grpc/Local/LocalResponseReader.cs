@@ -26,7 +26,7 @@ public sealed class LocalResponseReader : IDisposable
     /// empty once the message is consumed and the call has succeeded. Call <see cref="Take"/> after each read.
     /// </summary>
     /// <exception cref="RpcException">The call failed.</exception>
-    public async ValueTask<ReadOnlySequence<byte>> ReadAsync(long wanted = 1)
+    public async ValueTask<ReadOnlySequence<byte>> ReadAsync(long requested = 1)
     {
         if (_left == 0)
         {
@@ -36,7 +36,7 @@ public sealed class LocalResponseReader : IDisposable
                     "cardinality violation: expected exactly one response"));
         }
 
-        _piece = await _call.ReadSomeAsync(Math.Min(wanted, _left));
+        _piece = await _call.ReadSomeAsync(Math.Min(requested, _left));
         return _piece = _piece.Slice(0, Math.Min(_piece.Length, _left));
     }
 

@@ -18,7 +18,7 @@ namespace Kv.Grpc;
 ///                                                   └─ others ─► Kestrel
 /// </code></summary>
 internal sealed class MultiplexedPort(
-    IConnectionListenerFactory sockets, GrpcEndPoint wanted, TimeSpan firstBytesTimeout) : IAsyncDisposable
+    IConnectionListenerFactory sockets, GrpcEndPoint settings, TimeSpan firstBytesTimeout) : IAsyncDisposable
 {
     // Both servers normally accept immediately. If one falls behind, this many classified connections queue here, and
     // later ones wait in the socket's backlog.
@@ -37,18 +37,18 @@ internal sealed class MultiplexedPort(
     private Task _accepting = Task.CompletedTask;
 
     /// <summary>The bound address. If port 0 was requested, it has the port that the system assigned.</summary>
-    public EndPoint EndPoint => _listener?.EndPoint ?? wanted.Address;
+    public EndPoint EndPoint => _listener?.EndPoint ?? settings.Address;
 
     /// <exception cref="IOException">The address is in use or cannot be bound.</exception>
     public async Task BindAsync(CancellationToken cancellationToken)
     {
         try
         {
-            _listener = await sockets.BindAsync(wanted.Address, cancellationToken);
+            _listener = await sockets.BindAsync(settings.Address, cancellationToken);
         }
         catch (Exception fault) when (fault is AddressInUseException or SocketException)
         {
-            throw new IOException($"listen {wanted.Address}: bind: {fault.Message}", fault);
+            throw new IOException($"listen {settings.Address}: bind: {fault.Message}", fault);
         }
 
         _accepting = AcceptAsync(_listener);
@@ -95,10 +95,10 @@ internal sealed class MultiplexedPort(
 
     private async Task AcceptAsync(IConnectionListener listener)
     {
-        await wanted.Ready.WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!wanted.Ready.IsCompletedSuccessfully)
+        await settings.Ready.WaitAsync(_stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!settings.Ready.IsCompletedSuccessfully)
             return;
-        ConnectionQuota quota = wanted.Quota ?? new ConnectionQuota();
+        ConnectionQuota quota = settings.Quota ?? new ConnectionQuota();
         while (await listener.AcceptAsync() is { } connection)
         {
             Task sorting = DetectProtocolAsync(new CountedConnection(connection, quota));
@@ -126,8 +126,8 @@ internal sealed class MultiplexedPort(
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             timeout.CancelAfter(firstBytesTimeout);
-            if (wanted.Tls is not null)
-                connection = await SecureAsync(accepted, wanted.Tls, timeout.Token);
+            if (settings.Tls is not null)
+                connection = await SecureAsync(accepted, settings.Tls, timeout.Token);
             bool isHttp2 = connection is SecuredConnection secured
                 ? await DetectTlsProtocolAsync(secured, timeout.Token)
                 : await FirstBytes.AreHttp2Async(connection.Transport.Input, timeout.Token);
@@ -160,7 +160,7 @@ internal sealed class MultiplexedPort(
                 plain, await tls.AuthenticateAsync(stream, plain.RemoteEndPoint, cancellationToken));
         }
 
-        if (wanted.AllowsClearText)
+        if (settings.AllowsClearText)
             return plain;
 
         const string Reason = "tls: first record does not look like a TLS handshake";

@@ -72,16 +72,11 @@ public sealed class MessageWriter : IBufferWriter<byte>
     /// in the meantime.</summary>
     public async ValueTask FlushAsync()
     {
-        Invariant.Require(IsDeclared || _compresses);
-        if (_compresses)
-            return;
-
-        HandOver();
         CancellationTokenSource waiting = _waiting ?? new CancellationTokenSource();
         _waiting = null; // put back for reuse only if it does not fire
         waiting.CancelAfter(_timeout);
-        FlushResult flushed = await _pipe!.FlushAsync(waiting.Token);
-        if (flushed.IsCompleted || !waiting.TryReset())
+        await FlushAsync(waiting.Token);
+        if (!waiting.TryReset())
             throw new OperationCanceledException("The client stopped reading the response.");
         _waiting = waiting;
     }
@@ -175,8 +170,8 @@ public sealed class MessageWriter : IBufferWriter<byte>
     {
         HandOver();
         bool isFirst = _prefix.IsEmpty;
-        int wanted = Math.Max(sizeHint, ChunkBytes) + (isFirst ? MessageFrame.PrefixBytes : 0);
-        _chunk = _compresses ? _staging!.GetMemory(wanted) : _pipe!.GetMemory(wanted);
+        int requested = Math.Max(sizeHint, ChunkBytes) + (isFirst ? MessageFrame.PrefixBytes : 0);
+        _chunk = _compresses ? _staging!.GetMemory(requested) : _pipe!.GetMemory(requested);
         if (!isFirst)
             return;
         _prefix = _chunk[..MessageFrame.PrefixBytes];

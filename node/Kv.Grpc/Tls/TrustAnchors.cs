@@ -168,10 +168,10 @@ public sealed class TrustAnchors
         if (now < certificate.NotBefore.ToUniversalTime() || now > certificate.NotAfter.ToUniversalTime())
             return Expired;
 
-        string wanted = use == CertificateUse.Serving ? ServerUse : ClientUse;
+        string expected = use == CertificateUse.Serving ? ServerUse : ClientUse;
         foreach (X509EnhancedKeyUsageExtension uses in certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>())
         {
-            bool isFor = uses.EnhancedKeyUsages.Cast<Oid>().Any(each => each.Value == wanted || each.Value == AnyUse);
+            bool isFor = uses.EnhancedKeyUsages.Cast<Oid>().Any(each => each.Value == expected || each.Value == AnyUse);
             if (!isFor)
                 return "x509: certificate specifies an incompatible key usage";
         }

@@ -49,8 +49,8 @@ internal sealed class SnapshotContent : HttpContent
             long offset = 0;
             while (offset < _snapshot.Bytes)
             {
-                int wanted = (int)Math.Min(piece.Length, _snapshot.Bytes - offset);
-                int length = _snapshot.Read(offset, piece.AsSpan(0, wanted));
+                int requested = (int)Math.Min(piece.Length, _snapshot.Bytes - offset);
+                int length = _snapshot.Read(offset, piece.AsSpan(0, requested));
                 Invariant.Require(length > 0);
                 await stream.WriteAsync(piece.AsMemory(0, length), cancellationToken);
                 offset += length;

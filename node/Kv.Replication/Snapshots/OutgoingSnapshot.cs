@@ -33,17 +33,17 @@ public sealed class OutgoingSnapshot : IDisposable
     /// <summary>Opens a snapshot for a Raft message, which gives the recipient and the minimum index. The snapshot's
     /// metadata is read from the store. Returns null if the store is behind that index, or its term is unknown or later
     /// than the message's.</summary>
-    internal static OutgoingSnapshot? Begin(Backend backend, Message wanted)
+    internal static OutgoingSnapshot? Begin(Backend backend, Message request)
     {
         var store = StoreSnapshot.Begin(backend);
-        if (store.Index < wanted.Snapshot!.Id.Index || store.Term == 0 || store.Term > wanted.Term)
+        if (store.Index < request.Snapshot!.Id.Index || store.Term == 0 || store.Term > request.Term)
         {
             store.Dispose();
             return null;
         }
 
         var id = new EntryId(store.Term, store.Index);
-        Message message = wanted.With(new Snapshot(id, ConfStates.Of(store), store.ToV2StoreJson()));
+        Message message = request.With(new Snapshot(id, ConfStates.Of(store), store.ToV2StoreJson()));
         return new OutgoingSnapshot(message, store);
     }
 }

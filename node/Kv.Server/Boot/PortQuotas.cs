@@ -58,7 +58,7 @@ internal sealed partial class PortQuotas
     public void ReportTo(ConnectionMetrics metrics) =>
         metrics.ReadFrom([("client", Clients), ("peer", Peers), ("metrics", Metrics)]);
 
-    private static int Share(long wanted, int most) => (int)Math.Clamp(wanted, 1, most);
+    private static int Share(long requested, int most) => (int)Math.Clamp(requested, 1, most);
 
     [LoggerMessage(
         LogLevel.Warning,

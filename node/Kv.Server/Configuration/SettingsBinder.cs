@@ -196,7 +196,7 @@ internal static class SettingsBinder
         };
     }
 
-    private static TimeSpan AtLeast(TimeSpan least, TimeSpan wanted) => wanted < least ? least : wanted;
+    private static TimeSpan AtLeast(TimeSpan least, TimeSpan requested) => requested < least ? least : requested;
 
     private static int? NullIfZero(int value) => value == 0 ? null : value;
 

@@ -19,7 +19,7 @@ internal sealed class JsonChunkWriter : IDisposable
     private readonly Utf8JsonWriter _writer;
     private FieldDescriptor? _field;
     private byte[] _parted = [];
-    private long _wanted = 1;
+    private long _requested = 1;
 
     public JsonChunkWriter(IBufferWriter<byte> json, LocalResponseReader answer, MessageDescriptor type)
     {
@@ -32,7 +32,7 @@ internal sealed class JsonChunkWriter : IDisposable
     /// <summary>Converts the next chunk. Returns false at the end of the response.</summary>
     public async ValueTask<bool> WriteNextAsync()
     {
-        ReadOnlySequence<byte> piece = await _answer.ReadAsync(_wanted);
+        ReadOnlySequence<byte> piece = await _answer.ReadAsync(_requested);
         if (piece.IsEmpty)
         {
             CloseList();
@@ -55,12 +55,12 @@ internal sealed class JsonChunkWriter : IDisposable
         while (true)
         {
             ReadOnlySequence<byte> rest = piece.Slice(taken);
-            _wanted = FieldBytes(rest);
-            if (rest.Length < _wanted)
+            _requested = FieldBytes(rest);
+            if (rest.Length < _requested)
                 return taken;
-            ReadOnlySequence<byte> field = rest.Slice(0, _wanted);
+            ReadOnlySequence<byte> field = rest.Slice(0, _requested);
             WriteField(field.IsSingleSegment ? field.FirstSpan : Join(field));
-            taken += _wanted;
+            taken += _requested;
         }
     }
 

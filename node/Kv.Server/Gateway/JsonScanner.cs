@@ -242,9 +242,9 @@ internal sealed class JsonScanner
 
     private void StepWord(byte letter)
     {
-        char wanted = _word[_position];
+        char expected = _word[_position];
         _position++;
-        Require(letter == wanted, letter, $"in literal {_word} (expecting '{wanted}')", Expected.Word);
+        Require(letter == expected, letter, $"in literal {_word} (expecting '{expected}')", Expected.Word);
         if (Problem is null && _position == _word.Length)
             EndValue();
     }

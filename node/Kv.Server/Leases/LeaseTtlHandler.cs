@@ -40,7 +40,7 @@ internal sealed class LeaseTtlHandler(
 
         Renewal renewal = await leader.AskAsync(
             async () => ToRenewal(await RenewHereAsync(id)),
-            async (url, limit) => ToRenewal(await leader.Peers.KeepAliveAsync(url, id, limit)),
+            async (url, cancellationToken) => ToRenewal(await leader.Peers.KeepAliveAsync(url, id, cancellationToken)),
             call);
         return renewal.Ttl;
     }
@@ -56,7 +56,8 @@ internal sealed class LeaseTtlHandler(
             return TimeToLiveHere(request);
         return await leader.AskAsync(
             () => Task.FromResult<LeaseTimeToLiveResponse?>(IsPrimary ? TimeToLiveHere(request) : null),
-            async (url, limit) => ToLife(request, await leader.Peers.TimeToLiveAsync(url, request, limit)),
+            async (url, cancellationToken) =>
+                ToLife(request, await leader.Peers.TimeToLiveAsync(url, request, cancellationToken)),
             call);
     }
 

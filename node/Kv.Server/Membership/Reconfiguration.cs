@@ -81,7 +81,7 @@ internal sealed class Reconfiguration(
     {
         Answered answered = await leader.AskAsync<Answered>(
             async () => Final(await PromoteHereAsync(id)),
-            async (url, limit) => Final(await leader.Peers.PromoteAsync(url, id, token, limit)),
+            async (url, cancellationToken) => Final(await leader.Peers.PromoteAsync(url, id, token, cancellationToken)),
             call);
         if (answered.Answer.IsRefused)
             throw ToException(answered.Answer);

@@ -43,9 +43,9 @@ internal sealed class DowngradeMonitor(
 
     private async Task<bool> IsReachedAsync(string target, CancellationToken cancellationToken) =>
         members.Version == target
-        && PeerVersion.TryParse(target, out PeerVersion wanted)
+        && PeerVersion.TryParse(target, out PeerVersion targetVersion)
         && await versions.AskAsync(cancellationToken) is { } found
-        && found.All(version => version == wanted);
+        && found.All(version => version == targetVersion);
 
     private async Task EndAsync(string target)
     {

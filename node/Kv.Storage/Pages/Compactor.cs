@@ -66,16 +66,16 @@ internal sealed class Compactor(PageFile file)
 
     private void ChooseRound()
     {
-        ulong wanted = WantedEnd();
+        ulong target = WantedEnd();
         Free.ClearExcludedRange();
-        if (HighWater <= wanted || _rounds == RoundsMax || _fruitlessRounds > FruitlessRoundsMax)
+        if (HighWater <= target || _rounds == RoundsMax || _fruitlessRounds > FruitlessRoundsMax)
         {
             _phase = Phase.Finishing;
             return;
         }
 
         bool isCleared = _zone.Goal == CompactionGoal.ClearStretch;
-        if (!isCleared && _longestStuck > 0 && TryChooseStretch(wanted, out var stretch))
+        if (!isCleared && _longestStuck > 0 && TryChooseStretch(target, out var stretch))
         {
             Free.ExcludeRange(stretch.From, stretch.To);
             StartRound(stretch);
@@ -83,7 +83,7 @@ internal sealed class Compactor(PageFile file)
         else
         {
             // If a range was just cleared, use it only for multi-page runs.
-            StartRound(CompactionZone.End(wanted, runMin: isCleared ? 2 : 1));
+            StartRound(CompactionZone.End(target, runMin: isCleared ? 2 : 1));
         }
     }
 
@@ -160,10 +160,10 @@ internal sealed class Compactor(PageFile file)
         return new CompactionStep(progress, 0, file.FileBytes);
     }
 
-    private bool TryChooseStretch(ulong wanted, out CompactionZone stretch)
+    private bool TryChooseStretch(ulong target, out CompactionZone stretch)
     {
         long width = Math.Clamp(_stuckPages, 2L * _longestStuck, Math.Max(StretchPagesMax, 2L * _longestStuck));
-        bool isFound = Free.TryFindEmptiest((int)Math.Min(width, (long)wanted), wanted, out var start, out var end);
+        bool isFound = Free.TryFindEmptiest((int)Math.Min(width, (long)target), target, out var start, out var end);
         stretch = CompactionZone.Stretch(start, end);
         return isFound;
     }

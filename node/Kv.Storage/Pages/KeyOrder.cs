@@ -13,15 +13,15 @@ internal static class KeyOrder
         key.Length >= sizeof(ulong) ? BinaryPrimitives.ReadUInt64BigEndian(key) : 0;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static int Compare(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> wanted, ulong wantedPrefix)
+    public static int Compare(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> sought, ulong soughtPrefix)
     {
-        if (wantedPrefix != 0 && stored.Length >= sizeof(ulong))
+        if (soughtPrefix != 0 && stored.Length >= sizeof(ulong))
         {
             ulong storedPrefix = BinaryPrimitives.ReadUInt64BigEndian(stored);
-            if (storedPrefix != wantedPrefix)
-                return storedPrefix < wantedPrefix ? -1 : 1;
+            if (storedPrefix != soughtPrefix)
+                return storedPrefix < soughtPrefix ? -1 : 1;
         }
 
-        return stored.SequenceCompareTo(wanted);
+        return stored.SequenceCompareTo(sought);
     }
 }

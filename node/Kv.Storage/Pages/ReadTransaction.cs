@@ -36,8 +36,8 @@ public sealed class ReadTransaction : IDisposable
     public int ReadSnapshot(long offset, Span<byte> destination)
     {
         var meta = State.Meta;
-        int wanted = (int)Math.Min(destination.Length, Math.Max(0, meta.Length - offset));
-        destination = destination[..wanted];
+        int requested = (int)Math.Min(destination.Length, Math.Max(0, meta.Length - offset));
+        destination = destination[..requested];
         int filled = 0;
 
         if (offset < 2L * meta.PageSize)
@@ -45,13 +45,13 @@ public sealed class ReadTransaction : IDisposable
             byte[] metas = new byte[2 * meta.PageSize];
             meta.Write(metas.AsSpan(0, meta.PageSize), slot: 0);
             (meta with { TransactionId = meta.TransactionId - 1 }).Write(metas.AsSpan(meta.PageSize), slot: 1);
-            filled = (int)Math.Min(wanted, metas.Length - offset);
+            filled = (int)Math.Min(requested, metas.Length - offset);
             metas.AsSpan((int)offset, filled).CopyTo(destination);
         }
 
-        if (filled < wanted)
+        if (filled < requested)
             filled += _file.ReadRaw(offset + filled, destination[filled..]);
-        if (filled < wanted)
+        if (filled < requested)
             CorruptDataException.Throw($"{State.Path}, offset {offset + filled}", "the file is truncated");
         return filled;
     }

@@ -230,13 +230,13 @@ internal struct PackedKeys
     {
         ReadOnlySpan<uint> heads = _heads.AsSpan(0, _count);
         ReadOnlySpan<Vector<uint>> blocks = MemoryMarshal.Cast<uint, Vector<uint>>(heads);
-        var wanted = new Vector<uint>(head);
+        var sought = new Vector<uint>(head);
         Vector<uint> lessCounts = default;
         Vector<uint> sameCounts = default;
         foreach (ref readonly Vector<uint> block in blocks)
         {
-            lessCounts -= Vector.LessThan(block, wanted);
-            sameCounts -= Vector.Equals(block, wanted);
+            lessCounts -= Vector.LessThan(block, sought);
+            sameCounts -= Vector.Equals(block, sought);
         }
 
         less = (int)Vector.Sum(lessCounts);

@@ -29,13 +29,13 @@ public static class MembershipRules
             return KvError.None;
         }
 
-        ClusterMember wanted = MemberJson.Decode(context, out bool isPromotion);
+        ClusterMember proposed = MemberJson.Decode(context, out bool isPromotion);
         if (isPromotion)
             next = list.With(Known(list, id)! with { IsLearner = false });
         else if (change == MemberChange.Update)
-            next = list.Change(id, member => member with { PeerUrls = wanted.PeerUrls });
+            next = list.Change(id, member => member with { PeerUrls = proposed.PeerUrls });
         else
-            next = list.With(wanted with { Id = id, IsLearner = change == MemberChange.AddLearner });
+            next = list.With(proposed with { Id = id, IsLearner = change == MemberChange.AddLearner });
         return KvError.None;
     }
 
@@ -48,14 +48,14 @@ public static class MembershipRules
         if (change == MemberChange.Remove)
             return known is null ? KvError.MemberNotFound : KvError.None;
 
-        ClusterMember wanted = MemberJson.Decode(context, out bool isPromotion);
+        ClusterMember proposed = MemberJson.Decode(context, out bool isPromotion);
         if (isPromotion)
             return CheckPromotion(known);
         if (change == MemberChange.Update)
-            return known is null ? KvError.MemberNotFound : CheckUrls(list, wanted, id);
+            return known is null ? KvError.MemberNotFound : CheckUrls(list, proposed, id);
         if (list.Find(id) is not null)
             return KvError.MemberExists;
-        KvError error = CheckUrls(list, wanted, id);
+        KvError error = CheckUrls(list, proposed, id);
         return error == KvError.None && change == MemberChange.AddLearner ? CheckLearners(list, context) : error;
     }
 
@@ -69,9 +69,9 @@ public static class MembershipRules
     }
 
     // A surplus learner that has started was accepted by the other members, so its URLs are taken.
-    private static KvError CheckUrls(MemberList list, ClusterMember wanted, ulong id) =>
+    private static KvError CheckUrls(MemberList list, ClusterMember proposed, ulong id) =>
         list.Members.Concat(list.Surplus.Where(static learner => learner.IsStarted))
-            .Any(member => member.Id != id && member.PeerUrls.Intersect(wanted.PeerUrls).Any())
+            .Any(member => member.Id != id && member.PeerUrls.Intersect(proposed.PeerUrls).Any())
             ? KvError.PeerUrlExists
             : KvError.None;
 

@@ -211,10 +211,10 @@ internal ref struct RangeReader
     }
 
     // Counts every key that it visits and collects up to `wanted` of them. Keys-only results may be encoded at once.
-    private readonly void Step(ref IndexScan scan, long wanted)
+    private readonly void Step(ref IndexScan scan, long requested)
     {
         int budget = StepSlots;
-        while (budget > 0 && wanted > 0 &&
+        while (budget > 0 && requested > 0 &&
             _index.MoveNext(ref scan, out IndexLeaf leaf, out int from, out int to))
         {
             budget -= to - from + 1;
@@ -225,7 +225,7 @@ internal ref struct RangeReader
                     continue;
 
                 _reply.Count++;
-                if (wanted-- <= 0)
+                if (requested-- <= 0)
                     continue;
                 if (_request.KeysOnly && _reply.OwnArena.Bytes < _space.AnswerBytesMax / BuiltPart)
                     _reply.Slices.Add(MakeFrom(leaf, position, state));

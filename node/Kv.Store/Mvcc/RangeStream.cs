@@ -133,9 +133,9 @@ public sealed class RangeStream
         var all = new RangeRequestView { Key = range.Key, RangeEnd = range.RangeEnd, CountOnly = true };
         RangeReader.Read(_space, point, _revision, all, counted);
         _count = counted.Count;
-        long wanted = range.Limit > 0 ? Math.Min(range.Limit, _count) : _count;
-        _hasMore = wanted < _count && !range.CountOnly;
-        _left = range.CountOnly ? 0 : wanted;
+        long requested = range.Limit > 0 ? Math.Min(range.Limit, _count) : _count;
+        _hasMore = requested < _count && !range.CountOnly;
+        _left = range.CountOnly ? 0 : requested;
     }
 
     private void Prepare(RangeReply reply)

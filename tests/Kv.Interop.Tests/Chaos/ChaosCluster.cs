@@ -67,7 +67,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     /// <summary>Waits until the member reaches another member's current revision.</summary>
     public async Task MustCatchUpAsync(string name)
     {
-        long wanted = (await Members.StatusAsync(Others(name).First())).Header.Revision;
+        long expected = (await Members.StatusAsync(Others(name).First())).Header.Revision;
         long start = Stopwatch.GetTimestamp();
         using var timer = new PeriodicTimer(Look);
         StatusResponse status;
@@ -77,9 +77,9 @@ internal sealed class ChaosCluster : IAsyncDisposable
             status = await Members.StatusAsync(name);
             Assert.True(
                 Stopwatch.GetElapsedTime(start) < ReturnMax,
-                $"{name} is at {status.Header.Revision}, not {wanted}\n{Members.Nodes[name].Output}");
+                $"{name} is at {status.Header.Revision}, not {expected}\n{Members.Nodes[name].Output}");
         }
-        while (status.Header.Revision < wanted || status.Leader == 0);
+        while (status.Header.Revision < expected || status.Leader == 0);
     }
 
     /// <summary>Stops the load and checks the clients' history.</summary>

@@ -139,11 +139,11 @@ public sealed class TestCluster : IAsyncDisposable
     {
         string path = Path.Combine(DirectoryOf(name), "member", "snap", "db");
         byte[] file = File.ReadAllBytes(path);
-        byte[] wanted = System.Text.Encoding.ASCII.GetBytes(before);
+        byte[] expected = System.Text.Encoding.ASCII.GetBytes(before);
         byte[] other = System.Text.Encoding.ASCII.GetBytes(after);
-        Assert.Equal(wanted.Length, other.Length);
+        Assert.Equal(expected.Length, other.Length);
         int count = 0;
-        for (int at = file.AsSpan().IndexOf(wanted); at >= 0; at = file.AsSpan().IndexOf(wanted))
+        for (int at = file.AsSpan().IndexOf(expected); at >= 0; at = file.AsSpan().IndexOf(expected))
         {
             other.CopyTo(file, at);
             count++;

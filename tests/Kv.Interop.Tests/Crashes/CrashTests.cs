@@ -32,7 +32,7 @@ public sealed class CrashTests
 
     private static int Seed()
     {
-        string? wanted = Environment.GetEnvironmentVariable("KV_SEED");
-        return int.TryParse(wanted, out int seed) ? seed : Environment.TickCount & 0xffff;
+        string? expected = Environment.GetEnvironmentVariable("KV_SEED");
+        return int.TryParse(expected, out int seed) ? seed : Environment.TickCount & 0xffff;
     }
 }

@@ -58,8 +58,8 @@ public sealed class SnapshotTests
         NodeStateDump dump = await NodeStateDump.TakeAsync(client, [0], []);
 
         long revision = recorded.GetProperty("taken_at_revision").GetInt64();
-        string wanted = $"hashkv 0: {hash.GetProperty("hash")}, compacted {hash.GetProperty("compact_revision")}";
-        Assert.Equal([$"revision {revision}", wanted], dump.Lines.Take(2));
+        string expected = $"hashkv 0: {hash.GetProperty("hash")}, compacted {hash.GetProperty("compact_revision")}";
+        Assert.Equal([$"revision {revision}", expected], dump.Lines.Take(2));
     }
 
     private static async Task SaveAndRestoreAsync(NodeProgram saved, SnapshotTool tool, NodeProgram restored)

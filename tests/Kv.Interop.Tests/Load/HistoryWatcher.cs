@@ -83,7 +83,7 @@ internal sealed class HistoryWatcher : IAsyncDisposable
             if (changes.Key == _next)
                 _history.Tell(name, _next, [.. changes]);
             else
-                _history.Fail($"{name} tells of {changes.Key} when it is {_next}'s turn");
+                _history.Fail($"{name} reported revision {changes.Key} instead of {_next}");
             Interlocked.Exchange(ref _next, changes.Key + 1);
         }
     }

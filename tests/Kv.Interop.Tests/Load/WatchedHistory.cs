@@ -41,7 +41,7 @@ internal sealed class WatchedHistory(long first)
             if (at == _changes.Count)
                 _changes.Add(changes);
             else if (at < _changes.Count && !_changes[at].SequenceEqual(changes))
-                Fail($"{watcher} tells of {revision} {Text(changes)}, another {Text(_changes[at])}");
+                Fail($"{watcher} reported {revision} as {Text(changes)}, another as {Text(_changes[at])}");
         }
     }
 

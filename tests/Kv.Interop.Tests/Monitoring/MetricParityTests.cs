@@ -15,7 +15,7 @@ public sealed class MetricParityTests
         ("_(bucket|sum)($|{)", "times; how many there were is compared"),
         ("^etcd_debugging_store_", "of API v2, which etcd 3.5 still uses for itself"),
         ("^etcd_server_(go_)?version{", "another program"),
-        ("^etcd_server_apply_duration_seconds_count{op=\"PUT\"", "etcd 3.5 tells of itself by API v2 ..."),
+        ("^etcd_server_apply_duration_seconds_count{op=\"PUT\"", "etcd 3.5 registers itself by API v2 ..."),
         ("^etcd_server_apply_duration_seconds_count{op=\"Cluster", "... and we as later versions do"),
         ("^etcd_server_apply_duration_seconds_count{op=\"AuthUserList\"", "etcd reads by the log, we beside it"),
         ("^etcd_server_apply_duration_seconds_count{op=\"Put\",success=\"false\"", "without space we ask no log"),

@@ -23,7 +23,7 @@ public static class Metrics
     }
 
     /// <summary>Waits until a metric has the given value. On timeout, fails the test with the actual value.</summary>
-    public static async Task WaitForAsync(Uri node, string name, double wanted)
+    public static async Task WaitForAsync(Uri node, string name, double expected)
     {
         using var timer = new PeriodicTimer(Interval);
         DateTime end = DateTime.UtcNow + WaitMax;
@@ -31,10 +31,10 @@ public static class Metrics
         do
         {
             found = await ReadAsync(node, name);
-            if (found == wanted)
+            if (found == expected)
                 return;
         }
         while (DateTime.UtcNow < end && await timer.WaitForNextTickAsync());
-        Assert.Fail($"{name} is {found}, not {wanted}.");
+        Assert.Fail($"{name} is {found}, not {expected}.");
     }
 }

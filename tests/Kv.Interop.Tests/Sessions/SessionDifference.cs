@@ -17,14 +17,14 @@ public static class SessionDifference
         int different = 0;
         for (int index = 0; index < Math.Max(expected.Count, actual.Count); index++)
         {
-            string wanted = index < expected.Count ? expected[index] : "nothing\n";
+            string desired = index < expected.Count ? expected[index] : "nothing\n";
             string found = index < actual.Count ? actual[index] : "nothing\n";
-            if (wanted == found)
+            if (desired == found)
                 continue;
 
             different++;
             if (different <= ShownMax)
-                report.Append($"==== {expectedName}\n{wanted}==== {actualName}\n{found}\n");
+                report.Append($"==== {expectedName}\n{desired}==== {actualName}\n{found}\n");
         }
 
         Assert.True(different == 0, $"{different} of {expected.Count} commands differ.\n{report}");

@@ -82,8 +82,8 @@ public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRul
             names.Capture(name, ReplayRun.Pick(recorded[0], place), ReplayRun.Pick(Json(actual[0]), place));
         for (int index = 0; index < recorded.Count; index++)
         {
-            JsonNode wanted = names.Expected(recorded[index])!;
-            IMessage expected = JsonParser.Default.Parse(wanted.ToJsonString(), method.OutputType);
+            JsonNode desired = names.Expected(recorded[index])!;
+            IMessage expected = JsonParser.Default.Parse(desired.ToJsonString(), method.OutputType);
             if (rules.StorageVersionHeld && expected is StatusResponse status)
                 status.StorageVersion = "";
             if (rules.StorageVersionHeld && expected is DowngradeResponse downgrade)

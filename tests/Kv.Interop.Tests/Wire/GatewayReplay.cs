@@ -51,8 +51,8 @@ public sealed class GatewayReplay(
         using HttpRequestMessage request = Request(node, line);
         using HttpResponseMessage response =
             await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
-        int wanted = line.Response is JsonArray list ? list.Count : 1;
-        string body = await ReadAsync(response, line.Fields.ContainsKey("window_ms") ? wanted : int.MaxValue);
+        int expected = line.Response is JsonArray list ? list.Count : 1;
+        string body = await ReadAsync(response, line.Fields.ContainsKey("window_ms") ? expected : int.MaxValue);
         if ((int)response.StatusCode != line.Status)
             return $"  recorded {line.Status}, found {(int)response.StatusCode} {body}";
 
@@ -76,13 +76,13 @@ public sealed class GatewayReplay(
             names.Capture(name, ReplayRun.Pick(recorded[0]!, place), ReplayRun.Pick(found[0]!, place));
         foreach ((JsonNode? old, JsonNode? now) in recorded.Zip(found))
         {
-            JsonNode? wanted = rules.Expected(line, names.Expected(old));
+            JsonNode? expected = rules.Expected(line, names.Expected(old));
             JsonNode? given = rules.Found(line, now);
-            VaryingJson.SettleTtl(wanted, given);
-            wanted = VaryingJson.Settled(wanted, line.Path, line.Number >= HashVariesFrom);
+            VaryingJson.SettleTtl(expected, given);
+            expected = VaryingJson.Settled(expected, line.Path, line.Number >= HashVariesFrom);
             given = VaryingJson.Settled(given, line.Path, line.Number >= HashVariesFrom);
-            if (!JsonNode.DeepEquals(wanted, given))
-                return $"  recorded {wanted?.ToJsonString()}\n  found    {given?.ToJsonString()}";
+            if (!JsonNode.DeepEquals(expected, given))
+                return $"  recorded {expected?.ToJsonString()}\n  found    {given?.ToJsonString()}";
         }
 
         return null;

@@ -64,9 +64,9 @@ public sealed class WatchReplay(Uri node) : IDisposable
         while (await stream.NextAsync(Patience(found.Count, recorded.Count, wait)) is { } message)
             found.Add(WatchResponse.Parser.ParseFrom(message));
 
-        string wanted = Text(recorded.Select(Expected));
+        string expected = Text(recorded.Select(Expected));
         string actual = Text(found);
-        return wanted == actual ? null : $"  recorded {wanted}\n  found    {actual}";
+        return expected == actual ? null : $"  recorded {expected}\n  found    {actual}";
     }
 
     private static TimeSpan Patience(int found, int recorded, TimeSpan wait)
@@ -78,9 +78,9 @@ public sealed class WatchReplay(Uri node) : IDisposable
 
     private static async Task<string?> CompareEndAsync(RawStream stream, JsonObject recorded)
     {
-        string? wanted = (string?)recorded["value"]!["grpc-status"];
+        string? expected = (string?)recorded["value"]!["grpc-status"];
         RawAnswer end = await stream.Ended.WaitAsync(AnswerMax);
-        return $"{end.Code}" == wanted ? null : $"  recorded status {wanted}, found {end.Code} {end.Detail}";
+        return $"{end.Code}" == expected ? null : $"  recorded status {expected}, found {end.Code} {end.Detail}";
     }
 
     private WatchResponse Expected(JsonObject recorded) =>

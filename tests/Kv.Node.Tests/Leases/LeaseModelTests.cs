@@ -29,8 +29,8 @@ public sealed class LeaseModelTests
             switch (random.Next(5))
             {
                 case 0:
-                    long wanted = random.Next(20);
-                    KvError error = leases.Grant(id, wanted, out long ttl);
+                    long expected = random.Next(20);
+                    KvError error = leases.Grant(id, expected, out long ttl);
                     Assert.Equal(model.ContainsKey(id) ? KvError.LeaseExists : KvError.None, error);
                     model.TryAdd(id, new Modelled(ttl, time.Elapsed + TimeSpan.FromSeconds(ttl)));
                     break;

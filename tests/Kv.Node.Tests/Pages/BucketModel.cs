@@ -77,9 +77,9 @@ internal sealed class BucketModel
 
         for (int step = 0; step < keys.Length; step += 7)
         {
-            byte[] wanted = [.. keys[step], 0];
-            bool isThere = cursor.Seek(wanted);
-            int expected = Array.FindIndex(keys, key => ByteOrder.Instance.Compare(key, wanted) >= 0);
+            byte[] desired = [.. keys[step], 0];
+            bool isThere = cursor.Seek(desired);
+            int expected = Array.FindIndex(keys, key => ByteOrder.Instance.Compare(key, desired) >= 0);
             Assert.Equal(expected >= 0, isThere);
             if (isThere)
                 Assert.True(cursor.Key.SequenceEqual(keys[expected]));

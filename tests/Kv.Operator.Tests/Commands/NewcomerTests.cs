@@ -121,8 +121,8 @@ public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<Detac
     }
 
     /// <summary>Waits until a field has a value.</summary>
-    private async Task UntilAsync(string name, string field, string wanted) => await Kubectl.RunAsync(
-        "wait", $"--for=jsonpath={field}={wanted}", $"kvc/{name}", "--timeout=55s");
+    private async Task UntilAsync(string name, string field, string expected) => await Kubectl.RunAsync(
+        "wait", $"--for=jsonpath={field}={expected}", $"kvc/{name}", "--timeout=55s");
 
     private static async Task<(int Code, string Output)> ShellAsync(string script)
     {

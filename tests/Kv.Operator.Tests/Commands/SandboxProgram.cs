@@ -76,18 +76,18 @@ internal sealed class SandboxProgram : IDisposable
     }
 
     /// <summary>Reads a process's output up to the given line.</summary>
-    public static async Task<string> ReadUntilAsync(Process process, string wanted)
+    public static async Task<string> ReadUntilAsync(Process process, string expected)
     {
         var seen = new StringBuilder();
         using var limit = new CancellationTokenSource(WaitTimeout);
         while (await process.StandardOutput.ReadLineAsync(limit.Token) is { } line)
         {
             seen.AppendLine(line);
-            if (line.Contains(wanted, StringComparison.Ordinal))
+            if (line.Contains(expected, StringComparison.Ordinal))
                 return seen.ToString();
         }
 
-        Assert.Fail($"It ended without '{wanted}':\n{seen}");
+        Assert.Fail($"It ended without '{expected}':\n{seen}");
         return "";
     }
 

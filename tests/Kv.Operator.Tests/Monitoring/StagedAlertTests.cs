@@ -20,7 +20,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
     {
         ["KvClusterCorrupt"] = "takes members of different data, and too few others to replace them",
         ["KvClusterVolumeNearFull"] = "the kubelet of the sandbox measures no volumes",
-        ["KvClusterBlocksDrain"] = "kube-state-metrics, which tells of budgets, is not there",
+        ["KvClusterBlocksDrain"] = "kube-state-metrics, which reports the budgets, is not installed",
         ["KvMemberLagging"] = "takes a member that answers while it is 5000 entries behind",
         ["KvMemberFragmented"] = "takes a store of more than 1 GiB",
         ["KvMemberSlowFsync"] = "takes a slow disk",

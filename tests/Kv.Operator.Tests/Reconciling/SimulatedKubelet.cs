@@ -193,9 +193,9 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
 
     private void Provide(V1PersistentVolumeClaim claim, V1Pod? user)
     {
-        ResourceQuantity wanted = claim.Spec.Resources!.Requests!["storage"];
+        ResourceQuantity expected = claim.Spec.Resources!.Requests!["storage"];
         ResourceQuantity? has = claim.Status.Capacity?["storage"];
-        if (has is not null && has.ToInt64() == wanted.ToInt64())
+        if (has is not null && has.ToInt64() == expected.ToInt64())
             return;
 
         bool waits = has is not null && GrowsOnMountOnly && user is not null &&
@@ -208,7 +208,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         {
             changed.Status.Phase = "Bound";
             if (!waits)
-                changed.Status.Capacity = new Dictionary<string, ResourceQuantity> { ["storage"] = wanted };
+                changed.Status.Capacity = new Dictionary<string, ResourceQuantity> { ["storage"] = expected };
             changed.Status.Conditions = waits
                 ? [new V1PersistentVolumeClaimCondition { Type = "FileSystemResizePending", Status = "True" }]
                 : null;

@@ -37,7 +37,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await source.UntilReadyAsync();
         long last = await PutAsync(source, "k");
         byte[] snapshot = await SaveAsync(source);
-        Dictionary<string, string> wanted = await ReadAllAsync(source);
+        Dictionary<string, string> expected = await ReadAllAsync(source);
 
         string claim = await site.NewClaimAsync("backups");
         await using ScenarioCluster copy = await BeginAsync(claim, "source/of a day.db", replicas: 3);
@@ -49,7 +49,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await copy.UntilReadyAsync();
         output.WriteLine($"restored and three members after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
 
-        Assert.Equal(wanted, await ReadAllAsync(copy));
+        Assert.Equal(expected, await ReadAllAsync(copy));
         Assert.True(await RevisionAsync(copy) >= last + Bump);
         await MustAgreeAsync(copy);
         Assert.NotEqual((await source.GetAsync()).Status.ClusterId, (await copy.GetAsync()).Status.ClusterId);
@@ -96,7 +96,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         site.Operator.Start();
         await using ScenarioCluster cluster = await FilledAsync("lost", replicas: 3);
         V1KvCluster before = await cluster.GetAsync();
-        Dictionary<string, string> wanted = await ReadAllAsync(cluster);
+        Dictionary<string, string> expected = await ReadAllAsync(cluster);
         string survivor = before.Status.Members![1].Name;
         await HasAllAsync(cluster, survivor);
 
@@ -123,7 +123,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         V1KvCluster after = await cluster.UntilReadyAsync();
         output.WriteLine($"three members after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
 
-        Assert.Equal(wanted, await ReadAllAsync(cluster));
+        Assert.Equal(expected, await ReadAllAsync(cluster));
         await PutAsync(cluster, "after");
         await MustAgreeAsync(cluster);
         Assert.Null(after.GetAnnotation(Names.Recover));
@@ -142,7 +142,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await using ScenarioCluster cluster = await FilledAsync("gone", replicas: 1);
         V1KvCluster before = await cluster.GetAsync();
         long last = await RevisionAsync(cluster);
-        Dictionary<string, string> wanted = await ReadAllAsync(cluster);
+        Dictionary<string, string> expected = await ReadAllAsync(cluster);
         string claim = await site.NewClaimAsync("backups");
         V1KvSnapshot taken = await TakeAsync(cluster, claim);
         string file = Path.Combine(await site.VolumeOfAsync(claim), taken.Status.Location!);
@@ -161,7 +161,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         V1KvCluster after = await cluster.UntilAsync(
             "be ready", current => ScenarioCluster.IsReady(current) && current.Status.LastRecovery is not null);
 
-        Assert.Equal(wanted, await ReadAllAsync(cluster));
+        Assert.Equal(expected, await ReadAllAsync(cluster));
         Assert.True(await RevisionAsync(cluster) >= last + Bump);
         Assert.NotEqual(before.Status.ClusterId, after.Status.ClusterId);
         Assert.Equal(before.Uid(), after.Uid());

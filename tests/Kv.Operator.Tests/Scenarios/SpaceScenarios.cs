@@ -33,7 +33,7 @@ public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper outpu
         long start = Stopwatch.GetTimestamp();
         int puts = await FillAsync(cluster, written, number => $"few/{number % 8}");
         output.WriteLine($"full after {puts} puts of 8 keys");
-        await cluster.UntilAsync("have given up history", current => current.Status.CompactedAt is not null);
+        await cluster.UntilAsync("be compacted", current => current.Status.CompactedAt is not null);
         await UntilWrittenAsync(cluster, written, "few/0");
         V1KvCluster ready = await cluster.UntilReadyAsync();
         output.WriteLine($"writes go on after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");

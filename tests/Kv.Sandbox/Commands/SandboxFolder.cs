@@ -74,7 +74,7 @@ internal sealed class SandboxFolder(string path)
     private List<int> Marked()
     {
         List<int> found = [];
-        string wanted = $"{Mark}={Path}";
+        string expected = $"{Mark}={Path}";
         foreach (string entry in Directory.EnumerateDirectories("/proc"))
         {
             bool isProcess = int.TryParse(
@@ -83,7 +83,7 @@ internal sealed class SandboxFolder(string path)
                 continue;
             try
             {
-                if (File.ReadAllText(System.IO.Path.Combine(entry, "environ")).Split('\0').Contains(wanted))
+                if (File.ReadAllText(System.IO.Path.Combine(entry, "environ")).Split('\0').Contains(expected))
                     found.Add(id);
             }
             catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)

@@ -42,17 +42,17 @@ internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter
         int succeeded = own.Count(pod => pod.Text("status", "phase") == "Succeeded");
         int failed = own.Count(pod => pod.Text("status", "phase") == "Failed");
         int active = own.Length - succeeded - failed;
-        long wanted = job.Number("spec", "completions") ?? 1;
-        long parallel = Math.Min(job.Number("spec", "parallelism") ?? 1, wanted - succeeded);
+        long expected = job.Number("spec", "completions") ?? 1;
+        long parallel = Math.Min(job.Number("spec", "parallelism") ?? 1, expected - succeeded);
         JsonObject? condition = null;
-        if (IsLate(job) && succeeded < wanted)
+        if (IsLate(job) && succeeded < expected)
         {
             foreach (JsonObject pod in own.Where(IsActive))
                 await client.DeleteAsync(pod.To("v1", "pods"), [], cancellationToken);
             active = 0;
             condition = Condition("Failed", "DeadlineExceeded", "Job was active longer than specified deadline");
         }
-        else if (succeeded >= wanted)
+        else if (succeeded >= expected)
         {
             condition = Condition("Complete", "CompletionsReached", "Reached expected number of succeeded pods");
         }

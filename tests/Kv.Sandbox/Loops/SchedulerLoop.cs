@@ -125,9 +125,9 @@ internal sealed class SchedulerLoop(
             return "node(s) had untolerated taint(s)";
         foreach (string resource in new[] { "cpu", "memory", "ephemeral-storage" })
         {
-            BigInteger wanted = Requested(pod, resource);
+            BigInteger expected = Requested(pod, resource);
             BigInteger taken = OnNode(node).Aggregate(BigInteger.Zero, (sum, each) => sum + Requested(each, resource));
-            if (wanted > 0 && taken + wanted > Read(node.At("status", "allocatable", resource)))
+            if (expected > 0 && taken + expected > Read(node.At("status", "allocatable", resource)))
                 return $"Insufficient {resource}";
         }
 

@@ -41,8 +41,8 @@ internal sealed class ServiceProxy(
                 listener.Dispose();
         }
 
-        foreach (IPEndPoint wanted in targets.Keys.Where(each => !_listeners.ContainsKey(each)))
-            Listen(wanted);
+        foreach (IPEndPoint expected in targets.Keys.Where(each => !_listeners.ContainsKey(each)))
+            Listen(expected);
         return Task.CompletedTask;
     }
 

@@ -141,7 +141,7 @@ internal sealed class Host
     }
 
     /// <summary>Takes a snapshot for a follower, either at once or after a delay, as etcd may.</summary>
-    public void OnSnapshotWanted(MemberProcess process, Message wanted, Action take)
+    public void OnSnapshotWanted(MemberProcess process, Message expected, Action take)
     {
         if (!Options.SendsSnapshotsLate)
         {
@@ -149,7 +149,7 @@ internal sealed class Host
             return;
         }
 
-        _network.Understate(Id, wanted);
+        _network.Understate(Id, expected);
         process.After(_world.Between(TimeSpan.Zero, LateMost), take);
     }
 

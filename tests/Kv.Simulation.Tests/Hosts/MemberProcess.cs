@@ -158,7 +158,7 @@ internal sealed class MemberProcess : Process
         Note(TraceKind.Applied, (long)entries[0].Index, (long)entries[^1].Index);
         _host.Rules.OnCommitted(_host.Id, entries);
         _host.Rules.Leases.OnApplied(entries);
-    }, (wanted, take) => _host.OnSnapshotWanted(this, wanted, take));
+    }, (expected, take) => _host.OnSnapshotWanted(this, expected, take));
 
     // One iteration of the replica loop.
     private void Turn()

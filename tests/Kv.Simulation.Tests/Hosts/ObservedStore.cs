@@ -15,8 +15,8 @@ internal sealed class ObservedStore(
         store.Apply(batch);
     }
 
-    public void TakeSnapshot(Message wanted, Action<OutgoingSnapshot> ready) =>
-        onWanted(wanted, () => store.TakeSnapshot(wanted, ready));
+    public void TakeSnapshot(Message request, Action<OutgoingSnapshot> ready) =>
+        onWanted(request, () => store.TakeSnapshot(request, ready));
 
     public void Tick(TimeSpan now) => store.Tick(now);
 }

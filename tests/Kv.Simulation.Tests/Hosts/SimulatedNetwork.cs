@@ -37,7 +37,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
 
     /// <summary>Makes the next snapshot message to a member keep the index that Raft requested, even if the page file
     /// is newer.</summary>
-    public void Understate(ulong from, Message wanted) => _understated[(from, wanted.To)] = wanted.Snapshot!;
+    public void Understate(ulong from, Message expected) => _understated[(from, expected.To)] = expected.Snapshot!;
 
     /// <summary>Reports "connection refused" to the other members on every redial until this host's process restarts.
     /// </summary>

@@ -30,8 +30,8 @@ internal sealed record AccessRequest(
         return $"User \"{identity.Name}\" cannot {Verb} resource \"{Resource}\" in API group \"{Group}\" {where}";
     }
 
-    private static bool Has(JsonObject rule, string field, string wanted) =>
-        rule.Texts(field).Any(each => each == "*" || each == wanted);
+    private static bool Has(JsonObject rule, string field, string expected) =>
+        rule.Texts(field).Any(each => each == "*" || each == expected);
 
     private bool HasAnySubresource(JsonObject rule)
     {

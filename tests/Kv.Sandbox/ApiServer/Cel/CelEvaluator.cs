@@ -156,22 +156,22 @@ internal sealed class CelEvaluator
     {
         return walk.Macro switch
         {
-            "all" => !Any(walk, elements, wanted: false),
-            "exists" => Any(walk, elements, wanted: true),
+            "all" => !Any(walk, elements, expected: false),
+            "exists" => Any(walk, elements, expected: true),
             "exists_one" => elements.Count(element => Holds(walk, element)) == 1,
             "filter" => elements.Where(element => Holds(walk, element)).ToList(),
             _ => MapElements(walk, elements),
         };
     }
 
-    private bool Any(CelNode.Walk walk, IEnumerable<object?> elements, bool wanted)
+    private bool Any(CelNode.Walk walk, IEnumerable<object?> elements, bool expected)
     {
         CelException? fault = null;
         foreach (object? element in elements)
         {
             try
             {
-                if (Holds(walk, element) == wanted)
+                if (Holds(walk, element) == expected)
                     return true;
             }
             catch (CelException found)

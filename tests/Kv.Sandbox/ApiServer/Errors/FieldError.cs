@@ -28,9 +28,9 @@ internal sealed record FieldError(string Field, string Reason, string Message)
     public static FieldError TooMany(string field, int count, long most) =>
         new(field, "FieldValueTooMany", $"Too many: {count}: must have at most {most} items");
 
-    public static FieldError WrongType(string field, JsonNode? value, string wanted) =>
+    public static FieldError WrongType(string field, JsonNode? value, string expected) =>
         new(field, "FieldValueTypeInvalid",
-            $"Invalid value: \"{TypeOf(value)}\": {field} in body must be of type {wanted}: \"{TypeOf(value)}\"");
+            $"Invalid value: \"{TypeOf(value)}\": {field} in body must be of type {expected}: \"{TypeOf(value)}\"");
 
     /// <summary>Added when other errors caused the CEL rules to be skipped.</summary>
     public static FieldError RulesSkipped { get; } = new("<nil>", "FieldValueInvalid",

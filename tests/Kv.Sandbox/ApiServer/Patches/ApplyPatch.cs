@@ -15,22 +15,22 @@ internal static class ApplyPatch
         ResourceType type, JsonObject? live, JsonObject applied, ManagedFields.Writer writer, bool isForced)
     {
         var shape = Shape.Of(type);
-        FieldSet wanted = ManagedFields.Owned(FieldSet.Of(applied, shape), writer.Subresource);
+        FieldSet expected = ManagedFields.Owned(FieldSet.Of(applied, shape), writer.Subresource);
         if (live is null)
         {
             JsonObject created = applied.Copy();
             var fields = ManagedFields.Of([]);
-            fields.OnApply(writer, wanted, forced: new FieldSet());
+            fields.OnApply(writer, expected, forced: new FieldSet());
             fields.WriteTo(created);
             return created;
         }
 
         var managed = ManagedFields.Of(live);
-        FieldSet conflicts = FindConflicts(managed, live, applied, wanted, writer, shape, isForced);
+        FieldSet conflicts = FindConflicts(managed, live, applied, expected, writer, shape, isForced);
         JsonObject merged = Merge(live.Copy(), applied, shape);
-        FieldSet kept = managed.OfOthers(writer).Union(wanted);
+        FieldSet kept = managed.OfOthers(writer).Union(expected);
         FieldChanges.Remove(managed.AppliedBy(writer).Except(kept), kept, merged, shape);
-        managed.OnApply(writer, wanted, conflicts);
+        managed.OnApply(writer, expected, conflicts);
         managed.WriteTo(merged);
         return merged;
     }
@@ -39,12 +39,12 @@ internal static class ApplyPatch
         ManagedFields managed,
         JsonObject live,
         JsonObject applied,
-        FieldSet wanted,
+        FieldSet expected,
         ManagedFields.Writer writer,
         Shape shape,
         bool isForced)
     {
-        FieldSet differing = FieldChanges.Differing(wanted, live, applied, shape);
+        FieldSet differing = FieldChanges.Differing(expected, live, applied, shape);
         FieldSet all = new();
         List<JsonNode?> causes = [];
         foreach (ManagedFields.Entry entry in managed.Entries.Where(each => !each.IsApplyOf(writer)))

@@ -106,7 +106,7 @@ internal static class StrategicPatch
 
     private static void Order(JsonObject target, string name, JsonNode? order, Shape shape)
     {
-        if (target[name] is not JsonArray list || order is not JsonArray wanted)
+        if (target[name] is not JsonArray list || order is not JsonArray expected)
             return;
         IReadOnlyList<string> keys = shape.Field(name).Keys;
         List<JsonNode?> sorted = [.. list.OrderBy(each => Place(each)).Select(each => each?.DeepClone())];
@@ -114,11 +114,11 @@ internal static class StrategicPatch
 
         int Place(JsonNode? element)
         {
-            for (int index = 0; index < wanted.Count; index++)
+            for (int index = 0; index < expected.Count; index++)
             {
-                bool isSame = wanted[index] is JsonObject id && keys.Count > 0
+                bool isSame = expected[index] is JsonObject id && keys.Count > 0
                     ? JsonFields.AreSame(id[keys[0]], element.At(keys[0]))
-                    : JsonFields.AreSame(wanted[index], element);
+                    : JsonFields.AreSame(expected[index], element);
                 if (isSame)
                     return index;
             }

@@ -31,20 +31,20 @@ internal static class ObjectMetadata
 
     /// <summary>Builds the updated object, taking only the fields that this resource or subresource may change.
     /// </summary>
-    public static JsonObject Carry(ResourceType type, JsonObject old, JsonObject wanted, string subresource)
+    public static JsonObject Carry(ResourceType type, JsonObject old, JsonObject expected, string subresource)
     {
         JsonObject next;
         if (subresource == "status")
         {
             next = old.Copy();
-            next["status"] = wanted["status"]?.DeepClone();
+            next["status"] = expected["status"]?.DeepClone();
             if (next["status"] is null)
                 next.Remove("status");
-            CarryStatusMetadata(type, wanted, next);
+            CarryStatusMetadata(type, expected, next);
         }
         else
         {
-            next = wanted.Copy();
+            next = expected.Copy();
             if (type.HasStatus)
                 Replace(next, "status", old["status"]);
         }
@@ -108,15 +108,15 @@ internal static class ObjectMetadata
     }
 
     // A status update may also change labels and annotations, but only for built-in kinds.
-    private static void CarryStatusMetadata(ResourceType type, JsonObject wanted, JsonObject next)
+    private static void CarryStatusMetadata(ResourceType type, JsonObject expected, JsonObject next)
     {
         JsonObject metadata = next.Ensure("metadata");
-        if (wanted.At("metadata", "managedFields") is { } managed)
+        if (expected.At("metadata", "managedFields") is { } managed)
             metadata["managedFields"] = managed.DeepClone();
         if (type.Schema is not null)
             return;
         foreach (string name in new[] { "labels", "annotations" })
-            Replace(metadata, name, wanted.At("metadata", name));
+            Replace(metadata, name, expected.At("metadata", name));
     }
 
     private static void Replace(JsonObject map, string name, JsonNode? value)

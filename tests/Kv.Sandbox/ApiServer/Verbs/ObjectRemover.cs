@@ -49,12 +49,12 @@ internal sealed class ObjectRemover(ServerParts parts, ObjectWriter writer)
     {
         foreach ((string field, string shown) in new[] { ("uid", "UID"), ("resourceVersion", "ResourceVersion") })
         {
-            string? wanted = options.Text("preconditions", field);
+            string? expected = options.Text("preconditions", field);
             string? found = value.Text("metadata", field);
-            if (wanted is not null && wanted != found)
+            if (expected is not null && expected != found)
             {
                 throw RefusedException.Conflict(type, name,
-                    $"Precondition failed: {shown} in precondition: {wanted}, {shown} in object meta: {found}");
+                    $"Precondition failed: {shown} in precondition: {expected}, {shown} in object meta: {found}");
             }
         }
     }
