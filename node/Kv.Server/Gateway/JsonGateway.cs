@@ -3,7 +3,6 @@ using System.Runtime.ExceptionServices;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Grpc.Local;
-using Kv.Server.Http;
 using Kv.Store;
 
 namespace Kv.Server.Gateway;

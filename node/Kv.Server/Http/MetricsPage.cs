@@ -1,3 +1,4 @@
+using Kv.Server.Gateway;
 using Kv.Server.Metrics;
 
 namespace Kv.Server.Http;

@@ -1,3 +1,4 @@
+using Kv.Server.Gateway;
 using Kv.Server.Http;
 
 namespace Kv.Node.Tests.Http;

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Kv.Server.Http;
+namespace Kv.Server.Gateway;
 
 /// <summary>A queue for steps that take milliseconds of CPU time each. The thread pool also carries heartbeats and
 /// keep-alives, in order of arrival. So only a few of these steps are in its queue at once, however many wait here.
