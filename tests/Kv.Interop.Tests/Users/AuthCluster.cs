@@ -78,6 +78,8 @@ internal sealed class AuthCluster : IAsyncDisposable
     public async Task<T> CallAsync<T>(string member, string token, string method, IMessage request)
         where T : IMessage<T>, new()
     {
+        if (token.Length > 0 && !Members.Nodes[member].Program.IsOurs)
+            await CatchUpAsync(member);
         using var client = new ApiClient(Members.Nodes[member].Url) { Token = token.Length == 0 ? null : token };
         return await client.CallAsync<T>(method, request).WaitAsync(CallMax);
     }
@@ -147,5 +149,19 @@ internal sealed class AuthCluster : IAsyncDisposable
         File.WriteAllText(_folder["key.pem"], key.ExportPkcs8PrivateKeyPem());
         File.WriteAllText(_folder["key.pub"], key.ExportSubjectPublicKeyInfoPem());
         return $"jwt,sign-method={method},pub-key={_folder["key.pub"]},priv-key={_folder["key.pem"]},ttl=10m";
+    }
+
+    // etcd can reject a simple token before it has applied the login (etcd issue 18437). A linearizable read makes it
+    // apply everything first, even if the read is then denied.
+    private async Task CatchUpAsync(string member)
+    {
+        try
+        {
+            await CallAsync<RangeResponse>(member, "", "KV/Range", Range("u/a"));
+        }
+        catch (ApiException refused) when (refused.Detail == "etcdserver: user name is empty")
+        {
+            // The member has caught up.
+        }
     }
 }
