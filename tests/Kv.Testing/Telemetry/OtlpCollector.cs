@@ -135,7 +135,10 @@ public sealed class OtlpCollector : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _listener.Close();
-        await _serving;
+
+        // HttpListener never completes a wait that begins while it is closing, so only report an earlier failure.
+        if (_serving.IsCompleted)
+            await _serving;
     }
 
     private static TaskCompletionSource NewNews() => new(TaskCreationOptions.RunContinuationsAsynchronously);
