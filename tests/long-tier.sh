@@ -22,13 +22,11 @@ use_tools() {
 }
 
 # Tests start hundreds of nodes, and the native binary starts quickly. Only the operator's tests need the images.
-# The tests wait for this build, so it goes before the jobs at idle priority.
 build_native() {
     if selected Kv.Operator.Tests; then
-        nice -n 12 bash tests/tools/build-images.sh "$PWD/artifacts/images" artifacts/published
+        idle bash tests/tools/build-images.sh "$PWD/artifacts/images" artifacts/published
     else
-        nice -n 12 bash tests/tools/publish-node.sh artifacts/published \
-            -p:RunAnalyzers=false -p:UseSharedCompilation=false
+        idle bash tests/tools/publish-node.sh artifacts/published -p:RunAnalyzers=false -p:UseSharedCompilation=false
     fi
 }
 
@@ -106,9 +104,9 @@ run_long_tier() {
 
     start_job native build_native
     run_quick_tests
-    start_job simulations run_simulated_tests
     step "wait for the native build" use_native
 
+    start_job simulations run_simulated_tests
     [ "$all" = no ] || start_job analyzers check_source
     for project in "${projects[@]}"; do
         case $project in

@@ -15,9 +15,6 @@ source tests/tools/prerequisites.sh
 source tests/count-tests.sh
 source tests/phases.sh
 
-# Compilers and tests are short-lived and share few cores, so profiling their code and spinning for work only cost time.
-export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
-
 project_seconds_max=2400 # a test that hangs must not hang the run
 wrap=()                  # command that wraps each test run
 all=no long=no projects=()

@@ -47,9 +47,6 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
-
-            // The operator optimizes all of its code at once to save memory. That takes seconds at every start.
-            Environment = { ["DOTNET_TieredCompilation"] = "1" },
         };
         _process = Process.Start(start) ?? throw new InvalidOperationException($"{Program} could not be started.");
         _process.OutputDataReceived += (_, line) => Take(line.Data);
