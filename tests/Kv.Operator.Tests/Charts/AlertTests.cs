@@ -129,7 +129,7 @@ public sealed partial class AlertTests : IDisposable
         .Items("spec", "groups").SelectMany(each => each.Items("rules"));
 
     private Task<string> PromtoolAsync(params string[] words) => Tool.RunAsync(
-        new ProcessStartInfo("promtool", words) { WorkingDirectory = _folder.Path }, TimeSpan.FromSeconds(60));
+        new ProcessStartInfo("promtool", words) { WorkingDirectory = _folder.Path }, TimeSpan.FromMinutes(5));
 
     [GeneratedRegex(
         @"\b(etcd|os|process|grpc|kv|kvcluster|kubelet|kube|controller_runtime|workqueue|rest_client|leader_election)"
