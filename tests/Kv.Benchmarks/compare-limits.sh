@@ -12,6 +12,7 @@
 #             full        the same between KEYS (1000000) existing keys
 #             hash        CPU for HashKV of KEYS keys, before and after a compaction
 #             ranges      ranges of SPAN (10000) keys of 1 KiB
+#             beside      delay of watch events at 200 puts a second, beside ten clients that read such ranges
 #             values      puts and ranges of one value of VALUE_BYTES (1000000)
 #             upkeep      100 puts a second while STORE_MIB (1024) are compacted to half, and then defragmented
 # Settings:   MEMBERS (1; "full", "hash" and "upkeep" need 1), STORES (a directory that keeps the large stores for
@@ -20,7 +21,7 @@ set -euo pipefail
 
 members=${MEMBERS:-1}
 scenarios=("$@")
-[ ${#scenarios[@]} -gt 0 ] || scenarios=(container compacted leases unread empty full hash ranges values upkeep)
+[ ${#scenarios[@]} -gt 0 ] || scenarios=(container compacted leases unread empty full hash ranges beside values upkeep)
 source "$(dirname "$0")/measure.sh"
 KEYS=${KEYS:-1000000}
 STORE_MIB=${STORE_MIB:-1024}
@@ -136,11 +137,28 @@ run_hash() {
     measure_hash after_cpu_ms
 }
 
-run_ranges() {
+fill_span() {
     local span=${SPAN:-10000}
     kv_bench txn --sequential --span 100 --total $((span / 100)) --keys "$span" --value-bytes 1024
     "${bench[@]}" frame range --span "$span" > "$data/span.frame"
+}
+
+run_ranges() {
+    fill_span
     h2load_measure /etcdserverpb.KV/Range "$data/span.frame" 4 1 60 160
+}
+
+run_beside() {
+    local reading
+    fill_span
+    timeout 600 h2load -c 10 -m 1 -D $((SECONDS_EACH + 5)) "--data=$data/span.frame" \
+        -H 'content-type: application/grpc' "http://$(client_of "$leader")/etcdserverpb.KV/Range" > "$data/ranges" &
+    reading=$!
+    kv_bench watch --watchers 1 --rate 200 --clients 50 --value-bytes 1024 --duration "$SECONDS_EACH"
+    note delay_p99_us "$(told p99_us)"
+    note delay_max_us "$(told max_us)"
+    wait "$reading"
+    note ranges_per_second "$(sed -nE 's/^finished in .*, ([0-9.]+) req\/s.*/\1/p' "$data/ranges")"
 }
 
 run_values() {

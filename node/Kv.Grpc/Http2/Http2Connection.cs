@@ -33,6 +33,9 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     // While more than this waits there, such a call ends the time slice.
     private const int PoolBacklogMax = 128;
 
+    // While this many calls wait for a thread, input stays in the socket, where it costs no memory.
+    private const int RunnableCallsMax = 256;
+
     // How long a closing connection waits for its client to read the last frames.
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan EvictedLinger = TimeSpan.FromMilliseconds(100);
@@ -98,6 +101,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     private bool MayRunCalls => !_memory.IsClogged || _isOver;
 
     private bool HasCallsToRun => !_answered.IsEmpty || (!_begun.IsEmpty && MayRunCalls);
+
+    // The threads that run these calls run the I/O loop afterwards. Calls that wait for the client do not count,
+    // because its window updates are part of the input.
+    private bool IsBehindWithCalls => !_begun.IsEmpty && MayRunCalls && _begun.Count >= RunnableCallsMax;
 
     public void Start() => Work();
 
@@ -309,8 +316,18 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
             seen = Volatile.Read(ref _turnsWanted);
             if (!_isOver)
                 RunIoLoopOnce();
+            if (_isOver)
+                ReleaseEndedCalls();
         }
         while (Interlocked.Add(ref _turnsWanted, -seen) != 0);
+    }
+
+    // Handlers can outlive the connection. Without this, the last of them would keep all its streams in memory.
+    private void ReleaseEndedCalls()
+    {
+        while (_signalled.TryDequeue(out Http2Stream? stream))
+            _session.Take(stream, stream.TakeSignals());
+        _memory.ReportRemaining();
     }
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
@@ -325,7 +342,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
                 Read();
             }
 
-            if (_isInputHere)
+            if (_isInputHere && !IsBehindWithCalls)
                 TakeInput();
             else if (_isHeldBack && (_mayReadOn || !ShouldPauseReading(more: 0)))
                 Read();

@@ -206,9 +206,14 @@ internal sealed unsafe class Http2Session : IDisposable
         _self.Free();
         _headers.Dispose();
         _trailers.Dispose();
-        var closer = new StreamCloser(new Queue<Http2Stream>(_streams.OfType<Http2Stream>()), _memory);
+        var open = new Queue<Http2Stream>(_streams.OfType<Http2Stream>());
+        foreach (Http2Stream stream in open)
+            LeaveToHandler(stream);
+        long others = _memory.Close();
+        var closer = new StreamCloser(open, () => _memory.Free(others));
         IsAbandoned = closer.IsPaced;
         _streams.Clear();
+        _idle.Clear();
         closer.Execute();
     }
 
@@ -275,12 +280,7 @@ internal sealed unsafe class Http2Session : IDisposable
         if (Find(streamId) is not { } stream)
             return;
         stream.Close(isGivenUp: !stream.HasEnded);
-        int owed = TakeOwed(stream);
-        _owed += owed;
-        if (stream.HasEnded || !stream.IsBegun)
-            _memory.Release(stream);
-        else
-            _memory.Charge(stream, SessionMemory.StreamBytes + owed); // the handler still holds both
+        _owed += LeaveToHandler(stream);
         if (ReferenceEquals(stream, _current))
             _current = null;
         Return(stream);
@@ -410,6 +410,17 @@ internal sealed unsafe class Http2Session : IDisposable
             stream.IsBegun = true;
             Begun.Add(stream);
         }
+    }
+
+    // A handler that still runs holds the stream and its unread bytes. Returns the number of those.
+    private int LeaveToHandler(Http2Stream stream)
+    {
+        int owed = TakeOwed(stream);
+        if (stream.HasEnded || !stream.IsBegun)
+            _memory.Release(stream);
+        else
+            _memory.Charge(stream, SessionMemory.StreamBytes + owed);
+        return owed;
     }
 
     private int TakeOwed(Http2Stream stream)

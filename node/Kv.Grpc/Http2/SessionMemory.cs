@@ -17,6 +17,7 @@ internal sealed class SessionMemory(ConnectionSlot slot)
     private const long TailBytesMax = 1024 * 1024;
 
     private long _tailBytes;
+    private long _chargedBytes;
     private long _reported;
 
     /// <summary>Whether new calls should wait until the client has read more. Thread-safe.</summary>
@@ -38,6 +39,7 @@ internal sealed class SessionMemory(ConnectionSlot slot)
     public void Charge(Http2Stream stream, int bytes)
     {
         stream.ChargedBytes += bytes;
+        _chargedBytes += bytes;
         HeldBytes += bytes;
     }
 
@@ -45,6 +47,7 @@ internal sealed class SessionMemory(ConnectionSlot slot)
     public void Release(Http2Stream stream)
     {
         HeldBytes -= stream.ChargedBytes;
+        _chargedBytes -= stream.ChargedBytes;
         stream.ChargedBytes = 0;
         if (stream.TailBytes == 0)
             return;
@@ -62,5 +65,22 @@ internal sealed class SessionMemory(ConnectionSlot slot)
         slot.AddBytes(change);
     }
 
-    public void Close() => slot.AddBytes(-_reported);
+    /// <summary>From now on, only the streams whose handlers still run are reported.</summary>
+    /// <returns>The other bytes. Pass them to <see cref="Free"/> when all streams have been aborted.</returns>
+    public long Close()
+    {
+        long others = _reported - _chargedBytes;
+        _reported = _chargedBytes;
+        return others;
+    }
+
+    /// <summary>Thread-safe.</summary>
+    public void Free(long bytes) => slot.AddBytes(-bytes);
+
+    /// <summary>Replaces <see cref="Report"/> after <see cref="Close"/>.</summary>
+    public void ReportRemaining()
+    {
+        slot.AddBytes(_chargedBytes - _reported);
+        _reported = _chargedBytes;
+    }
 }

@@ -2,7 +2,7 @@ namespace Kv.Grpc.Http2;
 
 /// <summary>Aborts the streams of a closed connection, a batch at a time. Cancelling thousands of calls at once would
 /// fill the thread pool's queue for seconds.</summary>
-internal sealed class StreamCloser(Queue<Http2Stream> streams, SessionMemory memory) : IThreadPoolWorkItem
+internal sealed class StreamCloser(Queue<Http2Stream> streams, Action onClosed) : IThreadPoolWorkItem
 {
     private const int BatchSize = 128;
 
@@ -16,6 +16,6 @@ internal sealed class StreamCloser(Queue<Http2Stream> streams, SessionMemory mem
         if (streams.Count > 0)
             ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         else
-            memory.Close();
+            onClosed();
     }
 }

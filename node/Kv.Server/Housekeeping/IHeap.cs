@@ -23,4 +23,8 @@ internal interface IHeap
 
     /// <summary>Collects, moves the objects together and returns all free memory. This has the longest pause.</summary>
     void Trim();
+
+    /// <summary>Returns the C library's free memory, which nghttp2 and the database file's commits leave behind. This
+    /// takes about a millisecond.</summary>
+    void TrimNative();
 }

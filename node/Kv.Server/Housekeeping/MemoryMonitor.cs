@@ -24,6 +24,9 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private const int UrgentSpacing = 3;
     private const int SweepPart = 4;
 
+    // A container also pays for the memory outside the heap, which matters once the heap has taken this share.
+    private const double NativeTrimShare = 0.5;
+
     // The member is quiet if it allocates less than this between two reviews.
     private const long QuietBytesMax = 8 << 20;
     private const long TrimGainMin = 64 << 20;
@@ -32,12 +35,14 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private const long TrimKeysMax = 500_000;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan NativeTrimInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(30);
 
     private readonly long _start = time.GetTimestamp();
     private TimeSpan _nextCollection;
     private TimeSpan _nextUrgentCollection;
+    private TimeSpan _nextNativeTrim;
     private TimeSpan _nextReview = ReviewInterval;
     private TimeSpan _nextSweep = SweepInterval;
     private long _allocated;
@@ -75,6 +80,8 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
             Measure();
         LimitConnections();
         UpdateFullness();
+        if (Now >= _nextNativeTrim)
+            TrimNativeIfTight();
         if (Now >= _nextSweep)
             Sweep();
         if (Now < _nextReview)
@@ -112,6 +119,13 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         Connections.Allow((long)(heap.LimitBytes * ConnectionsShare) - _usedByOthers);
     }
 
+    private void TrimNativeIfTight()
+    {
+        _nextNativeTrim = Now + NativeTrimInterval;
+        if (heap.CommittedBytes > heap.LimitBytes * NativeTrimShare)
+            heap.TrimNative();
+    }
+
     // Under a light load, the runtime lets old garbage pile up for many minutes. The cost of a collection grows with
     // the heap, so a large heap waits for more allocations.
     private void Sweep()
@@ -143,6 +157,7 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
 
         TimeSpan start = Now;
         heap.Trim();
+        heap.TrimNative();
         _committedAfterTrim = heap.CommittedBytes;
         MemoryLog.Trimmed(log, before - _committedAfterTrim, heap.UsedBytes, Now - start);
     }

@@ -1,9 +1,10 @@
 using System.Runtime;
+using System.Runtime.InteropServices;
 
 namespace Kv.Server.Housekeeping;
 
 /// <summary>The heap of this process.</summary>
-internal sealed class RuntimeHeap : IHeap
+internal sealed partial class RuntimeHeap : IHeap
 {
     public long LimitBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
@@ -30,4 +31,9 @@ internal sealed class RuntimeHeap : IHeap
     public void CollectInBackground() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
 
     public void Trim() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+
+    public void TrimNative() => _ = MallocTrim(keptBytes: 0);
+
+    [LibraryImport("libc", EntryPoint = "malloc_trim")]
+    private static partial int MallocTrim(nuint keptBytes);
 }

@@ -42,7 +42,10 @@ public static class PermissionChecks
         // Root passes even with a stale auth revision, as in etcd. Applying the request reports a missing lease.
         return parts.Auth.CheckRoot(caller.UserName) == KvError.None
             ? KvError.None
-            : parts.Leases.CheckKeys(lease, (key, end) => parts.Auth.CheckRange(caller, isWrite: true, key, end));
+            : parts.Leases.CheckKeys(
+                lease,
+                (key, end) => parts.Auth.CheckRange(caller, isWrite: true, key, end),
+                parts.Auth.PermissionsOf(caller.UserName));
     }
 
     private static KvError Put(StoreParts parts, Caller caller, ReadOnlySpan<byte> request)

@@ -84,6 +84,9 @@ public sealed class AuthStore
         return view.Users.ContainsKey(userName) ? KvError.PermissionDenied : KvError.UserNotFound;
     }
 
+    /// <summary>Returns an object that stays the same only as long as the user's permissions do.</summary>
+    public object PermissionsOf(string userName) => _view.AccessOf(userName);
+
     public KvError Enable()
     {
         if (IsEnabled)

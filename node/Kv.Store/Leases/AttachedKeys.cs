@@ -98,6 +98,7 @@ internal sealed class AttachedKeys(int keysMax)
         lease.FirstKey = number;
         if (++lease.KeyCount == keysMax)
             FullLeaseCount++;
+        lease.NewKeyCount = Math.Min(lease.NewKeyCount + 1, lease.KeyCount);
 
         (byte[]? low, byte[]? high) = lease.Bounds;
         ReadOnlySpan<byte> key = entry.Key;

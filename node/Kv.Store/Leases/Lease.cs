@@ -42,6 +42,12 @@ internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl
     /// <summary>No attached key is outside these inclusive bounds. They are null if no key is attached.</summary>
     public (byte[]? Low, byte[]? High) Bounds { get; set; }
 
+    /// <summary>The permissions that covered all keys at their last check, if that is worth remembering.</summary>
+    public object? CoveredBy { get; set; }
+
+    /// <summary>The keys attached since then are among this many at the start of the list.</summary>
+    public int NewKeyCount { get; set; }
+
     /// <summary>Identifies the leadership period in which this member scheduled the lease's expiry. Used only by the
     /// expiry loop.</summary>
     public int LeadershipEpoch { get; set; }

@@ -97,8 +97,11 @@ public sealed class LeaseStore : ILeaseAttachments
 
     /// <summary>Checks all keys of a lease, and returns the first error. If one range around them passes, they are not
     /// visited. A missing lease has no keys. Thread-safe.</summary>
-    public KvError CheckKeys(long id, KeyCheck check)
+    /// <param name="permissions">Identifies what the check allows. The next check with the same object visits only the
+    /// keys that were attached in between.</param>
+    public KvError CheckKeys(long id, KeyCheck check, object? permissions = null)
     {
+        const int RememberedKeysMin = 64;
         if (!_leases.TryGetValue(id, out Lease? lease))
             return KvError.None;
         lock (_keysLock)
@@ -109,9 +112,14 @@ public sealed class LeaseStore : ILeaseAttachments
             if (low != high && check(low, high) == KvError.None && check(high, []) == KvError.None)
                 return KvError.None;
 
+            // One key is always checked, because a check can also fail for reasons other than the key.
+            bool isKnown = permissions is not null && ReferenceEquals(permissions, lease.CoveredBy);
+            int left = isKnown ? Math.Clamp(lease.NewKeyCount, 1, lease.KeyCount) : lease.KeyCount;
             KvError error = KvError.None;
-            for (int number = lease.FirstKey; number != AttachedKeys.None && error == KvError.None;)
+            for (int number = lease.FirstKey; left > 0 && error == KvError.None; left--)
                 error = check(_keys.Next(ref number), []);
+            if (error == KvError.None && permissions is not null && lease.KeyCount >= RememberedKeysMin)
+                (lease.CoveredBy, lease.NewKeyCount) = (permissions, 0);
             return error;
         }
     }

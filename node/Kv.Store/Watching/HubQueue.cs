@@ -41,11 +41,12 @@ internal sealed class HubQueue
     {
         ReadOnlySpan<Change> changes = CollectionsMarshal.AsSpan(_changes);
         int next = 0;
-        foreach (Item item in _items)
+        foreach (ref Item item in CollectionsMarshal.AsSpan(_items))
         {
             if (item.Request is not null)
             {
                 dispatcher.OnRequest(item.Revision, item.Request);
+                item = default; // no client is charged for it any longer
             }
             else
             {

@@ -164,7 +164,7 @@ internal sealed class WatchDispatcher
             Refuse(stream, RangeIsEmpty);
         else if (create.WatchId != 0 && stream.State.Watchers.ContainsKey(create.WatchId))
             Refuse(stream, IdIsTaken);
-        else if (stream.State.IsClosed)
+        else if (stream.IsClosed)
             _lostInterest++;
         else if (_weight + WeightOf(create) > _limits.WatchersMax)
             RefuseAtLimit(stream);
@@ -238,6 +238,7 @@ internal sealed class WatchDispatcher
         foreach (Watcher watcher in state.Watchers.Values)
             Forget(watcher);
         state.Watchers.Clear();
+        stream.Account?.Close();
 
         if (state.ListIndex is { } index)
         {

@@ -15,6 +15,7 @@ public sealed class WatchStream
     private readonly Action _onReady;
     private readonly WatchResponseBuilder _responseBuilder;
     private int _requests;
+    private volatile bool _isClosed;
 
     internal WatchStream(WatchHub hub, WatchLimits limits, PendingTotal total, WatchIdentity identity, Action onReady)
     {
@@ -33,7 +34,11 @@ public sealed class WatchStream
 
     internal Outbox Outbox { get; }
 
+    /// <summary>Stays open until the hub's thread has dropped the stream's requests and watchers.</summary>
     internal StreamAccount? Account { get; init; }
+
+    /// <summary>Whether the stream has been closed, even if that request is still in the hub's queue.</summary>
+    internal bool IsClosed => _isClosed;
 
     /// <summary>The stream's watchers and other state. Only the hub's thread changes it.</summary>
     internal StreamState State { get; } = new();
@@ -75,8 +80,8 @@ public sealed class WatchStream
     /// <summary>Closes the stream. No responses can be read afterwards.</summary>
     public void Close()
     {
+        _isClosed = true;
         Outbox.Close();
-        Account?.Close();
         _hub.Ask(new HubRequest.Close(this));
     }
 

@@ -1,4 +1,6 @@
 using System.Buffers;
+using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
@@ -127,6 +129,62 @@ public sealed class ConnectionQuotaTests
         await UntilAsync(() => quota.Refused(ConnectionLimit.Stalled) == 1 && quota is { Count: 0, Bytes: 0 });
     }
 
+    [Fact]
+    public async Task Calls_that_outlive_their_connection_count_until_they_end_and_do_not_keep_each_other()
+    {
+        const int Count = 200;
+        var quota = new ConnectionQuota();
+        TaskCompletionSource released = new(), lastReleased = new();
+        var calls = new ConcurrentQueue<WeakReference>();
+        await using GrpcServer server = await StartAsync(quota, answer: async (_, call, _) =>
+        {
+            calls.Enqueue(new WeakReference(call));
+            await (Interlocked.Increment(ref _answered) == Count ? lastReleased : released).Task;
+            return Status.DefaultSuccess;
+        });
+        using (Socket client = Open(server, windowBytes: 1 << 20))
+        {
+            client.Send(Calls(Count));
+            await UntilAsync(() => Volatile.Read(ref _answered) == Count);
+        }
+
+        await UntilAsync(() => quota.Count == 0);
+        Assert.InRange(quota.Bytes, Count * 4000, long.MaxValue);
+
+        released.SetResult();
+        await UntilAsync(() => quota.Bytes == 0);
+        await UntilAsync(() =>
+        {
+            GC.Collect();
+            return calls.Count(call => call.IsAlive) < Count / 10;
+        });
+        lastReleased.SetResult();
+    }
+
+    [Fact]
+    public async Task Input_waits_in_the_socket_while_calls_wait_for_a_thread()
+    {
+        const int Count = 5000;
+        var quota = new ConnectionQuota();
+        long peak = 0;
+        await using GrpcServer server = await StartAsync(quota, answer: (_, _, _) =>
+        {
+            // Ten calls fill a time slice, and one read brings in fifty.
+            long start = Stopwatch.GetTimestamp();
+            while (Stopwatch.GetElapsedTime(start).TotalMilliseconds < 0.5 && Volatile.Read(ref _answered) < Count / 5)
+                Thread.SpinWait(10);
+            Volatile.Write(ref peak, Math.Max(Volatile.Read(ref peak), quota.Bytes));
+            Interlocked.Increment(ref _answered);
+            return ValueTask.FromResult(Status.DefaultSuccess);
+        });
+        using Socket client = Open(server, windowBytes: 1 << 30);
+        Task sending = client.SendAsync(Calls(Count));
+        new StreamEndReader(client).Await(Count);
+        await sending;
+
+        Assert.InRange(peak, 1, 6 << 20);
+    }
+
     private static Socket Open(GrpcServer server, int windowBytes)
     {
         Socket socket = RawHttp2.Connect(server.EndPoints[0]);
@@ -153,15 +211,18 @@ public sealed class ConnectionQuotaTests
             await timer.WaitForNextTickAsync(timeout.Token);
     }
 
-    private async Task<GrpcServer> StartAsync(ConnectionQuota quota, GrpcServerOptions? options = null)
+    private ValueTask<Status> AnswerAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
+    {
+        Interlocked.Increment(ref _answered);
+        reply.Write(new byte[ReplyBytes]);
+        return ValueTask.FromResult(Status.DefaultSuccess);
+    }
+
+    private async Task<GrpcServer> StartAsync(
+        ConnectionQuota quota, GrpcServerOptions? options = null, RawUnaryMethod? answer = null)
     {
         var server = new GrpcServer(options ?? new() { PlainHttp = call => call.WriteAsync(200, "text/plain", "ok") });
-        server.AddUnary(Path, (_, _, reply) =>
-        {
-            Interlocked.Increment(ref _answered);
-            reply.Write(new byte[ReplyBytes]);
-            return ValueTask.FromResult(Status.DefaultSuccess);
-        });
+        server.AddUnary(Path, answer ?? AnswerAsync);
         await server.StartAsync([new GrpcEndPoint(new IPEndPoint(IPAddress.Loopback, 0)) { Quota = quota }]);
         return server;
     }

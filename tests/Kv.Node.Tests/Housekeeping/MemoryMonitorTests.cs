@@ -96,6 +96,16 @@ public sealed class MemoryMonitorTests
         Assert.Equal(collections, _heap.BackgroundCollections);
     }
 
+    [Theory]
+    [InlineData(400, 0)]
+    [InlineData(600, 10)]
+    public void Native_memory_is_returned_every_second_while_the_heap_is_large(long liveMegabytes, int trims)
+    {
+        _heap.LiveBytes = liveMegabytes * Megabyte;
+        Pass(seconds: 10, allocatedPerCheck: Megabyte);
+        Assert.Equal(trims, _heap.NativeTrims);
+    }
+
     private void Pass(int seconds, long allocatedPerCheck = 0)
     {
         for (int check = 0; check < seconds * 10; check++)

@@ -15,6 +15,8 @@ internal sealed class ModelHeap(ManualTime time) : IHeap
 
     public int Trims { get; private set; }
 
+    public int NativeTrims { get; private set; }
+
     public long LimitBytes { get; init; } = 1_000_000_000;
 
     public long UsedBytes => LiveBytes + GarbageBytes;
@@ -31,6 +33,8 @@ internal sealed class ModelHeap(ManualTime time) : IHeap
     }
 
     public void CollectInBackground() => BackgroundCollections++;
+
+    public void TrimNative() => NativeTrims++;
 
     public void Trim()
     {

@@ -63,6 +63,51 @@ public sealed class AttachedKeysTests : IDisposable
         Assert.Equal(KvError.PermissionDenied, CheckSingleKeys(denied: "1500"));
     }
 
-    private KvError CheckSingleKeys(string denied) => _leases.CheckKeys(1, (key, end) =>
-        end.IsEmpty && Encoding.ASCII.GetString(key) != denied ? KvError.None : KvError.PermissionDenied);
+    [Theory]
+    [Seeds(3)]
+    public void A_repeated_check_visits_only_new_keys_and_misses_none(int seed)
+    {
+        var random = new Random(seed);
+        object permissions = new();
+        byte[] denied = "500x"u8.ToArray();
+        bool isDeniedAttached = false;
+        int visits = 0;
+        KvError Check(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end)
+        {
+            visits++;
+            return end.IsEmpty && !key.SequenceEqual(denied) ? KvError.None : KvError.PermissionDenied;
+        }
+
+        for (int round = 0; round < 1000; round++)
+        {
+            for (int change = random.Next(6); change > 0; change--)
+            {
+                byte[] key = random.Next(10) == 0 ? denied : Encoding.ASCII.GetBytes($"{random.Next(2000)}");
+                int lease = random.Next(1, 3);
+                _leases.Attach(lease, key);
+                isDeniedAttached = key == denied ? lease == 1 : isDeniedAttached;
+            }
+
+            KvError expected = isDeniedAttached ? KvError.PermissionDenied : KvError.None;
+            Assert.Equal(expected, _leases.CheckKeys(1, Check, permissions));
+        }
+
+        Assert.InRange(visits, 1000, 30_000); // visiting all keys each time takes about ten times as many
+        KvError DenyAll(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) => KvError.AuthOldRevision;
+        Assert.Equal(KvError.AuthOldRevision, _leases.CheckKeys(1, DenyAll, permissions));
+    }
+
+    [Fact]
+    public void Other_permissions_do_not_profit_from_an_earlier_check()
+    {
+        for (int number = 1000; number < 2000; number++)
+            _leases.Attach(1, Encoding.ASCII.GetBytes($"{number}"));
+        Assert.Equal(KvError.None, CheckSingleKeys(denied: "none"));
+        Assert.Equal(KvError.PermissionDenied, CheckSingleKeys(denied: "1000"));
+    }
+
+    private KvError CheckSingleKeys(string denied) => _leases.CheckKeys(
+        1,
+        (key, end) => end.IsEmpty && Encoding.ASCII.GetString(key) != denied ? KvError.None : KvError.PermissionDenied,
+        permissions: denied);
 }

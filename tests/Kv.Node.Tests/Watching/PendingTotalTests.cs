@@ -57,6 +57,23 @@ public sealed class PendingTotalTests
     }
 
     [Fact]
+    public void A_closed_stream_is_charged_until_the_hub_has_dropped_its_requests()
+    {
+        var lane = new QueueLane();
+        var hub = new WatchHub(
+            new MemoryStore(), lane, new WatchIdentity(1, 2, () => 3), WatchLimits.Default, new Random(1));
+        long charged = 0;
+        WatchStream stream = hub.OpenStream(() => { }, bytes => (charged += bytes) >= 0);
+        for (int watcher = 0; watcher < 1000; watcher++)
+            stream.Create(new WatchCreate(WatchRange.Of("k"u8, default)));
+        stream.Close();
+        Assert.InRange(charged, 400_000, 600_000);
+
+        lane.RunAll();
+        Assert.Equal(0, charged);
+    }
+
+    [Fact]
     public void A_stream_that_is_never_read_holds_little_of_a_long_history()
     {
         var store = new MemoryStore();
