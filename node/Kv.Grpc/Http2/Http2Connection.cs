@@ -4,7 +4,6 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc.Http2;
@@ -29,26 +28,17 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     // After this long, a thread leaves the connection's remaining calls and serves other work first.
     private const int TimeSliceMilliseconds = 5;
 
-    // A call that does not finish at once adds work for the thread pool, which also carries the peers' heartbeats.
-    // While more than this waits there, such a call ends the time slice.
-    private const int PoolBacklogMax = 128;
-
-    // While this many calls wait for a thread, input stays in the socket, where it costs no memory.
-    private const int RunnableCallsMax = 256;
-
     // How long a closing connection waits for its client to read the last frames.
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan EvictedLinger = TimeSpan.FromMilliseconds(100);
 
     private readonly ConnectionContext _connection;
-    private readonly CallApplication _application;
     private readonly Action<string, Exception>? _faulted;
     private readonly Backpressure? _backpressure;
     private readonly ConnectionLoad _load = new();
     private readonly SessionMemory _memory;
     private readonly Http2Session _session;
-    private readonly ConcurrentQueue<Http2Stream> _begun = new();
-    private readonly ConcurrentQueue<Http2Stream> _answered = new();
+    private readonly CallRunner _calls;
     private readonly ConcurrentQueue<Http2Stream> _signalled = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Action _onInput;
@@ -72,7 +62,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     public Http2Connection(ConnectionContext connection, CallApplication application, GrpcServerOptions options)
     {
         _connection = connection;
-        _application = application;
         _faulted = options.Faulted;
         _backpressure = options.Backpressure;
         _onInput = OnInput;
@@ -81,9 +70,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Features.Set(_load);
         Features.Set<IHttpConnectionFeature>(Ends(connection));
         Slot = Features.Get<ConnectionSlot>() ?? new ConnectionQuota().Admit(remote: null, Abort);
-        Slot.OnEvicted = Wake;
         _memory = new SessionMemory(Slot);
         _session = new Http2Session(this, _memory, options);
+        _calls = new CallRunner(this, application, _memory);
+        Slot.OnEvicted = Wake;
     }
 
     public ConnectionSlot Slot { get; }
@@ -96,15 +86,11 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     /// <summary>When data last arrived from the client, as a value of <see cref="Environment.TickCount64"/>.</summary>
     public long LastReceivedAt { get; private set; } = Environment.TickCount64;
 
-    // Calls wait while the client is behind with reading, because each could add 64 KiB. The thread that runs the I/O
-    // loop checks this again afterwards. After the connection has closed, they run to release what they hold.
-    private bool MayRunCalls => !_memory.IsClogged || _isOver;
+    /// <summary>Whether the connection has closed. Thread-safe.</summary>
+    public bool IsOver => _isOver;
 
-    private bool HasCallsToRun => !_answered.IsEmpty || (!_begun.IsEmpty && MayRunCalls);
-
-    // The threads that run these calls run the I/O loop afterwards. Calls that wait for the client do not count,
-    // because its window updates are part of the input.
-    private bool IsBehindWithCalls => !_begun.IsEmpty && MayRunCalls && _begun.Count >= RunnableCallsMax;
+    /// <summary>Whether calls that have not started yet should be refused.</summary>
+    public bool IsRefusingCalls => Slot.IsEvicted || _session.IsAbandoned;
 
     public void Start() => Work();
 
@@ -156,11 +142,18 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Wake();
     }
 
+    /// <summary>Like <see cref="Signal"/>, but the caller must run or wake the I/O loop.</summary>
+    public void Raise(Http2Stream stream, StreamSignals signals)
+    {
+        if (stream.Raise(signals))
+            _signalled.Enqueue(stream);
+    }
+
     /// <summary>Queues a call again after it has waited. The caller must then call <see cref="Wake"/>. Thread-safe.
     /// </summary>
-    public void Queue(Http2Stream stream) => _begun.Enqueue(stream);
+    public void Queue(Http2Stream stream) => _calls.Queue(stream);
 
-    public void QueueAnswered(Http2Stream stream) => _answered.Enqueue(stream);
+    public void QueueAnswered(Http2Stream stream) => _calls.QueueAnswered(stream);
 
     /// <summary>Schedules the connection's work on the thread pool. All work that arrives before it runs is handled in
     /// one batch.</summary>
@@ -175,7 +168,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     {
         if (callBytes != 0)
             Slot.AddBytes(-callBytes);
-        End(stream, call, answering);
+        _calls.End(stream, call, answering);
         Wake();
     }
 
@@ -199,13 +192,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         };
     }
 
-    private static Task Refuse(Http2Stream stream)
-    {
-        const int RefusedStream = 7; // tells the client that the call was not processed
-        stream.Reset(RefusedStream);
-        return Task.CompletedTask;
-    }
-
     private void OnInput()
     {
         _isInputHere = true;
@@ -218,91 +204,19 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Work();
     }
 
-    private void Raise(Http2Stream stream, StreamSignals signals)
-    {
-        if (stream.Raise(signals))
-            _signalled.Enqueue(stream);
-    }
-
     private void Work()
     {
         long until = Environment.TickCount64 + TimeSliceMilliseconds;
         bool hasTimeLeft;
         do
         {
-            hasTimeLeft = RunCalls(until);
+            hasTimeLeft = _calls.Run(until);
             RunIoLoop();
-            if (!HasCallsToRun)
+            if (!_calls.HasCallsToRun)
                 return;
         }
         while (hasTimeLeft);
         Wake();
-    }
-
-    // Returns false if the time slice is over.
-    private bool RunCalls(long until)
-    {
-        bool isHelped = false;
-        while (_answered.TryDequeue(out Http2Stream? stream) || (MayRunCalls && _begun.TryDequeue(out stream)))
-        {
-            if (!isHelped && HasCallsToRun)
-            {
-                Wake(); // this call may be slow, so let another thread run the rest
-                isHelped = true;
-            }
-
-            bool isAwaited = Run(stream);
-            if (Environment.TickCount64 >= until || (isAwaited && ThreadPool.PendingWorkItemCount > PoolBacklogMax))
-                return false;
-        }
-
-        return true;
-    }
-
-    [SuppressMessage("Design", "CA1031:Do not catch general exception types",
-        Justification = "Top of a call: whatever answering throws ends this request and no other.")]
-    private bool Run(Http2Stream stream)
-    {
-        GrpcCall call = stream.HostContext ?? _application.CreateContext(stream);
-        Task answering;
-        try
-        {
-            answering = call.WaitedFor is not null ? call.Entry!.InvokeAsync(call)
-                : Slot.IsEvicted || _session.IsAbandoned ? Refuse(stream)
-                : _application.ProcessRequestAsync(call);
-        }
-        catch (Exception fault)
-        {
-            answering = Task.FromException(fault);
-        }
-
-        if (ReferenceEquals(answering, GrpcCall.Waiting))
-            return false;
-        if (answering.IsCompleted)
-        {
-            End(stream, call, answering);
-            return false;
-        }
-
-        int callBytes = call is { Share.IsActive: true, Entry: RawUnaryEntry } ? 0 : SessionMemory.TypedCallBytes;
-        if (callBytes != 0)
-            Slot.AddBytes(callBytes);
-        stream.Await(call, answering, callBytes);
-        return true;
-    }
-
-    private void End(Http2Stream stream, GrpcCall call, Task answering)
-    {
-        Exception? fault = answering.Exception?.InnerException;
-        _application.DisposeContext(call, fault);
-        if (fault is BadHttpRequestException bad && !stream.HasStarted)
-            stream.StatusCode = bad.StatusCode;
-        else if (fault is not null)
-            call.Transport.Reset();
-
-        stream.EndResponse();
-        _memory.AddTail(stream);
-        Raise(stream, StreamSignals.HasEnded);
     }
 
     // The thread that raises the count from zero runs the I/O loop until the count is zero again.
@@ -342,7 +256,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
                 Read();
             }
 
-            if (_isInputHere && !IsBehindWithCalls)
+            if (_isInputHere && !_calls.IsBehind)
                 TakeInput();
             else if (_isHeldBack && (_mayReadOn || !ShouldPauseReading(more: 0)))
                 Read();
@@ -433,7 +347,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         foreach (Http2Stream stream in _session.Begun)
         {
             stream.ExposeToApplication();
-            _begun.Enqueue(stream);
+            _calls.Queue(stream);
         }
 
         _session.Begun.Clear();

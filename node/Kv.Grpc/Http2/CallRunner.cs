@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Grpc.Http2;
+
+/// <summary>Queues the calls of one connection and runs their handlers, outside its I/O loop. Thread-safe.</summary>
+internal sealed class CallRunner(Http2Connection connection, CallApplication application, SessionMemory memory)
+{
+    // A call that does not finish at once adds work for the thread pool, which also carries the peers' heartbeats.
+    // While more than this waits there, such a call ends the time slice.
+    private const int PoolBacklogMax = 128;
+
+    // While this many calls wait for a thread, input stays in the socket, where it costs no memory.
+    private const int RunnableCallsMax = 256;
+
+    private readonly ConcurrentQueue<Http2Stream> _begun = new();
+    private readonly ConcurrentQueue<Http2Stream> _answered = new();
+
+    public bool HasCallsToRun => !_answered.IsEmpty || (!_begun.IsEmpty && MayRunCalls);
+
+    // The threads that run these calls run the I/O loop afterwards. Calls that wait for the client do not count,
+    // because its window updates are part of the input.
+    public bool IsBehind => !_begun.IsEmpty && MayRunCalls && _begun.Count >= RunnableCallsMax;
+
+    // Calls wait while the client is behind with reading, because each could add 64 KiB. The thread that runs the I/O
+    // loop checks this again afterwards. After the connection has closed, they run to release what they hold.
+    private bool MayRunCalls => !memory.IsClogged || connection.IsOver;
+
+    public void Queue(Http2Stream stream) => _begun.Enqueue(stream);
+
+    public void QueueAnswered(Http2Stream stream) => _answered.Enqueue(stream);
+
+    /// <summary>Runs calls until none is left. Returns false if the time slice ends before that.</summary>
+    /// <param name="until">A value of <see cref="Environment.TickCount64"/>.</param>
+    public bool Run(long until)
+    {
+        bool isHelped = false;
+        while (_answered.TryDequeue(out Http2Stream? stream) || (MayRunCalls && _begun.TryDequeue(out stream)))
+        {
+            if (!isHelped && HasCallsToRun)
+            {
+                connection.Wake(); // this call may be slow, so let another thread run the rest
+                isHelped = true;
+            }
+
+            bool isAwaited = Run(stream);
+            if (Environment.TickCount64 >= until || (isAwaited && ThreadPool.PendingWorkItemCount > PoolBacklogMax))
+                return false;
+        }
+
+        return true;
+    }
+
+    public void End(Http2Stream stream, GrpcCall call, Task answering)
+    {
+        Exception? fault = answering.Exception?.InnerException;
+        application.DisposeContext(call, fault);
+        if (fault is BadHttpRequestException bad && !stream.HasStarted)
+            stream.StatusCode = bad.StatusCode;
+        else if (fault is not null)
+            call.Transport.Reset();
+
+        stream.EndResponse();
+        memory.AddTail(stream);
+        connection.Raise(stream, StreamSignals.HasEnded);
+    }
+
+    private static Task Refuse(Http2Stream stream)
+    {
+        const int RefusedStream = 7; // tells the client that the call was not processed
+        stream.Reset(RefusedStream);
+        return Task.CompletedTask;
+    }
+
+    [SuppressMessage("Design", "CA1031:Do not catch general exception types",
+        Justification = "Top of a call: whatever answering throws ends this request and no other.")]
+    private bool Run(Http2Stream stream)
+    {
+        GrpcCall call = stream.HostContext ?? application.CreateContext(stream);
+        Task answering;
+        try
+        {
+            answering = call.WaitedFor is not null ? call.Entry!.InvokeAsync(call)
+                : connection.IsRefusingCalls ? Refuse(stream)
+                : application.ProcessRequestAsync(call);
+        }
+        catch (Exception fault)
+        {
+            answering = Task.FromException(fault);
+        }
+
+        if (ReferenceEquals(answering, GrpcCall.Waiting))
+            return false;
+        if (answering.IsCompleted)
+        {
+            End(stream, call, answering);
+            return false;
+        }
+
+        int callBytes = call is { Share.IsActive: true, Entry: RawUnaryEntry } ? 0 : SessionMemory.TypedCallBytes;
+        if (callBytes != 0)
+            connection.Slot.AddBytes(callBytes);
+        stream.Await(call, answering, callBytes);
+        return true;
+    }
+}
