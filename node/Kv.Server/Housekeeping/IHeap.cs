@@ -3,7 +3,7 @@ namespace Kv.Server.Housekeeping;
 /// <summary>The garbage-collected heap, as <see cref="MemoryMonitor"/> sees it.</summary>
 internal interface IHeap
 {
-    /// <summary>The size at which allocations fail.</summary>
+    /// <summary>The size that the heap must not exceed.</summary>
     long LimitBytes { get; }
 
     /// <summary>The size of all objects, including garbage that has not been collected.</summary>
@@ -11,6 +11,10 @@ internal interface IHeap
 
     /// <summary>The memory that the heap has taken from the operating system.</summary>
     long CommittedBytes { get; }
+
+    /// <summary>An upper bound of that memory. <see cref="CommittedBytes"/> may be as old as the last collection.
+    /// </summary>
+    long CommittedBytesMax { get; }
 
     /// <summary>The total size of all allocations since the process started.</summary>
     long AllocatedBytes { get; }

@@ -6,11 +6,24 @@ namespace Kv.Server.Housekeeping;
 /// <summary>The heap of this process.</summary>
 internal sealed partial class RuntimeHeap : IHeap
 {
-    public long LimitBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+    /// <summary>The runtime's limit before <see cref="HeapReserve"/> raises it: three quarters of the container's
+    /// memory limit, or else the machine's memory.</summary>
+    public static long InitialLimitBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    public long LimitBytes => InitialLimitBytes;
 
     public long UsedBytes => GC.GetTotalMemory(forceFullCollection: false);
 
     public long CommittedBytes => Math.Max(GC.GetGCMemoryInfo().TotalCommittedBytes, UsedBytes);
+
+    public long CommittedBytesMax
+    {
+        get
+        {
+            GCMemoryInfo last = GC.GetGCMemoryInfo();
+            return last.TotalCommittedBytes + Math.Max(0, UsedBytes - (last.HeapSizeBytes - last.FragmentedBytes));
+        }
+    }
 
     public long AllocatedBytes => GC.GetTotalAllocatedBytes();
 

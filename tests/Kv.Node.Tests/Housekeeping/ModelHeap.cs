@@ -23,6 +23,8 @@ internal sealed class ModelHeap(ManualTime time) : IHeap
 
     public long CommittedBytes => UsedBytes;
 
+    public long CommittedBytesMax => CommittedBytes;
+
     public long AllocatedBytes { get; set; }
 
     public void Collect()

@@ -1,0 +1,67 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Kv.Server.Housekeeping;
+
+/// <summary>Keeps the heap away from the runtime's hard limit. At that limit, an allocation can fail although half of
+/// the heap is free: the runtime keeps the free memory of small and of large objects apart, and its last collection
+/// before an <see cref="OutOfMemoryException"/> need not release either. So the hard limit is raised above the heap's
+/// limit, and a heap that grows into this reserve is trimmed.</summary>
+internal sealed class HeapReserve(IHeap heap)
+{
+    // With the heap at three quarters of a container, this leaves an eighth for native memory.
+    private const int ReservePart = 6;
+
+    // If a trim leaves the heap near its limit, it may still grow by this divisor of the limit before the next one.
+    private const int GrowthPart = 16;
+
+    // No thread fills new memory faster.
+    private const long BytesPerMillisecond = 2 << 20;
+    private const long WaitMillisecondsMin = 5;
+    private const long WaitMillisecondsMax = 1000;
+
+    private long _afterTrim;
+
+    /// <summary>Does nothing unless the heap has a hard limit, as it has in a container.</summary>
+    [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs",
+        Justification = "A timer would wait for the thread pool, which is busiest when the heap grows fastest.")]
+    public static void Start()
+    {
+        const string Setting = "GCHeapHardLimit";
+        var heap = new RuntimeHeap();
+        if (GC.GetConfigurationVariables().GetValueOrDefault(Setting) is not (long and > 0))
+            return;
+
+        // The threshold is nine tenths of the container, whatever limit a user has set.
+        long raised = Math.Min(
+            heap.LimitBytes + (heap.LimitBytes / ReservePart), GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes);
+        if (raised <= heap.LimitBytes)
+            return;
+        AppContext.SetData(Setting, (ulong)raised);
+        GC.RefreshMemoryLimit();
+
+        var reserve = new HeapReserve(heap);
+        new Thread(() =>
+        {
+            while (true)
+                Thread.Sleep(reserve.Check());
+        })
+        { IsBackground = true, Name = "heap-reserve" }.UnsafeStart();
+    }
+
+    /// <returns>The time until the next check.</returns>
+    public TimeSpan Check()
+    {
+        long committed = heap.CommittedBytesMax;
+        _afterTrim = Math.Min(_afterTrim, committed);
+        if (committed > TrimAbove())
+        {
+            heap.Trim();
+            committed = _afterTrim = heap.CommittedBytesMax;
+        }
+
+        long wait = (TrimAbove() - committed) / BytesPerMillisecond;
+        return TimeSpan.FromMilliseconds(Math.Clamp(wait, WaitMillisecondsMin, WaitMillisecondsMax));
+    }
+
+    private long TrimAbove() => Math.Max(heap.LimitBytes, _afterTrim + (heap.LimitBytes / GrowthPart));
+}
