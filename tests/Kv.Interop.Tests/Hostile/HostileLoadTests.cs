@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Etcdserverpb;
@@ -19,6 +20,7 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
     private const long ContainerBytes = 512 << 20;
 
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(45);
     private static readonly ByteString Key = ByteString.CopyFromUtf8("kept");
 
     private static readonly string[] Alarming =
@@ -119,6 +121,7 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
         using var client = new ApiClient(member.Url);
         using var timer = new PeriodicTimer(RenewalInterval);
         int renewals = 0;
+        long renewedAt = Stopwatch.GetTimestamp();
         do
         {
             try
@@ -129,11 +132,13 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
                 Assert.True(kept.TTL == Ttl, $"The lease expired.\n{member.Output}");
                 Volatile.Write(ref _revision, kept.Header.Revision);
                 renewals++;
+                renewedAt = Stopwatch.GetTimestamp();
             }
             catch (Exception fault)
                 when (fault is ApiException or HttpRequestException or IOException or OperationCanceledException)
             {
                 output.WriteLine($"{member.Settings.Name}: {fault.Message}");
+                Assert.True(Stopwatch.GetElapsedTime(renewedAt) < SilenceMax, $"The member is stuck.\n{member.Output}");
             }
         }
         while (await timer.WaitForNextTickAsync(CancellationToken.None) && !cancellationToken.IsCancellationRequested);
