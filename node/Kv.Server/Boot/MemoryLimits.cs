@@ -2,7 +2,6 @@ using Kv.Grpc;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Configuration;
-using Kv.Server.Housekeeping;
 using Kv.Store;
 using Kv.Store.Watching;
 
@@ -46,8 +45,9 @@ internal static class MemoryLimits
     private const int CallsLeast = 5000;
     private const int LargeRequestsMin = 16;
 
-    /// <summary>The heap's limit.</summary>
-    public static long MemoryBytes => RuntimeHeap.InitialLimitBytes;
+    /// <summary>The heap's limit: three quarters of the container's memory limit, or else the machine's memory. It is
+    /// read once, because the runtime's own limit is raised afterwards.</summary>
+    public static long MemoryBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>The maximum size of the response to a write.</summary>
     public static long AnswerBytesMax => MemoryBytes / AnswerPart;

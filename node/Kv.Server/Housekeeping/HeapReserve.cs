@@ -51,16 +51,29 @@ internal sealed class HeapReserve(IHeap heap)
     /// <returns>The time until the next check.</returns>
     public TimeSpan Check()
     {
-        long committed = heap.CommittedBytesMax;
+        long committed = Measure();
         _afterTrim = Math.Min(_afterTrim, committed);
         if (committed > TrimAbove())
         {
             heap.Trim();
-            committed = _afterTrim = heap.CommittedBytesMax;
+            committed = _afterTrim = Measure();
         }
 
         long wait = (TrimAbove() - committed) / BytesPerMillisecond;
         return TimeSpan.FromMilliseconds(Math.Clamp(wait, WaitMillisecondsMin, WaitMillisecondsMax));
+    }
+
+    // Measuring allocates an object.
+    private long Measure()
+    {
+        try
+        {
+            return heap.CommittedBytesMax;
+        }
+        catch (OutOfMemoryException)
+        {
+            return heap.LimitBytes + (heap.LimitBytes / ReservePart);
+        }
     }
 
     private long TrimAbove() => Math.Max(heap.LimitBytes, _afterTrim + (heap.LimitBytes / GrowthPart));

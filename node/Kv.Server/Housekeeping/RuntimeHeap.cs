@@ -1,16 +1,13 @@
 using System.Runtime;
 using System.Runtime.InteropServices;
+using Kv.Server.Boot;
 
 namespace Kv.Server.Housekeeping;
 
 /// <summary>The heap of this process.</summary>
 internal sealed partial class RuntimeHeap : IHeap
 {
-    /// <summary>The runtime's limit before <see cref="HeapReserve"/> raises it: three quarters of the container's
-    /// memory limit, or else the machine's memory.</summary>
-    public static long InitialLimitBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-
-    public long LimitBytes => InitialLimitBytes;
+    public long LimitBytes { get; } = MemoryLimits.MemoryBytes;
 
     public long UsedBytes => GC.GetTotalMemory(forceFullCollection: false);
 

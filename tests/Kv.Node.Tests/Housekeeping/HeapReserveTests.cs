@@ -27,6 +27,14 @@ public sealed class HeapReserveTests
     }
 
     [Fact]
+    public void A_heap_that_is_too_full_to_be_measured_is_trimmed()
+    {
+        _heap.IsExhausted = true;
+        _reserve.Check();
+        Assert.Equal(1, _heap.Trims);
+    }
+
+    [Fact]
     public void Live_data_beyond_the_limit_is_trimmed_again_only_after_it_has_grown_or_shrunk()
     {
         _heap.LiveBytes = 1010 * Megabyte;

@@ -23,7 +23,10 @@ internal sealed class ModelHeap(ManualTime time) : IHeap
 
     public long CommittedBytes => UsedBytes;
 
-    public long CommittedBytesMax => CommittedBytes;
+    /// <summary>Whether allocations fail until the next trim.</summary>
+    public bool IsExhausted { get; set; }
+
+    public long CommittedBytesMax => IsExhausted ? throw new InsufficientMemoryException() : CommittedBytes;
 
     public long AllocatedBytes { get; set; }
 
@@ -41,6 +44,7 @@ internal sealed class ModelHeap(ManualTime time) : IHeap
     public void Trim()
     {
         GarbageBytes = 0;
+        IsExhausted = false;
         Trims++;
     }
 }
