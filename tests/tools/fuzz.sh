@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
 # Fuzzes the node's parsers, guided by coverage. Each target runs until its coverage stops growing, or for SECONDS.
 #
-#   tests/tools/fuzz.sh [SECONDS]
+#   tests/tools/fuzz.sh [SECONDS [TARGET...]]      the targets are in FuzzTarget.cs; by default, all
 #
 # KV_SEED selects another sequence of inputs. A finding is printed with its input, which belongs in FindingsTests.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 tools=${KV_CACHE:-$PWD/.cache}/sharpfuzz-2.3.0
-copy=artifacts/bin/Kv.Node.Tests/fuzz
+copy=artifacts/bin/Kv.Node.Tests/fuzz-$$ # several runs can share the machine
+trap 'rm -rf "$copy"' EXIT
 
 [ -x "$tools/sharpfuzz" ] || dotnet tool install --tool-path "$tools" SharpFuzz.CommandLine --version 2.3.0 > /dev/null
 [ -n "${KV_NO_BUILD:-}" ] || dotnet build tests/Kv.Node.Tests -c Release -v q --nologo
-rm -rf "$copy"
 cp -a artifacts/bin/Kv.Node.Tests/release "$copy"
 for assembly in Kv.Wire Kv.Store Kv.Storage Kv.Peers Kv.Raft; do
     "$tools/sharpfuzz" "$copy/$assembly.dll"
@@ -19,4 +19,5 @@ done
 "$tools/sharpfuzz" "$copy/kv-node.dll" Kv.Server.Gateway
 
 KV_FUZZ_COUNTERS=$(find "$tools" -path '*net10.0*' -name SharpFuzz.Common.dll) KV_FUZZ_SECONDS=${1:-600} \
-    dotnet "$copy/Kv.Node.Tests.dll" -noLogo -noColor -showLiveOutput -method '*FuzzTests.Mutated_input*'
+    KV_FUZZ_TARGETS=${*:2} dotnet "$copy/Kv.Node.Tests.dll" -noLogo -noColor -showLiveOutput \
+    -method '*FuzzTests.Mutated_input*'

@@ -21,6 +21,8 @@ internal sealed class HeapReserve(IHeap heap)
 
     private long _afterTrim;
 
+    private long EndBytes => heap.LimitBytes + (heap.LimitBytes / ReservePart);
+
     /// <summary>Does nothing unless the heap has a hard limit, as it has in a container.</summary>
     [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs",
         Justification = "A timer would wait for the thread pool, which is busiest when the heap grows fastest.")]
@@ -32,14 +34,13 @@ internal sealed class HeapReserve(IHeap heap)
             return;
 
         // The threshold is nine tenths of the container, whatever limit a user has set.
-        long raised = Math.Min(
-            heap.LimitBytes + (heap.LimitBytes / ReservePart), GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes);
+        var reserve = new HeapReserve(heap);
+        long raised = Math.Min(reserve.EndBytes, GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes);
         if (raised <= heap.LimitBytes)
             return;
         AppContext.SetData(Setting, (ulong)raised);
         GC.RefreshMemoryLimit();
 
-        var reserve = new HeapReserve(heap);
         new Thread(() =>
         {
             while (true)
@@ -72,7 +73,7 @@ internal sealed class HeapReserve(IHeap heap)
         }
         catch (OutOfMemoryException)
         {
-            return heap.LimitBytes + (heap.LimitBytes / ReservePart);
+            return EndBytes;
         }
     }
 

@@ -64,7 +64,9 @@ internal sealed unsafe class WriteTree
             return;
         }
 
-        Invariant.Require(leaf[index].IsBucket == isBucket);
+        // The store never uses one name for both, so the flag is damaged.
+        if (leaf[index].IsBucket != isBucket)
+            _transaction.State.ThrowCorrupt(leaf.Page, "a key is marked as a bucket, or a bucket as a key");
         leaf.Replace(index, item);
     }
 

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Etcdserverpb;
+using Google.Protobuf;
 using Kv.Interop.Tests.Processes;
 
 namespace Kv.Interop.Tests.Wire;
@@ -27,6 +29,8 @@ public static class ReplayRun
                 {
                     if (await Record.ExceptionAsync(() => take(node, line)) is { } failure)
                         throw new InvalidOperationException($"Replaying failed at {line}\n{node.Output}", failure);
+                    if (line.Path.StartsWith("/v3/cluster/member/", StringComparison.Ordinal))
+                        await AwaitRaftAsync(node);
                     continue;
                 }
 
@@ -49,5 +53,14 @@ public static class ReplayRun
         foreach (string part in place.Split('.'))
             node = node[part] ?? throw new InvalidDataException($"No {place} in the answer.");
         return node.ToString();
+    }
+
+    // etcd 3.5 answers a membership change before Raft knows that it is applied, and silently drops the next change if
+    // it comes too soon (etcd issue 15528). A linearizable read needs Raft's next step, even if it is then denied.
+    private static async Task AwaitRaftAsync(NodeProcess node)
+    {
+        using var grpc = new RawGrpc(node.Url);
+        var read = new RangeRequest { Key = ByteString.CopyFromUtf8("any") };
+        await grpc.CallAsync("/etcdserverpb.KV/Range", [read.ToByteArray()]);
     }
 }

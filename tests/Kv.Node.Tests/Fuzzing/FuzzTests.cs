@@ -13,7 +13,10 @@ public sealed class FuzzTests(ITestOutputHelper output)
     // Coverage has stopped growing if the second half of the runs took no new branch.
     private const int GuidedRunsMin = 20_000;
 
-    public static TheoryData<string> Targets => [.. FuzzTarget.All.Keys];
+    public static TheoryData<string> Targets =>
+        Environment.GetEnvironmentVariable("KV_FUZZ_TARGETS") is { Length: > 0 } names
+            ? [.. names.Split(' ')]
+            : [.. FuzzTarget.All.Keys];
 
     [Theory]
     [MemberData(nameof(Targets))]
