@@ -10,7 +10,8 @@ public static class ClusterVersion
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(30);
     private static readonly HttpClient Client = new();
 
-    public static async Task WaitForAsync(Uri node)
+    /// <param name="desired">By default, any version will do.</param>
+    public static async Task WaitForAsync(Uri node, string? desired = null)
     {
         using var timer = new PeriodicTimer(Interval);
         DateTime end = DateTime.UtcNow + WaitMax;
@@ -23,7 +24,7 @@ public static class ClusterVersion
 
             // etcd 3.5 reports no storage version.
             bool stored = version["storage"] is null || (string?)version["storage"] == cluster;
-            if (cluster != "not_decided" && stored)
+            if (desired is null ? cluster != "not_decided" && stored : cluster == desired)
                 return;
         }
         while (DateTime.UtcNow < end && await timer.WaitForNextTickAsync());

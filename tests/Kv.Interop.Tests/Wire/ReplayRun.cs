@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Interop.Tests.Processes;
+using static Etcdserverpb.DowngradeRequest.Types;
 
 namespace Kv.Interop.Tests.Wire;
 
@@ -25,6 +26,12 @@ public static class ReplayRun
             await ClusterVersion.WaitForAsync(node.Url);
             foreach (RecordedExchange line in lines)
             {
+                if (program.IsOurs && line is { Path: "/v3/maintenance/downgrade", Error: null }
+                    && (string?)line.Request!["action"] == "ENABLE")
+                {
+                    await AwaitVersionCheckAsync(node);
+                }
+
                 if (!line.ServerDied)
                 {
                     if (await Record.ExceptionAsync(() => take(node, line)) is { } failure)
@@ -53,6 +60,21 @@ public static class ReplayRun
         foreach (string part in place.Split('.'))
             node = node[part] ?? throw new InvalidDataException($"No {place} in the answer.");
         return node.ToString();
+    }
+
+    // The leader checks the cluster version every 4 s, and the recording cancels its downgrade before the next check.
+    // A trial downgrade shows when a check has just run.
+    private static async Task AwaitVersionCheckAsync(NodeProcess node)
+    {
+        using var grpc = new RawGrpc(node.Url);
+        foreach ((DowngradeAction action, string version) in
+            new[] { (DowngradeAction.Enable, "3.4.0"), (DowngradeAction.Cancel, "3.5.0") })
+        {
+            var request = new DowngradeRequest { Action = action, Version = version };
+            RawAnswer answer = await grpc.CallAsync("/etcdserverpb.Maintenance/Downgrade", [request.ToByteArray()]);
+            Assert.True(answer.Succeeded, answer.Detail);
+            await ClusterVersion.WaitForAsync(node.Url, version);
+        }
     }
 
     // etcd 3.5 answers a membership change before Raft knows that it is applied, and silently drops the next change if
