@@ -23,6 +23,24 @@ public sealed class HungDiskTests
     public void A_leader_whose_syncs_take_five_seconds_is_replaced(string files) =>
         RunTrial(files, TimeSpan.FromSeconds(5));
 
+    /// <summary>The leader cannot send the snapshot that the follower needs, so its successor does.</summary>
+    [Fact]
+    public void A_follower_that_needs_a_snapshot_gets_its_leases_from_the_next_leader()
+    {
+        using var quiet = new QuietCluster(checkpointEntries: 10);
+        MemberProcess leader = quiet.Leader;
+        MemberProcess behind = quiet.Followers[0];
+        quiet.Cluster.Network[leader.Host.Id, behind.Host.Id].IsCut = true;
+        quiet.WriteFor(30, leader);
+        quiet.Cluster.Network[leader.Host.Id, behind.Host.Id].IsCut = false;
+
+        new HungDiskTrial(quiet.World, quiet.Cluster).Run(HostFiles.Pages, Forever);
+
+        Assert.Equal(1, behind.SnapshotsReceived);
+        quiet.Convergence.Reach();
+        quiet.Convergence.RequireEqual();
+    }
+
     [Fact]
     public void Syncs_of_two_seconds_are_no_stall()
     {

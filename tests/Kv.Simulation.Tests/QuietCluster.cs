@@ -18,12 +18,12 @@ internal sealed class QuietCluster : IDisposable
 
     private long _lease = 1000;
 
-    public QuietCluster(int members = 3, int seed = 1)
+    public QuietCluster(int members = 3, int seed = 1, ulong checkpointEntries = 10_000)
     {
         World = new SimulatedWorld(seed);
         var options = new HostOptions(
             new LogOptions(SegmentBytes: 64 * 1024),
-            new CheckpointOptions(EntriesMax: 10_000, SegmentsMax: 2, SnapFilesMax: 2),
+            new CheckpointOptions(EntriesMax: checkpointEntries, SegmentsMax: 2, SnapFilesMax: 2),
             new ReplicaOptions(Tick, RequestTicksMax: 70, ReadRetryTicks: 5, CatchUpEntries: 100),
             new RaftOptions { Id = NodeId.None, Random = World.Random });
         Cluster = new Cluster(World, options, TimeSpan.FromMilliseconds(0.3), members);

@@ -51,13 +51,19 @@ internal sealed class HungDiskTrial(SimulatedWorld world, Cluster cluster)
         stalled.Host.Delay(files, TimeSpan.Zero);
     }
 
-    private static void Grant(MemberProcess process, long lease, long seconds) => process.Do(() => process.Edge.Serve(
-        new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = lease, TTL = seconds } },
-        static (error, _) =>
-        {
-            if (error != KvError.None)
-                throw new SimulationFailedException($"with a hung disk on the leader, a grant failed: {error}");
-        }));
+    // A snapshot holds no responses. If the grant reaches the member in one, it takes effect but times out, as in etcd.
+    private static void Grant(MemberProcess process, long lease, long seconds)
+    {
+        int snapshots = process.SnapshotsReceived;
+        process.Do(() => process.Edge.Serve(
+            new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = lease, TTL = seconds } },
+            (error, _) =>
+            {
+                bool isInSnapshot = error == KvError.TimeoutDueToLeaderFailure && process.SnapshotsReceived > snapshots;
+                if (error != KvError.None && !isInSnapshot)
+                    throw new SimulationFailedException($"with a hung disk on the leader, a grant failed: {error}");
+            }));
+    }
 
     private void RequireRenewal()
     {

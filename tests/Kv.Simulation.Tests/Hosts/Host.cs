@@ -182,8 +182,10 @@ internal sealed class Host
             Save(message.Snapshot!.Id.Index, pages);
             isTaken = new SnapshotFiles(Disk, Files).TryAdmit(message, out Message? admitted, out _);
             process.Note(TraceKind.Received, (long)message.Type, (long)message.Snapshot.Id.Index, isTaken);
-            if (isTaken)
-                process.Member.Inbox.Post(ReplicaEvent.ReceivedSnapshot(admitted!));
+            if (!isTaken)
+                return;
+            process.SnapshotsReceived++;
+            process.Member.Inbox.Post(ReplicaEvent.ReceivedSnapshot(admitted!));
         });
         return isTaken;
     }

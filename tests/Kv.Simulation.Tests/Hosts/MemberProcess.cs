@@ -49,6 +49,8 @@ internal sealed class MemberProcess : Process
 
     public SimulatedServices Edge { get; }
 
+    public int SnapshotsReceived { get; set; }
+
     public Host Host => _host;
 
     /// <summary>Whether all lanes are idle.</summary>
