@@ -38,18 +38,18 @@ internal sealed class DeploymentLoop(SandboxClient client, WatchCache deployment
         JsonObject[] staying = [.. own.Where(pod => pod.Text("metadata", "deletionTimestamp") is null)];
         JsonObject[] fresh = [.. staying.Where(pod => pod.Text("metadata", "labels", HashLabel) == hash)];
         JsonObject[] outdated = [.. staying.Except(fresh)];
-        int expected = (int)(deployment.Number("spec", "replicas") ?? 1);
+        int desired = (int)(deployment.Number("spec", "replicas") ?? 1);
         bool recreates = deployment.Text("spec", "strategy", "type") == "Recreate";
         int readyCount = fresh.Count(IsReady);
 
         bool mayStart = !recreates || own.Length == fresh.Length;
-        for (int missing = expected - fresh.Length; mayStart && missing > 0; missing--)
+        for (int missing = desired - fresh.Length; mayStart && missing > 0; missing--)
             await client.CreateAsync(pods, PodOf(deployment, hash), cancellationToken);
-        int excess = recreates ? outdated.Length : Math.Min(outdated.Length, staying.Count(IsReady) - expected);
-        if (readyCount >= expected)
+        int excess = recreates ? outdated.Length : Math.Min(outdated.Length, staying.Count(IsReady) - desired);
+        if (readyCount >= desired)
             excess = outdated.Length;
         IEnumerable<JsonObject> leaving = outdated.OrderBy(IsReady).Take(Math.Max(0, excess))
-            .Concat(fresh.OrderBy(IsReady).Take(Math.Max(0, fresh.Length - expected)));
+            .Concat(fresh.OrderBy(IsReady).Take(Math.Max(0, fresh.Length - desired)));
         foreach (JsonObject pod in leaving)
             await client.DeleteAsync(pod.To("v1", "pods"), null, cancellationToken);
         await _sets.WriteAsync(deployment, hash, fresh.Length, readyCount, cancellationToken);
@@ -83,8 +83,8 @@ internal sealed class DeploymentLoop(SandboxClient client, WatchCache deployment
         (int All, int Updated, int Ready, int UpdatedReady) counts,
         CancellationToken cancellationToken)
     {
-        int expected = (int)(deployment.Number("spec", "replicas") ?? 1);
-        bool isComplete = counts.UpdatedReady >= expected && counts.All == expected;
+        int desired = (int)(deployment.Number("spec", "replicas") ?? 1);
+        bool isComplete = counts.UpdatedReady >= desired && counts.All == desired;
         JsonObject status = new()
         {
             ["observedGeneration"] = deployment.Number("metadata", "generation"),
@@ -92,10 +92,10 @@ internal sealed class DeploymentLoop(SandboxClient client, WatchCache deployment
             ["updatedReplicas"] = counts.Updated,
             ["readyReplicas"] = counts.Ready,
             ["availableReplicas"] = counts.Ready,
-            ["unavailableReplicas"] = Math.Max(0, expected - counts.Ready),
+            ["unavailableReplicas"] = Math.Max(0, desired - counts.Ready),
             ["conditions"] = new JsonArray(
-                Condition(deployment, "Available", counts.Ready >= expected,
-                    counts.Ready >= expected ? "MinimumReplicasAvailable" : "MinimumReplicasUnavailable"),
+                Condition(deployment, "Available", counts.Ready >= desired,
+                    counts.Ready >= desired ? "MinimumReplicasAvailable" : "MinimumReplicasUnavailable"),
                 Condition(deployment, "Progressing", true,
                     isComplete ? "NewReplicaSetAvailable" : "ReplicaSetUpdated")),
         };

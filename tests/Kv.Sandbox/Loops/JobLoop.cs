@@ -42,17 +42,17 @@ internal sealed class JobLoop(SandboxClient client, WatchCache jobs, EventWriter
         int succeeded = own.Count(pod => pod.Text("status", "phase") == "Succeeded");
         int failed = own.Count(pod => pod.Text("status", "phase") == "Failed");
         int active = own.Length - succeeded - failed;
-        long expected = job.Number("spec", "completions") ?? 1;
-        long parallel = Math.Min(job.Number("spec", "parallelism") ?? 1, expected - succeeded);
+        long desired = job.Number("spec", "completions") ?? 1;
+        long parallel = Math.Min(job.Number("spec", "parallelism") ?? 1, desired - succeeded);
         JsonObject? condition = null;
-        if (IsLate(job) && succeeded < expected)
+        if (IsLate(job) && succeeded < desired)
         {
             foreach (JsonObject pod in own.Where(IsActive))
                 await client.DeleteAsync(pod.To("v1", "pods"), [], cancellationToken);
             active = 0;
             condition = Condition("Failed", "DeadlineExceeded", "Job was active longer than specified deadline");
         }
-        else if (succeeded >= expected)
+        else if (succeeded >= desired)
         {
             condition = Condition("Complete", "CompletionsReached", "Reached expected number of succeeded pods");
         }

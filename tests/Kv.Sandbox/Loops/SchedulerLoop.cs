@@ -125,9 +125,9 @@ internal sealed class SchedulerLoop(
             return "node(s) had untolerated taint(s)";
         foreach (string resource in new[] { "cpu", "memory", "ephemeral-storage" })
         {
-            BigInteger expected = Requested(pod, resource);
+            BigInteger requested = Requested(pod, resource);
             BigInteger taken = OnNode(node).Aggregate(BigInteger.Zero, (sum, each) => sum + Requested(each, resource));
-            if (expected > 0 && taken + expected > Read(node.At("status", "allocatable", resource)))
+            if (requested > 0 && taken + requested > Read(node.At("status", "allocatable", resource)))
                 return $"Insufficient {resource}";
         }
 

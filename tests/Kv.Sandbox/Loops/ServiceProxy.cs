@@ -41,8 +41,8 @@ internal sealed class ServiceProxy(
                 listener.Dispose();
         }
 
-        foreach (IPEndPoint expected in targets.Keys.Where(each => !_listeners.ContainsKey(each)))
-            Listen(expected);
+        foreach (IPEndPoint desired in targets.Keys.Where(each => !_listeners.ContainsKey(each)))
+            Listen(desired);
         return Task.CompletedTask;
     }
 

@@ -117,12 +117,12 @@ internal sealed class VolumeLoop(
 
     private async Task GrowAsync(JsonObject claim, JsonObject[] known, CancellationToken cancellationToken)
     {
-        JsonNode? expected = claim.At("spec", "resources", "requests", "storage");
-        bool grows = Quantity.TryRead(expected, out Quantity size)
+        JsonNode? requested = claim.At("spec", "resources", "requests", "storage");
+        bool grows = Quantity.TryRead(requested, out Quantity size)
             && Quantity.TryRead(claim.At("status", "capacity", "storage"), out Quantity has) && size > has;
         if (!grows || ClassOf(claim, known)?.Flag("allowVolumeExpansion") != true)
             return;
-        JsonObject capacity = new() { ["storage"] = expected!.DeepClone() };
+        JsonObject capacity = new() { ["storage"] = requested!.DeepClone() };
         await client.MergeAsync(
             ObjectPath.Core("persistentvolumes", name: claim.Text("spec", "volumeName") ?? ""),
             new JsonObject { ["spec"] = new JsonObject { ["capacity"] = capacity.Copy() } }, cancellationToken);

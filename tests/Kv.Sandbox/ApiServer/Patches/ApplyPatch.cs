@@ -15,22 +15,22 @@ internal static class ApplyPatch
         ResourceType type, JsonObject? live, JsonObject applied, ManagedFields.Writer writer, bool isForced)
     {
         var shape = Shape.Of(type);
-        FieldSet expected = ManagedFields.Owned(FieldSet.Of(applied, shape), writer.Subresource);
+        FieldSet desired = ManagedFields.Owned(FieldSet.Of(applied, shape), writer.Subresource);
         if (live is null)
         {
             JsonObject created = applied.Copy();
             var fields = ManagedFields.Of([]);
-            fields.OnApply(writer, expected, forced: new FieldSet());
+            fields.OnApply(writer, desired, forced: new FieldSet());
             fields.WriteTo(created);
             return created;
         }
 
         var managed = ManagedFields.Of(live);
-        FieldSet conflicts = FindConflicts(managed, live, applied, expected, writer, shape, isForced);
+        FieldSet conflicts = FindConflicts(managed, live, applied, desired, writer, shape, isForced);
         JsonObject merged = Merge(live.Copy(), applied, shape);
-        FieldSet kept = managed.OfOthers(writer).Union(expected);
+        FieldSet kept = managed.OfOthers(writer).Union(desired);
         FieldChanges.Remove(managed.AppliedBy(writer).Except(kept), kept, merged, shape);
-        managed.OnApply(writer, expected, conflicts);
+        managed.OnApply(writer, desired, conflicts);
         managed.WriteTo(merged);
         return merged;
     }
@@ -39,12 +39,12 @@ internal static class ApplyPatch
         ManagedFields managed,
         JsonObject live,
         JsonObject applied,
-        FieldSet expected,
+        FieldSet desired,
         ManagedFields.Writer writer,
         Shape shape,
         bool isForced)
     {
-        FieldSet differing = FieldChanges.Differing(expected, live, applied, shape);
+        FieldSet differing = FieldChanges.Differing(desired, live, applied, shape);
         FieldSet all = new();
         List<JsonNode?> causes = [];
         foreach (ManagedFields.Entry entry in managed.Entries.Where(each => !each.IsApplyOf(writer)))

@@ -106,7 +106,7 @@ internal static class StrategicPatch
 
     private static void Order(JsonObject target, string name, JsonNode? order, Shape shape)
     {
-        if (target[name] is not JsonArray list || order is not JsonArray expected)
+        if (target[name] is not JsonArray list || order is not JsonArray desired)
             return;
         IReadOnlyList<string> keys = shape.Field(name).Keys;
         List<JsonNode?> sorted = [.. list.OrderBy(each => Place(each)).Select(each => each?.DeepClone())];
@@ -114,11 +114,11 @@ internal static class StrategicPatch
 
         int Place(JsonNode? element)
         {
-            for (int index = 0; index < expected.Count; index++)
+            for (int index = 0; index < desired.Count; index++)
             {
-                bool isSame = expected[index] is JsonObject id && keys.Count > 0
+                bool isSame = desired[index] is JsonObject id && keys.Count > 0
                     ? JsonFields.AreSame(id[keys[0]], element.At(keys[0]))
-                    : JsonFields.AreSame(expected[index], element);
+                    : JsonFields.AreSame(desired[index], element);
                 if (isSame)
                     return index;
             }

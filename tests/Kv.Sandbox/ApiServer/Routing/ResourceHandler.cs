@@ -67,9 +67,9 @@ internal sealed class ResourceHandler : IDisposable
                 await CreateAsync(call);
                 break;
             case "update" when call.Name.Length > 0:
-                JsonObject expected = await call.ReadObjectAsync();
+                JsonObject desired = await call.ReadObjectAsync();
                 JsonObject updated = await _writer.UpdateAsync(
-                    call.Type, call.Namespace, call.Name, _ => expected.Copy(), WriteOptions.Of(call),
+                    call.Type, call.Namespace, call.Name, _ => desired.Copy(), WriteOptions.Of(call),
                     call.CancellationToken);
                 await SendObjectAsync(call, updated, 200);
                 break;

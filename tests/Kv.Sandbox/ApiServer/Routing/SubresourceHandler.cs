@@ -116,11 +116,11 @@ internal sealed class SubresourceHandler(ServerParts parts, ObjectWriter writer,
 
     private async Task FinalizeAsync(ApiCall call)
     {
-        JsonObject expected = await call.ReadObjectAsync();
+        JsonObject desired = await call.ReadObjectAsync();
         StoredObject current = await parts.Store.GetAsync(call.Key, call.CancellationToken)
             ?? throw RefusedException.NotFound(call.Type, call.Name);
         JsonObject next = current.Value.Copy();
-        next.Ensure("spec")["finalizers"] = expected.At("spec", "finalizers")?.DeepClone();
+        next.Ensure("spec")["finalizers"] = desired.At("spec", "finalizers")?.DeepClone();
         if (await writer.TryStoreAsync(call.Type, call.Key, next, current.Revision, call.CancellationToken) is null)
             throw RefusedException.Changed(call.Type, call.Name);
         await Answer.SendAsync(call.Http, next, 200);

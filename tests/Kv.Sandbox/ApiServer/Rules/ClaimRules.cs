@@ -15,11 +15,11 @@ internal static class ClaimRules
     {
         if (!claim.Texts("spec", "accessModes").Any())
             yield return FieldError.Required("spec.accessModes", "at least 1 access mode is required");
-        JsonNode? expected = claim.At("spec", "resources", "requests", "storage");
-        if (expected is null)
+        JsonNode? requested = claim.At("spec", "resources", "requests", "storage");
+        if (requested is null)
             yield return FieldError.Required("spec.resources[storage]");
-        else if (!Quantity.TryRead(expected, out Quantity size) || size.Nano.Sign <= 0)
-            yield return FieldError.Invalid("spec.resources[storage]", expected, "must be greater than zero");
+        else if (!Quantity.TryRead(requested, out Quantity size) || size.Nano.Sign <= 0)
+            yield return FieldError.Invalid("spec.resources[storage]", requested, "must be greater than zero");
         else if (old is not null && IsBelow(size, old))
             yield return FieldError.Forbidden("spec.resources.requests.storage", ShrinkFault);
 

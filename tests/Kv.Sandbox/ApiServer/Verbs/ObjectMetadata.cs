@@ -31,20 +31,20 @@ internal static class ObjectMetadata
 
     /// <summary>Builds the updated object, taking only the fields that this resource or subresource may change.
     /// </summary>
-    public static JsonObject Carry(ResourceType type, JsonObject old, JsonObject expected, string subresource)
+    public static JsonObject Carry(ResourceType type, JsonObject old, JsonObject desired, string subresource)
     {
         JsonObject next;
         if (subresource == "status")
         {
             next = old.Copy();
-            next["status"] = expected["status"]?.DeepClone();
+            next["status"] = desired["status"]?.DeepClone();
             if (next["status"] is null)
                 next.Remove("status");
-            CarryStatusMetadata(type, expected, next);
+            CarryStatusMetadata(type, desired, next);
         }
         else
         {
-            next = expected.Copy();
+            next = desired.Copy();
             if (type.HasStatus)
                 Replace(next, "status", old["status"]);
         }
@@ -108,15 +108,15 @@ internal static class ObjectMetadata
     }
 
     // A status update may also change labels and annotations, but only for built-in kinds.
-    private static void CarryStatusMetadata(ResourceType type, JsonObject expected, JsonObject next)
+    private static void CarryStatusMetadata(ResourceType type, JsonObject desired, JsonObject next)
     {
         JsonObject metadata = next.Ensure("metadata");
-        if (expected.At("metadata", "managedFields") is { } managed)
+        if (desired.At("metadata", "managedFields") is { } managed)
             metadata["managedFields"] = managed.DeepClone();
         if (type.Schema is not null)
             return;
         foreach (string name in new[] { "labels", "annotations" })
-            Replace(metadata, name, expected.At("metadata", name));
+            Replace(metadata, name, desired.At("metadata", name));
     }
 
     private static void Replace(JsonObject map, string name, JsonNode? value)

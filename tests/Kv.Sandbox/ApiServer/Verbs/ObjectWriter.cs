@@ -63,17 +63,17 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
         {
             StoredObject current = await parts.Store.GetAsync(key, cancellationToken)
                 ?? throw RefusedException.NotFound(type, name);
-            JsonObject expected = change(ToServed(type, current.Value.Copy()));
-            expected = type.Conversion?.ToStored(expected) ?? expected;
-            Identify(type, space, expected);
-            if (expected.Text("metadata", "name") is var given && given != name)
+            JsonObject desired = change(ToServed(type, current.Value.Copy()));
+            desired = type.Conversion?.ToStored(desired) ?? desired;
+            Identify(type, space, desired);
+            if (desired.Text("metadata", "name") is var given && given != name)
             {
                 throw RefusedException.BadRequest(
                     $"the name of the object ({given}) does not match the name on the URL ({name})");
             }
 
-            RequireVersion(type, name, current, expected);
-            JsonObject next = Next(type, current.Value, expected, options);
+            RequireVersion(type, name, current, desired);
+            JsonObject next = Next(type, current.Value, desired, options);
             if (options.IsDryRun || IsSame(current.Value, next))
                 return ToServed(type, options.IsDryRun ? next : current.Value);
             if (await TryStoreAsync(type, key, next, current.Revision, cancellationToken) is { } stored)
@@ -185,9 +185,9 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
     }
 
     // A patched object has the version that was just read, unless the patch sets another.
-    private static void RequireVersion(ResourceType type, string name, StoredObject current, JsonObject expected)
+    private static void RequireVersion(ResourceType type, string name, StoredObject current, JsonObject desired)
     {
-        string? version = expected.Text("metadata", "resourceVersion");
+        string? version = desired.Text("metadata", "resourceVersion");
         if (version is null or "" or "0")
         {
             if (type.AllowsUnconditionalUpdate)
@@ -200,9 +200,9 @@ internal sealed class ObjectWriter(ServerParts parts, ServiceAddresses addresses
             throw RefusedException.Changed(type, name);
     }
 
-    private static JsonObject Next(ResourceType type, JsonObject old, JsonObject expected, WriteOptions options)
+    private static JsonObject Next(ResourceType type, JsonObject old, JsonObject desired, WriteOptions options)
     {
-        JsonObject next = ObjectMetadata.Carry(type, old, expected, options.Subresource);
+        JsonObject next = ObjectMetadata.Carry(type, old, desired, options.Subresource);
         if (options.Subresource.Length == 0)
             BuiltInRules.PrepareUpdate(type, next);
         Complete(type, next, old, options);
