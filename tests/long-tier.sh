@@ -3,6 +3,8 @@
 # Tests of whole programs mostly wait, but they time out if other work competes with them. So they run one after the
 # other, and the work that needs only CPU time runs beside them at idle priority.
 
+idle=(bash tests/tools/idle.sh)
+
 can_run_real_cluster() { [ "$(id -u)" = 0 ] && has micromamba; }
 
 install_tools() {
@@ -24,11 +26,15 @@ use_tools() {
 # Tests start hundreds of nodes, and the native binary starts quickly. Only the operator's tests need the images.
 build_native() {
     if selected Kv.Operator.Tests; then
-        idle bash tests/tools/build-images.sh "$PWD/artifacts/images" artifacts/published
+        "${idle[@]}" bash tests/tools/build-images.sh --node "$PWD/artifacts/images" artifacts/published
     else
-        idle bash tests/tools/publish-node.sh artifacts/published -p:RunAnalyzers=false -p:UseSharedCompilation=false
+        "${idle[@]}" bash tests/tools/publish-node.sh artifacts/published -p:RunAnalyzers=false \
+            -p:UseSharedCompilation=false
     fi
 }
+
+# This stays in the session of the tests, and so comes before the other background work.
+build_images() { chrt --idle 0 bash tests/tools/build-images.sh "$PWD/artifacts/images"; }
 
 use_native() {
     await_job native || return
@@ -36,7 +42,7 @@ use_native() {
 }
 
 run_simulated_tests() {
-    local wrap=(chrt --idle 0) project_seconds_max=4200
+    local wrap=("${idle[@]}") project_seconds_max=4200
     ! selected Kv.Simulation.Tests || execute "$scratch/Kv.Simulation.Tests" Kv.Simulation.Tests -failSkips
     ! selected Kv.Operator.Tests ||
         execute "$scratch/Kv.Operator.Tests" Kv.Operator.Tests -failSkips "${simulated_classes[@]}"
@@ -50,21 +56,25 @@ count_simulated_tests() {
     done
 }
 
-# This build has its own folder, because the tests are running from the other one. It enforces all style rules except
-# the order of usings and the few rules that the compiler cannot run, so dotnet format checks only those.
-check_source() {
+# This build has its own folder, because the tests are running from the other one.
+run_analyzers() {
     local status=0
-    idle dotnet build KvOperator.sln -c Release -v q --nologo -m:1 -p:RestoreLockedMode=true \
+    "${idle[@]}" dotnet build KvOperator.sln -c Release -v q --nologo -m:1 -p:RestoreLockedMode=true \
         --artifacts-path "$PWD/artifacts/analyzed" || status=1
     dotnet build-server shutdown --vbcscompiler > /dev/null
-    idle dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049 || status=1
     return "$status"
+}
+
+# The analyzers enforce all style rules except the order of usings and the few rules that the compiler cannot run.
+check_format() {
+    "${idle[@]}" dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049
 }
 
 # The operator and the sandbox's fake Kubernetes are tested against real Kubernetes, which stores its objects in
 # kv-node. If micromamba is not available to download Kubernetes, all tests use the sandbox.
 run_operator_tests() {
     local programs wrap=() not_real=()
+    step "wait for the images" await_job images
     if ! has micromamba; then
         say "no micromamba, and so no Kubernetes: its tests run in the sandbox"
         phase "Kv.Operator.Tests, sandbox" run_tests Kv.Operator.Tests "${long_classes[@]}"
@@ -76,7 +86,7 @@ run_operator_tests() {
     else
         say "not root, so no real nodes: their scenarios run in the sandbox, and the tests in RealNodes are skipped"
     fi
-    phase "Kv.Operator.Tests, sandbox" run_tests Kv.Operator.Tests \
+    phase "Kv.Operator.Tests, sandbox" run_tests Kv.Operator.Tests -maxThreads 4 \
         -trait- Kubernetes=own "${not_real[@]}" "${long_classes[@]}"
     programs=$(bash tests/tools/get-kubernetes.sh) || say "no Kubernetes: tests that need it will fail"
     wrap=(bash tests/tools/in-network.sh)
@@ -106,8 +116,9 @@ run_long_tier() {
     run_quick_tests
     step "wait for the native build" use_native
 
+    ! selected Kv.Operator.Tests || start_job images build_images
     start_job simulations run_simulated_tests
-    [ "$all" = no ] || start_job analyzers check_source
+    [ "$all" = no ] || { start_job analyzers run_analyzers; start_job format check_format; }
     for project in "${projects[@]}"; do
         case $project in
             Kv.Node.Tests | Kv.Simulation.Tests) ;;
@@ -117,5 +128,7 @@ run_long_tier() {
         esac
     done
     phase "wait for the simulated tests" count_simulated_tests
-    [ "$all" = no ] || step "wait for the analyzers and the format check" await_job analyzers
+    [ "$all" = yes ] || return 0
+    step "wait for the analyzers" await_job analyzers
+    step "wait for the format check" await_job format
 }

@@ -39,9 +39,6 @@ await_job() { # JOB
     return "$status"
 }
 
-# The command gets only the CPU time that other processes leave.
-idle() { chrt --idle 0 "$@"; }
-
 stop_tree() { # PID
     local child children
     children=$(cat /proc/"$1"/task/*/children 2> /dev/null)

@@ -15,7 +15,7 @@ namespace Kv.Operator.Tests.Docs;
 
 /// <summary>Follows the documentation from top to bottom on a cluster with a running operator: the exact commands of
 /// the pages, the runbooks and Helm's notes, with the real helm, kubectl and etcdctl.</summary>
-[Collection(UntimedScenarioCollection.Name)]
+[Collection(DocsCollection.Name)]
 public sealed class FollowTests : IAsyncLifetime
 {
     private const string OperatorReadme = "charts/kv-operator/README.md";

@@ -1,4 +1,3 @@
-using Kv.Operator.Tests.Scenarios;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Testing;
 
@@ -6,7 +5,7 @@ namespace Kv.Operator.Tests.Docs;
 
 /// <summary>Follows the instructions that need no Kubernetes. The programs are already built, so <c>dotnet run</c>
 /// starts them directly, in a temporary directory.</summary>
-[Collection(UntimedScenarioCollection.Name)]
+[Collection(DocsCollection.Name)]
 public sealed class QuickStartTests : IDisposable
 {
     internal const string StandalonePage = "docs/standalone.md";

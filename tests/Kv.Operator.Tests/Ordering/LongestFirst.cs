@@ -1,4 +1,8 @@
+using Kv.Operator.Tests.Admission;
 using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Commands;
+using Kv.Operator.Tests.Docs;
+using Kv.Operator.Tests.Monitoring;
 using Kv.Operator.Tests.Ordering;
 using Kv.Operator.Tests.RealNodes;
 using Kv.Operator.Tests.Reconciling;
@@ -18,8 +22,11 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Long =
     [
-        UntimedScenarioCollection.Name, nameof(StormTests), nameof(CrashTests), nameof(InstallTests),
-        nameof(RecoveryScenarios), nameof(NodeLossTests), nameof(ContainerTests), nameof(ReplacementTests),
+        DocsCollection.Name, UntimedScenarioCollection.Name, nameof(StormTests), nameof(CrashTests),
+        nameof(InstallTests), nameof(StagedAlertTests), nameof(RecoveryScenarios), nameof(NodeLossTests),
+        nameof(ContainerTests), nameof(AuthScenarios), nameof(RestoredObjectTests), nameof(ReplacementTests),
+        nameof(VolumeProtectionTests), "RestoreDrillTests", nameof(ScaleScenarios), nameof(SnapshotScenarios),
+        nameof(ResumeScenarios), nameof(ReleaseUpgradeScenarios), nameof(UpDownTests), nameof(RightsTests),
     ];
 
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)

@@ -9,9 +9,9 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Upgrades the operator and then the members of a cluster under load, and rolls both back. By default this
 /// build stands in for the earlier release; tests/README.md says how to use a real one.</summary>
-[Collection(ScenarioCollection.Name)]
 [Kubernetes(KubernetesAttribute.Real)]
-public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHelper output) : IAsyncDisposable
+public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHelper output)
+    : IClassFixture<ScenarioFixture>, IAsyncDisposable
 {
     private const int WritesPerStep = 100;
 
@@ -43,11 +43,7 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
         output.WriteLine($"longest pause {pause.TotalMilliseconds:f0} ms in {await load.MustHoldAsync()}");
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await site.ReportIfFailedAsync();
-        await RestartOperatorAsync(program: null);
-    }
+    public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
 
     /// <summary>Changes the spec in a way that does not affect the pods, and waits until the cluster is ready with it.
     /// That proves that the running operator, and not the one before it, wrote the status.</summary>

@@ -233,7 +233,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await RealCluster.ReportAsync(Site.Space); // while the pods exist; it is shown only if the test fails
+        if (FailedAssertions.HaveOccurred)
+            await RealCluster.ReportAsync(Site.Space); // while the pods exist; it is shown only if the test fails
         await Guard.DisposeAsync();
         await _stop.CancelAsync();
         try
