@@ -28,6 +28,10 @@ public interface IPeerMember
     /// </summary>
     bool Receive(Message message);
 
+    /// <summary>Checks a received page file and takes it over by renaming it. Returns the message to pass to
+    /// <see cref="Receive"/>, or null if the snapshot is rejected.</summary>
+    Message? AdmitSnapshot(Message message, string pageFile);
+
     /// <summary>Reports that a message to this peer was definitely lost. May be called from within
     /// <see cref="PeerTransport.Send"/>.</summary>
     void ReportUnreachable(NodeId id);

@@ -10,7 +10,7 @@ public interface ISnapshotSink
     IIncomingSnapshot Begin(ulong index);
 }
 
-/// <summary>A page file that is being received. Disposing it before KeepAsync discards it.</summary>
+/// <summary>A page file that is being received. Disposing it deletes it, unless it was renamed.</summary>
 public interface IIncomingSnapshot : IAsyncDisposable
 {
     /// <summary>Appends data, and waits if the disk has fallen too far behind. Await each call before making the next
@@ -18,6 +18,7 @@ public interface IIncomingSnapshot : IAsyncDisposable
     /// KeepAsync.</summary>
     ValueTask WriteAsync(ReadOnlySequence<byte> pieces);
 
-    /// <summary>Syncs the complete file and gives it its final name.</summary>
-    Task KeepAsync();
+    /// <summary>Syncs the complete file and passes its path to <paramref name="admit"/>, which may block. The file is
+    /// kept if that renames it.</summary>
+    Task KeepAsync(Action<string> admit);
 }

@@ -72,13 +72,14 @@ internal sealed class PeerSnapshotHandler(
     {
         long begin = _time.GetTimestamp();
         bool isSaved = false;
+        Message? admitted = null;
         transport.Options.Observer.OnSnapshotReceiveBegan(message.From);
         PeerLog.ReceivingSnapshot(log, member.Id, message.From, index);
         try
         {
             await using IIncomingSnapshot file = sink.Begin(index);
             long bytes = await CopyAsync(reader, file);
-            await file.KeepAsync();
+            await file.KeepAsync(path => admitted = member.AdmitSnapshot(message, path));
             isSaved = true;
             PeerLog.ReceivedSnapshot(log, member.Id, message.From, index, bytes, _time.GetElapsedTime(begin));
         }
@@ -92,7 +93,10 @@ internal sealed class PeerSnapshotHandler(
             transport.Options.Observer.OnSnapshotReceiveEnded(message.From, isSaved, _time.GetElapsedTime(begin));
         }
 
-        transport.Intake.Deliver(message);
+        if (admitted is null)
+            transport.Options.Observer.OnReceiveFailed(message.From);
+        else
+            transport.Intake.Deliver(admitted);
         return PeerHttpHandler.NoContent();
     }
 

@@ -6,9 +6,9 @@ using Kv.Storage;
 
 namespace Kv.Peers.Inbound;
 
-/// <summary>Stores page files received from the leader in the snapshot directory, named by their last log index, where
-/// the replica expects them. Until a file is complete and synced, its name starts with <c>tmp</c>. etcd uses the same
-/// prefix and deletes such files at startup.
+/// <summary>Stores page files received from the leader in the snapshot directory. Each has a name of its own that starts
+/// with <c>tmp</c>, until <see cref="SnapshotFiles.TryAdmit"/> renames it. etcd uses the same prefix and deletes such
+/// files at startup.
 /// <para>Data arrives a few KiB at a time, too little to justify a system call. It is collected into blocks, and one
 /// block is written while the next fills.</para>
 /// <para>The file is synced incrementally. Otherwise the kernel would buffer gigabytes, and a WAL sync on the same disk
@@ -25,15 +25,14 @@ public sealed class ReceivedPageFiles(
     {
         int number = Interlocked.Increment(ref _last);
         string name = string.Create(CultureInfo.InvariantCulture, $"tmp{index:x16}-{number}");
-        return new Incoming(disk, files, index, synced, saved, Path.Combine(files.Snapshots, name));
+        return new Incoming(disk, synced, saved, Path.Combine(files.Snapshots, name));
     }
 
     // Uses a dedicated thread, because a sync can be slow and the pool has few threads.
     private static Task RunOnOwnThread(Action work) => Task.Factory.StartNew(
         work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    private sealed class Incoming(
-        IDisk disk, MemberFiles files, ulong index, Action<long>? synced, Action<long>? saved, string path)
+    private sealed class Incoming(IDisk disk, Action<long>? synced, Action<long>? saved, string path)
         : IIncomingSnapshot
     {
         private const int BlockBytes = 1024 * 1024;
@@ -50,7 +49,6 @@ public sealed class ReceivedPageFiles(
         private long _settled;
         private Task _writing = Task.CompletedTask;
         private Task _settling = Task.CompletedTask;
-        private bool _isKept;
 
         public async ValueTask WriteAsync(ReadOnlySequence<byte> pieces)
         {
@@ -65,12 +63,12 @@ public sealed class ReceivedPageFiles(
             }
         }
 
-        public async Task KeepAsync()
+        public async Task KeepAsync(Action<string> admit)
         {
             await PassOnAsync();
             await _writing;
             await _settling;
-            await RunOnOwnThread(Keep);
+            await RunOnOwnThread(() => Keep(admit));
         }
 
         public async ValueTask DisposeAsync()
@@ -79,7 +77,7 @@ public sealed class ReceivedPageFiles(
             await _writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await _settling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _file.Dispose();
-            if (!_isKept)
+            if (disk.FileExists(path))
                 disk.DeleteFile(path);
         }
 
@@ -103,14 +101,12 @@ public sealed class ReceivedPageFiles(
             _settling = RunOnOwnThread(_file.Sync);
         }
 
-        private void Keep()
+        private void Keep(Action<string> admit)
         {
             long syncing = Stopwatch.GetTimestamp();
             _file.Sync();
             synced?.Invoke(syncing);
-            disk.Rename(path, files.ReceivedPageFile(index));
-            _isKept = true;
-            disk.SyncDirectory(files.Snapshots);
+            admit(path);
             saved?.Invoke(_begun);
         }
     }

@@ -13,7 +13,7 @@ namespace Kv.Replication;
 /// before the next:
 /// <code>
 /// thread     step                                           after a crash in this step
-/// receiver   write index.snap.db                            the file is ignored
+/// receiver   write tmp*, check it, name it index.snap.db    the file is ignored
 /// WAL        write term-index.snap, record, commit index    the leader sends another snapshot
 /// apply      rename index.snap.db to db                     <see cref="Recover"/> renames it at startup
 /// </code></summary>
@@ -75,21 +75,23 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         return keep > 0 ? SnapDirectory.Purge(disk, files.Snapshots, keep) : 0;
     }
 
-    /// <summary>Validates a received database file by reading a few pages, and returns the message to pass to Raft.
-    /// This must happen first, because recording the snapshot in the WAL cannot be undone.
+    /// <summary>Validates a received database file by reading a few pages, gives it its name, and returns the message
+    /// to pass to Raft. This must happen first, because recording the snapshot in the WAL cannot be undone. Until then
+    /// the file needs a name of its own: an earlier file with the same reported index may be waiting for installation.
     /// <para>etcd may send a file that is newer than the index in its message. Installing it at that index would put
     /// the database ahead of the WAL, which after a crash looks like lost WAL data. So the returned message has the
     /// file's own index and membership, except for etcd 3.4, whose files do not record the term.</para></summary>
     public bool TryAdmit(
-        Message message, [NotNullWhen(true)] out Message? admitted, [NotNullWhen(false)] out string? finding)
+        Message message,
+        string received,
+        [NotNullWhen(true)] out Message? admitted,
+        [NotNullWhen(false)] out string? finding)
     {
         admitted = null;
-        ulong reported = message.Snapshot!.Id.Index;
         Snapshot found;
         try
         {
-            (found, finding) =
-                StoreSnapshot.Read(disk, files.ReceivedPageFile(reported), store => Judge(message, store));
+            (found, finding) = StoreSnapshot.Read(disk, received, store => Judge(message, store));
         }
         catch (CorruptDataException damage)
         {
@@ -99,12 +101,8 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
 
         if (finding is not null)
             return false;
-        if (found.Id.Index != reported)
-        {
-            disk.Rename(files.ReceivedPageFile(reported), files.ReceivedPageFile(found.Id.Index));
-            disk.SyncDirectory(files.Snapshots);
-        }
-
+        disk.Rename(received, files.ReceivedPageFile(found.Id.Index));
+        disk.SyncDirectory(files.Snapshots);
         admitted = message.With(found);
         return true;
     }

@@ -56,7 +56,12 @@ internal sealed class PeerMember(
             return false;
         if (message.Type != MessageType.Snapshot)
             return inbox.TryPostMessage(ReplicaEvent.Received(message));
+        inbox.Post(ReplicaEvent.ReceivedSnapshot(message));
+        return true;
+    }
 
+    public Message? AdmitSnapshot(Message message, string pageFile)
+    {
         // Check the snapshot first: once it is recorded in the WAL, it cannot be undone.
         try
         {
@@ -66,13 +71,10 @@ internal sealed class PeerMember(
         catch (BootstrapException reason)
         {
             onRefused(reason);
-            return false;
+            return null;
         }
 
-        if (!snapshots.TryAdmit(message, out Message? admitted, out _))
-            return false;
-        inbox.Post(ReplicaEvent.ReceivedSnapshot(admitted));
-        return true;
+        return snapshots.TryAdmit(message, pageFile, out Message? admitted, out _) ? admitted : null;
     }
 
     public void ReportUnreachable(NodeId member) => inbox.TryPostMessage(ReplicaEvent.Unreachable(member));

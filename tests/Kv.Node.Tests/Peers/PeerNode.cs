@@ -65,6 +65,9 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 
     public ISnapshotSink Sink { get; init; } = new CountingSink();
 
+    /// <summary>Called with the path of each received page file.</summary>
+    public Action<string>? OnPageFile { get; set; }
+
     public NodeVersions Versions { get; init; } = new("3.7.1", "3.7.0", "3.7.0");
 
     public IReadOnlyList<ClusterMember> Members { get; set; } = [];
@@ -180,6 +183,12 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     bool IPeerMember.IsRemoved(NodeId id) => Removed.ContainsKey(id);
 
     bool IPeerMember.Receive(Message message) => _received.Writer.TryWrite(message);
+
+    Message? IPeerMember.AdmitSnapshot(Message message, string pageFile)
+    {
+        OnPageFile?.Invoke(pageFile);
+        return message;
+    }
 
     void IPeerMember.ReportUnreachable(NodeId id) => Interlocked.Increment(ref _unreachable);
 

@@ -168,7 +168,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
-    public async Task A_received_page_file_gets_its_final_name_only_when_complete()
+    public async Task A_received_page_file_is_offered_to_the_member_only_when_complete()
     {
         using var directory = new TempDirectory();
         var files = new MemberFiles(directory.Path);
@@ -178,15 +178,13 @@ public sealed class SnapshotTransferTests
         await using var two = new PeerNode(2) { Sink = new ReceivedPageFiles(disk, files) };
         await two.ListenAsync();
         one.Transport.AddPeer(two.Id, [two.Url]);
-        bool seenEarly = false;
-        one.Source.OnRead = () => seenEarly |= File.Exists(files.ReceivedPageFile(66));
+        byte[] content = [];
+        two.OnPageFile = path => content = File.ReadAllBytes(path);
 
         one.Transport.SendSnapshot(one.Source.Open(Snapshot(one, two, index: 66)));
         await two.NextAsync();
 
-        Assert.False(seenEarly);
-        Assert.Equal("0000000000000042.snap.db", Assert.Single(disk.List(files.Snapshots)));
-        byte[] content = await File.ReadAllBytesAsync(files.ReceivedPageFile(66));
+        Assert.Empty(disk.List(files.Snapshots)); // The member did not take it over.
         Assert.Equal(one.Source.Bytes, content.Length);
         Assert.True(TestSnapshots.IsRight(0, content));
     }
@@ -208,7 +206,11 @@ public sealed class SnapshotTransferTests
         {
             await kept.WriteAsync(new ReadOnlySequence<byte>(content, 0, 2));
             await kept.WriteAsync(new ReadOnlySequence<byte>(content, 2, 3));
-            await kept.KeepAsync();
+            await kept.KeepAsync(path =>
+            {
+                disk.Rename(path, files.ReceivedPageFile(7));
+                disk.SyncDirectory(files.Snapshots);
+            });
         }
 
         await using (IIncomingSnapshot dropped = sink.Begin(8))

@@ -103,8 +103,9 @@ internal sealed class CountingSink : ISnapshotSink
             return ValueTask.CompletedTask;
         }
 
-        public Task KeepAsync()
+        public Task KeepAsync(Action<string> admit)
         {
+            admit("");
             _isKept = true;
             Volatile.Write(ref owner._kept, _isWrong ? -_length : _length);
             return Task.CompletedTask;

@@ -173,24 +173,49 @@ public sealed class BootTests
         world.Miss();
         SimulatedDisk disk = world.Cluster.Disk(world.Id);
         ulong index = world.Leader.View.Applied;
-        world.Leader.Commit();
-        using (var sent = StoreSnapshot.Begin(world.Leader.Store.Backend))
-        {
-            byte[] pages = new byte[sent.Bytes];
-            sent.Read(0, pages);
-            using IFile file = disk.Open(Files.ReceivedPageFile(index + 1), FileAccessMode.Create);
-            file.Write(0, pages);
-            file.Sync();
-        }
+        string received = CopyOfLeader(world, Files.ReceivedPageFile(index + 1));
 
         var files = new SnapshotFiles(disk, Files);
-        Assert.False(files.TryAdmit(MessageWith(index + 1), out _, out string? finding));
+        Assert.False(files.TryAdmit(MessageWith(index + 1), received, out _, out string? finding));
         Assert.Contains($"contains entries up to {index}", finding, StringComparison.Ordinal);
         Assert.Throws<CorruptDataException>(() => files.PutInPlace(index + 1));
-        using (IFile file = disk.Open(Files.ReceivedPageFile(index + 2), FileAccessMode.Create))
-            file.Write(0, new byte[100]);
-        Assert.False(files.TryAdmit(MessageWith(index + 2), out _, out _));
         Assert.True(disk.FileExists(Files.PageFile));
+    }
+
+    /// <summary>A leader repeats a snapshot whose answer it missed. The second file may be newer, or damaged.</summary>
+    [Fact]
+    public void A_second_snapshot_with_the_same_index_leaves_the_file_of_the_first_alone()
+    {
+        using var world = new LaggingFollowerCluster();
+        world.Miss();
+        SimulatedDisk disk = world.Cluster.Disk(world.Id);
+        var files = new SnapshotFiles(disk, Files);
+        string received = Path.Combine(Files.Snapshots, "tmp.received");
+        ulong index = world.Leader.View.Applied;
+        Message message = MessageWith(index).With(new Snapshot(new EntryId(2, index), world.Leader.Status.Conf));
+        Assert.True(files.TryAdmit(message, CopyOfLeader(world, received), out _, out _));
+
+        world.Cluster.Put(world.Leader, "later", "1");
+        Assert.True(files.TryAdmit(message, CopyOfLeader(world, received), out Message? second, out _));
+        using (IFile file = disk.Open(received, FileAccessMode.Create))
+            file.Write(0, new byte[100]);
+        Assert.False(files.TryAdmit(message, received, out _, out _));
+
+        Assert.Equal(index + 1, second.Snapshot!.Id.Index);
+        Assert.Equal(index, StoreSnapshot.ReadIndex(disk, Files.ReceivedPageFile(index)));
+        Assert.Equal(index + 1, StoreSnapshot.ReadIndex(disk, Files.ReceivedPageFile(index + 1)));
+    }
+
+    private static string CopyOfLeader(LaggingFollowerCluster world, string path)
+    {
+        world.Leader.Commit();
+        using var sent = StoreSnapshot.Begin(world.Leader.Store.Backend);
+        byte[] pages = new byte[sent.Bytes];
+        sent.Read(0, pages);
+        using IFile file = world.Cluster.Disk(world.Id).Open(path, FileAccessMode.Create);
+        file.Write(0, pages);
+        file.Sync();
+        return path;
     }
 
     private static Message MessageWith(ulong index) => new()

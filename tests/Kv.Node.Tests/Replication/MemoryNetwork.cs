@@ -98,11 +98,18 @@ internal sealed class MemoryNetwork
             file.Sync();
         }
 
-        to.Disk.Rename(unfinished, SteppedMember.Files.ReceivedPageFile(index));
-        to.Disk.SyncDirectory(SteppedMember.Files.Snapshots);
         Message? admitted = message;
-        if (!TrustsSnapshotMessage)
-            Assert.True(new SnapshotFiles(to.Disk, SteppedMember.Files).TryAdmit(message, out admitted, out _));
+        if (TrustsSnapshotMessage)
+        {
+            to.Disk.Rename(unfinished, SteppedMember.Files.ReceivedPageFile(index));
+            to.Disk.SyncDirectory(SteppedMember.Files.Snapshots);
+        }
+        else
+        {
+            var files = new SnapshotFiles(to.Disk, SteppedMember.Files);
+            Assert.True(files.TryAdmit(message, unfinished, out admitted, out _));
+        }
+
         to.Member.Inbox.Post(ReplicaEvent.ReceivedSnapshot(admitted!));
     }
 

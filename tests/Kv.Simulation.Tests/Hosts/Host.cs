@@ -179,8 +179,8 @@ internal sealed class Host
         bool isTaken = false;
         process.Do(() =>
         {
-            Save(message.Snapshot!.Id.Index, pages);
-            isTaken = new SnapshotFiles(Disk, Files).TryAdmit(message, out Message? admitted, out _);
+            string received = Save(message.Snapshot!.Id.Index, pages);
+            isTaken = new SnapshotFiles(Disk, Files).TryAdmit(message, received, out Message? admitted, out _);
             process.Note(TraceKind.Received, (long)message.Type, (long)message.Snapshot.Id.Index, isTaken);
             if (!isTaken)
                 return;
@@ -190,17 +190,13 @@ internal sealed class Host
         return isTaken;
     }
 
-    private void Save(ulong index, byte[] pages)
+    private string Save(ulong index, byte[] pages)
     {
         string unfinished = Path.Combine(Files.Snapshots, $"tmp.{index}");
-        using (IFile file = Disk.Open(unfinished, FileAccessMode.Create))
-        {
-            file.Write(0, pages);
-            file.Sync();
-        }
-
-        Disk.Rename(unfinished, Files.ReceivedPageFile(index));
-        Disk.SyncDirectory(Files.Snapshots);
+        using IFile file = Disk.Open(unfinished, FileAccessMode.Create);
+        file.Write(0, pages);
+        file.Sync();
+        return unfinished;
     }
 
     private void End()

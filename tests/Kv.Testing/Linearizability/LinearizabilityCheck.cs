@@ -8,7 +8,8 @@ namespace Kv.Testing.Linearizability;
 /// the length of the history.</para></summary>
 public sealed class LinearizabilityCheck
 {
-    private const int StepsMax = 300_000;
+    // One simulated history in about 100,000 needs more than 300,000 steps, which take three seconds.
+    private const int StepsMax = 3_000_000;
 
     private readonly HistoryOrder _order;
     private readonly Evidence _evidence;
