@@ -8,14 +8,25 @@ namespace Kv.Snapshots;
 /// </summary>
 [JsonSerializable(typeof(TakenSnapshot))]
 [JsonSerializable(typeof(LatestSnapshot))]
+[JsonSerializable(typeof(AccessCheck))]
+[JsonSerializable(typeof(CatalogPage))]
 [JsonSerializable(typeof(SnapshotError))]
-internal sealed partial class SnapshotJson : JsonSerializerContext
+[JsonSerializable(typeof(SnapshotLock))]
+public sealed partial class SnapshotJson : JsonSerializerContext
 {
     /// <summary>Options for command output, which must also be readable by people.</summary>
-    public static readonly SnapshotJson Answers = new(new JsonSerializerOptions
+    private static readonly SnapshotJson Answers = new(new JsonSerializerOptions
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     });
+
+    public static string Of<T>(T answer) => JsonSerializer.Serialize(answer, typeof(T), Answers);
 }
+
+/// <summary>The result of a command that has failed.</summary>
+public sealed record SnapshotError(string Error);
+
+/// <summary>The result of <c>snapshot delete</c> if the bucket still protects the snapshot.</summary>
+public sealed record SnapshotLock(bool Locked, DateTime? LockedUntil);

@@ -24,8 +24,8 @@ public sealed class BootstrapSpec : ApiModel
 }
 
 [ValidationRule(
-    "has(self.name) != has(self.location)",
-    "set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location")]
+    "(has(self.name) ? 1 : 0) + (has(self.location) ? 1 : 0) + (has(self.newest) ? 1 : 0) == 1",
+    "set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location or newest")]
 public sealed class SnapshotSource : ApiModel
 {
     /// <summary>More revisions than any cluster writes between two snapshots.</summary>
@@ -33,13 +33,22 @@ public sealed class SnapshotSource : ApiModel
 
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
-    [Description("Name of the KvSnapshot to restore, in the cluster's namespace. Set either name or location.")]
+    [Description(
+        "Name of the KvSnapshot to restore, in the cluster's namespace. Set one of name, location and newest.")]
     public string? Name { get; set; }
 
-    [Description(
-        "Location of a snapshot file that has no KvSnapshot object, such as one saved with etcdctl. Set either name " +
-        "or location.")]
+    [Description("Location of a snapshot file that has no KvSnapshot object, such as one saved with etcdctl.")]
     public SnapshotLocation? Location { get; set; }
+
+    [Description("Restores the newest snapshot of a cluster in a destination. It needs no KvSnapshot object.")]
+    public NewestSnapshot? Newest { get; set; }
+
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 253)]
+    [Description(
+        "Name of the Secret whose key identity holds the private key of an encrypted snapshot. Defaults to " +
+        "CLUSTER-backup-identity. Only the restore reads it.")]
+    public string? IdentitySecret { get; set; }
 
     [Default]
     [RangeMinimum(0)]
@@ -50,9 +59,30 @@ public sealed class SnapshotSource : ApiModel
     public long BumpRevision { get; set; } = DefaultBump;
 }
 
+public sealed class NewestSnapshot : ApiModel
+{
+    [Required]
+    [Description("The destination to which the cluster wrote its snapshots.")]
+    public SnapshotDestination Destination { get; set; } = new();
+
+    [Pattern(Patterns.ClusterName)]
+    [Length(1, 40)]
+    [Description("Name of the cluster that was backed up. Defaults to this cluster's name.")]
+    public string? Cluster { get; set; }
+
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 63)]
+    [Description("Namespace of the cluster that was backed up. Defaults to this cluster's namespace.")]
+    public string? Namespace { get; set; }
+
+    [Pattern("^[1-9a-f][0-9a-f]*$")]
+    [Length(1, 16)]
+    [Description("ID of the cluster that was backed up. Needed only if unrelated clusters have used the same folder.")]
+    public string? ClusterId { get; set; }
+}
+
 [ValidationRule(
-    "has(self.persistentVolumeClaim) != has(self.s3)",
-    "set exactly one of location.persistentVolumeClaim and location.s3")]
+    Patterns.OneStore, "set exactly one of location.persistentVolumeClaim and location.s3, gcs or azure")]
 public sealed class SnapshotLocation : ApiModel
 {
     [Description(
@@ -61,6 +91,12 @@ public sealed class SnapshotLocation : ApiModel
 
     [Description("Reads the snapshot from S3 or an S3-compatible object store.")]
     public S3Location? S3 { get; set; }
+
+    [Description("Reads the snapshot from Google Cloud Storage.")]
+    public GcsLocation? Gcs { get; set; }
+
+    [Description("Reads the snapshot from Azure Blob Storage.")]
+    public AzureLocation? Azure { get; set; }
 }
 
 [ValidationRule(
@@ -85,5 +121,21 @@ public sealed class S3Location : S3Store
     [Required]
     [Length(1, 1024)]
     [Description("Object key of the snapshot in the bucket.")]
+    public string Key { get; set; } = "";
+}
+
+public sealed class GcsLocation : GcsStore
+{
+    [Required]
+    [Length(1, 1024)]
+    [Description("Name of the snapshot in the bucket.")]
+    public string Key { get; set; } = "";
+}
+
+public sealed class AzureLocation : AzureStore
+{
+    [Required]
+    [Length(1, 1024)]
+    [Description("Name of the snapshot in the container.")]
     public string Key { get; set; } = "";
 }

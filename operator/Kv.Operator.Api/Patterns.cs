@@ -32,6 +32,11 @@ public static class Patterns
 
     public const string MisleadingPathText = "cannot contain '..', '%2e', '%2f', tabs or line breaks";
 
+    /// <summary>A CEL rule for a destination or location.</summary>
+    public const string OneStore =
+        "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + " +
+        "(has(self.azure) ? 1 : 0) == 1";
+
     public const string NoSpace = "^\\S+$";
 
     private const string CronStep = "(/[1-9][0-9]?)?";

@@ -22,6 +22,11 @@ public abstract class S3Store : ApiModel
     [Description("Region used to sign requests. Defaults to us-east-1.")]
     public string? Region { get; set; }
 
+    [Description(
+        "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, " +
+        "and otherwise to VirtualHost.")]
+    public S3Addressing? Addressing { get; set; }
+
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
     [Description(
@@ -29,4 +34,10 @@ public abstract class S3Store : ApiModel
         "sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or " +
         "name a Secret that has only ca.crt.")]
     public string? CredentialsSecret { get; set; }
+}
+
+public enum S3Addressing
+{
+    Path,
+    VirtualHost,
 }

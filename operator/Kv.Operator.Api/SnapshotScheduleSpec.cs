@@ -9,6 +9,9 @@ namespace Kv.Operator.Api;
     $"self.schedule.matches('{Patterns.Cron}')",
     "spec.snapshots.schedule must be a cron expression with five fields " +
     "(minute, hour, day of month, month, day of week), such as '0 3 * * *'")]
+[ValidationRule(
+    "!has(self.copyTo) || !(has(self.copyTo.compression) || has(self.copyTo.encryption))",
+    "spec.snapshots.copyTo cannot set compression or encryption: a copy has the same bytes as its original")]
 public sealed class SnapshotScheduleSpec : ApiModel
 {
     [Required]
@@ -50,8 +53,18 @@ public sealed class SnapshotScheduleSpec : ApiModel
     public string? ServiceAccountName { get; set; }
 
     [Required]
-    [Description("Where to store scheduled snapshots. Set either persistentVolumeClaim or s3.")]
+    [Description("Where to store scheduled snapshots. Set one of persistentVolumeClaim, s3, gcs and azure.")]
     public SnapshotDestination Destination { get; set; } = new();
+
+    [Description(
+        "A second destination, which gets a copy of each scheduled snapshot. Retention applies to the copies " +
+        "separately.")]
+    public SnapshotDestination? CopyTo { get; set; }
+
+    [Description(
+        "If true, the operator creates a KvSnapshot for each file in this cluster's folder that has none. Retention " +
+        "then also deletes the scheduled snapshots of the cluster that this one was restored from.")]
+    public bool? ImportExisting { get; set; }
 }
 
 [ValidationRule(
@@ -89,4 +102,11 @@ public sealed class KvScheduleStatus : ApiModel
 
     [Description("Time when the destination was last checked for the snapshots of an earlier cluster.")]
     public DateTime? DestinationCheckedAt { get; set; }
+
+    [ItemsMaximum(2)]
+    [Description("Hashes of the destinations' settings whose access needs no further test.")]
+    public IList<string>? AccessChecked { get; set; }
+
+    [Description("While existing snapshots are imported, the path of the last file that was handled.")]
+    public string? ImportedUpTo { get; set; }
 }

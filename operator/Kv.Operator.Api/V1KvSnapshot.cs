@@ -20,6 +20,9 @@ public sealed class V1KvSnapshot : CustomKubernetesEntity<KvSnapshotSpec, KvSnap
 [ValidationRule(
     "self.cluster == oldSelf.cluster && self.destination == oldSelf.destination",
     "spec.cluster and spec.destination of a KvSnapshot cannot be changed: create a new KvSnapshot instead")]
+[ValidationRule(
+    "has(self.copyOf) == has(oldSelf.copyOf) && (!has(self.copyOf) || self.copyOf == oldSelf.copyOf)",
+    "spec.copyOf of a KvSnapshot cannot be changed: create a new KvSnapshot instead")]
 public sealed class KvSnapshotSpec : ApiModel
 {
     [Required]
@@ -29,8 +32,15 @@ public sealed class KvSnapshotSpec : ApiModel
     public string Cluster { get; set; } = "";
 
     [Required]
-    [Description("Where to store the snapshot. Set either persistentVolumeClaim or s3. Cannot be changed later.")]
+    [Description("Where to store the snapshot. Cannot be changed later.")]
     public SnapshotDestination Destination { get; set; } = new();
+
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 253)]
+    [Description(
+        "Name of another KvSnapshot of this cluster. If set, its file is copied as it is, instead of taking a new " +
+        "snapshot. Cannot be changed later.")]
+    public string? CopyOf { get; set; }
 
     [Default]
     [Description(
@@ -58,49 +68,6 @@ public enum SnapshotDeletion
 {
     Retain,
     Delete,
-}
-
-[ValidationRule(
-    "has(self.persistentVolumeClaim) != has(self.s3)",
-    "set exactly one of destination.persistentVolumeClaim and destination.s3")]
-public sealed class SnapshotDestination : ApiModel
-{
-    [Description("Stores snapshots in a directory on a PersistentVolumeClaim.")]
-    public ClaimDestination? PersistentVolumeClaim { get; set; }
-
-    [Description("Stores snapshots in S3 or an S3-compatible object store.")]
-    public S3Destination? S3 { get; set; }
-}
-
-[ValidationRule(
-    "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')",
-    "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'")]
-[ValidationRule(
-    $"!has(self.path) || !self.path.matches('{Patterns.MisleadingPath}')",
-    $"destination.persistentVolumeClaim.path {Patterns.MisleadingPathText}")]
-public sealed class ClaimDestination : ApiModel
-{
-    [Required]
-    [Pattern(Patterns.ObjectName)]
-    [Length(1, 253)]
-    [Description("Name of the PersistentVolumeClaim, in the same namespace.")]
-    public string ClaimName { get; set; } = "";
-
-    [Length(0, 512)]
-    [Description(
-        "Directory for snapshots, relative to the root of the volume. Each file is stored as " +
-        "PATH/CLUSTER/SNAPSHOT.db.")]
-    public string? Path { get; set; }
-}
-
-[ValidationRule(
-    $"!has(self.prefix) || !self.prefix.matches('{Patterns.MisleadingPath}')",
-    $"destination.s3.prefix {Patterns.MisleadingPathText}")]
-public sealed class S3Destination : S3Store
-{
-    [Length(0, 512)]
-    [Description("Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.")]
-    public string? Prefix { get; set; }
 }
 
 public sealed class KvSnapshotStatus : ApiModel
@@ -132,13 +99,16 @@ public sealed class KvSnapshotStatus : ApiModel
     [Description("SHA-256 checksum of the snapshot file.")]
     public string? Sha256 { get; set; }
 
-    [Description("Where the snapshot is stored: an S3 URL, or a path on the PersistentVolumeClaim.")]
+    [Description("Where the snapshot is stored: a URL, or a path on the PersistentVolumeClaim.")]
     public string? Location { get; set; }
 
     [Description(
         "True if the snapshot passed verification of its checksum, its database pages and its key-value hash at its " +
         "revision, and was read back from its location.")]
     public bool? Verified { get; set; }
+
+    [Description("Time until which the bucket forbids deleting the file. Retention waits for it.")]
+    public DateTime? LockedUntil { get; set; }
 
     [Description("Time when the snapshot started.")]
     public DateTime? StartedAt { get; set; }

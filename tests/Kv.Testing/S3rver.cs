@@ -59,9 +59,11 @@ public sealed class S3rver : IDisposable
     /// <summary>The listen address, as "host:port".</summary>
     public string Address { get; private set; } = "";
 
-    /// <summary>The paths of the files in which s3rver stores object contents.</summary>
+    /// <summary>The paths of the files in which s3rver stores objects, without labels and access checks.</summary>
     public IEnumerable<string> Objects =>
-        Directory.EnumerateFiles(_directory.Path, "*._S3rver_object", SearchOption.AllDirectories);
+        Directory.EnumerateFiles(_directory.Path, "*._S3rver_object", SearchOption.AllDirectories)
+            .Where(path => !path.Contains(".label.", StringComparison.Ordinal))
+            .Where(path => !path.Contains(".access-", StringComparison.Ordinal));
 
     /// <param name="refusals">The number of initial writes that fail with a server error. Each failure prints "it
     /// refuses", which <see cref="ReadLineAsync"/> returns.</param>

@@ -33,6 +33,8 @@ command -v gcc >/dev/null && command -v objcopy >/dev/null || missing+=(gcc libc
 command -v h2load >/dev/null || missing+=(nghttp2-client)
 command -v xz >/dev/null || missing+=(xz-utils)
 command -v curl >/dev/null || missing+=(curl)
+command -v age >/dev/null || missing+=(age)
+command -v zstd >/dev/null || missing+=(zstd)
 command -v jq >/dev/null || missing+=(jq)
 command -v lua5.1 >/dev/null || missing+=(lua5.1)
 command -v npm >/dev/null || missing+=(npm)
@@ -49,6 +51,6 @@ fi
 for version in "${etcd_versions[@]}"; do
     bash tests/tools/get-etcd.sh "$version" > /dev/null || echo "no etcd $version: tests that need it will fail"
 done
-for tool in s3rver kubernetes-models kubectl promtool; do
+for tool in s3rver azurite object-stores kubernetes-models kubectl promtool; do
     bash "tests/tools/get-$tool.sh" > /dev/null || echo "no $tool: tests that need it will fail"
 done

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Publishes the node as it ships, compiled ahead of time for this machine (by gcc), into a folder:
+# Publishes the node as it ships, compiled ahead of time for this machine (by gcc) and with kv-backup:
 #
 #   tests/tools/publish-node.sh FOLDER [options of dotnet publish]
 set -euo pipefail
@@ -12,3 +12,4 @@ case $(uname -m) in
     *) echo "no .NET for $(uname -m)" >&2; exit 1 ;;
 esac
 dotnet publish "$root/node/Kv.Server" -c Release -r "linux-$machine" -o "$folder" -v q --nologo "$@"
+dotnet publish "$root/node/Kv.Backup" -c Release -r "linux-$machine" -o "$folder/backup" -v q --nologo "$@"

@@ -22,9 +22,6 @@ public sealed record RestoreOptions
     /// watchers that saw revisions newer than the snapshot get an error and resynchronize.</summary>
     public required long BumpRevision { get; init; }
 
-    /// <summary>The expected SHA-256 of a fetched snapshot file, in lower-case hex. Empty skips the check.</summary>
-    public string Sha256 { get; init; } = "";
-
     /// <summary>Parses and validates the member list before any file is touched.</summary>
     public static IReadOnlyList<InitialMember> ReadMembers(string members, string name, string peerUrls)
     {

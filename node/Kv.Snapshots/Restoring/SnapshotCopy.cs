@@ -16,6 +16,9 @@ internal static class SnapshotCopy
     private const int SectorBytes = 512;
     private const int ChunkBytes = 1 << 20;
 
+    // Unwritten pages count towards a container's memory limit, and cannot be reclaimed.
+    private const long UnsyncedBytesMax = 32 << 20;
+
     /// <summary>Copies the pages to a new file, and deletes that file if the checksum does not match.</summary>
     public static void Extract(IDisk disk, string source, string target, bool skipsHashCheck)
     {
@@ -81,6 +84,8 @@ internal static class SnapshotCopy
         {
             hash.AppendData(bytes);
             pages.Write(offset, bytes);
+            if (offset / UnsyncedBytesMax != (offset + bytes.Length) / UnsyncedBytesMax)
+                pages.Sync();
             offset += bytes.Length;
         }
     }

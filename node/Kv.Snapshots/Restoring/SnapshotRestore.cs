@@ -37,7 +37,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
     /// <param name="name">The snapshot's name in error messages.</param>
     /// <param name="cancellationToken">Aborts the restore, which leaves the directory unusable.</param>
     /// <returns>The SHA-256 of the pages, in hexadecimal.</returns>
-    internal async Task<string> RunAsync(Stream snapshot, string name, CancellationToken cancellationToken)
+    public async Task<string> RunAsync(Stream snapshot, string name, CancellationToken cancellationToken)
     {
         Prepare();
         string hash = await SnapshotCopy.ExtractAsync(

@@ -10,7 +10,8 @@ namespace Kv.Snapshots;
 /// <summary>Restores a fetched snapshot in a way that is safe to interrupt and retry. It builds a sibling
 /// <c>.partial</c> directory and renames it once it is complete and synced. An existing data directory is never
 /// changed, so a restarted member keeps its data.</summary>
-public sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<string, long> freeBytesAt)
+public sealed class StagedRestore(
+    IDisk disk, RestoreOptions options, SnapshotDecoding decoding, Func<string, long> freeBytesAt)
 {
     /// <summary>A file in the data directory that records which snapshot it was restored from.</summary>
     public const string MarkerName = "restored-from.json";
@@ -22,35 +23,35 @@ public sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<strin
 
     private string Partial => _data + ".partial";
 
-    /// <param name="from">The snapshot's display name.</param>
-    /// <param name="open">Opens the snapshot and returns its content and, if known, its length.</param>
+    /// <param name="open">Called only if there is something to restore.</param>
     /// <param name="cancellationToken">Aborts the restore. The next run starts over.</param>
-    /// <returns>False if the data directory already exists.</returns>
+    /// <returns>The snapshot's name; null if the data directory already exists.</returns>
     /// <exception cref="CommandFailedException">The snapshot is invalid, or there is not enough disk space.
     /// </exception>
-    public async Task<bool> RunAsync(
-        string from, Func<Task<(Stream Content, long? Bytes)>> open, CancellationToken cancellationToken)
+    public async Task<string?> RunAsync(Func<Task<SnapshotSource>> open, CancellationToken cancellationToken)
     {
         if (options.WalDirectory.Length > 0)
             throw new CommandFailedException("--wal-dir cannot be used with --from");
         if (disk.DirectoryExists(_data) && disk.List(_data).Count > 0)
-            return false;
+            return null;
 
         string parent = Path.GetDirectoryName(_data)!;
         disk.CreateDirectory(parent);
         if (disk.DirectoryExists(Partial))
             disk.DeleteDirectory(Partial);
 
-        (Stream content, long? bytes) = await open();
-        await using (content)
+        SnapshotSource source = await open();
+        await using (source.Content)
         {
-            DiskSpaceCheck.Require(freeBytesAt(parent), (bytes ?? 0) + LogBytes, parent);
+            DiskSpaceCheck.Require(freeBytesAt(parent), source.Bytes + LogBytes, parent);
+            string sha256 = "";
+            await using var hashed = new HashedStream(source.Content, (found, _) => Task.FromResult(sha256 = found));
+            await using Stream plain = await decoding.OpenAsync(hashed, source.Name, cancellationToken);
             disk.CreateDirectory(Partial);
-            await using var hashed = new HashedStream(content);
             string hash = await new SnapshotRestore(disk, options with { DataDirectory = Partial })
-                .RunAsync(hashed, from, cancellationToken);
-            RequireExpectedHash(from, hashed.TakeHash());
-            WriteMarker(from, hash);
+                .RunAsync(plain, source.Name, cancellationToken);
+            RequireExpectedHash(source, sha256);
+            WriteMarker(source.Name, hash);
         }
 
         var files = new MemberFiles(Partial);
@@ -64,17 +65,17 @@ public sealed class StagedRestore(IDisk disk, RestoreOptions options, Func<strin
             disk.DeleteDirectory(_data); // it is empty
         disk.Rename(Partial, _data);
         disk.SyncDirectory(parent);
-        return true;
+        return source.Name;
     }
 
     /// <summary>Checks that this is the requested snapshot. The embedded checksum cannot prove that, because the file
     /// may have been replaced by another valid snapshot.</summary>
-    private void RequireExpectedHash(string from, string sha256)
+    private static void RequireExpectedHash(SnapshotSource source, string sha256)
     {
-        if (options.Sha256.Length > 0 && options.Sha256 != sha256)
+        if (source.Sha256.Length > 0 && source.Sha256 != sha256)
         {
             throw new CommandFailedException(
-                $"{from} is not the requested snapshot: its sha256 is {sha256}, expected {options.Sha256}");
+                $"{source.Name} is not the requested snapshot: its sha256 is {sha256}, expected {source.Sha256}");
         }
     }
 

@@ -1,79 +1,56 @@
-using System.Security.Cryptography;
+using System.IO.Pipelines;
+using System.Runtime.ExceptionServices;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Primitives;
 using Kv.Storage;
-using Kv.Store;
 
 namespace Kv.Snapshots;
 
-/// <summary>Takes a snapshot of a running cluster: downloads it to a temporary file, verifies it, and only then stores
-/// it. A stored snapshot with this owner is therefore always valid, so a retry that finds one is done.</summary>
-public sealed class SnapshotTaker(ISnapshotStorage storage, TakeOptions options)
+/// <summary>Takes a snapshot of a running cluster, without a local copy.
+/// <code>
+/// member ──► scan ──► compress ──► encrypt ──► pipe ──► store
+/// </code>
+/// The pipe ends only after the snapshot has been verified, and the store needs that end to make it appear. A stored
+/// snapshot with this owner is therefore always valid, so a retry that finds one is done.</summary>
+public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
 {
-    private const int ReadBackBufferBytes = 1 << 20;
-
-    private static readonly RealDisk Disk = new();
-
-    private readonly string _scratch = Path.Combine(options.ScratchFolder, $"kv-snapshot-{options.OwnerUid}.db");
+    // The next part is prepared while one is uploaded.
+    private static readonly PipeOptions Buffering = new(
+        pauseWriterThreshold: StoreSettings.PartBytes,
+        resumeWriterThreshold: StoreSettings.PartBytes / 2,
+        minimumSegmentSize: 64 << 10,
+        useSynchronizationContext: false);
 
     /// <exception cref="CommandFailedException">No member is a suitable source.</exception>
     /// <exception cref="IOException">The snapshot could not be downloaded, verified or stored.</exception>
     public async Task<TakenSnapshot> RunAsync(CancellationToken cancellationToken)
     {
-        TakenSnapshot taken = await StoreAsync(cancellationToken);
-        await using var stored = new BufferedStream(await storage.ReadAsync(cancellationToken), ReadBackBufferBytes);
-        string sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(stored, cancellationToken));
-        return sha256 == taken.Sha256
-            ? taken
-            : throw new IOException(
-                $"{storage.Location} reads back with SHA-256 {sha256}, but was written with {taken.Sha256}; "
-                + "check the storage and take a new snapshot");
+        (StoredSnapshotInfo info, Uri? source) =
+            await storage.FindOwnAsync(options.OwnerUid, cancellationToken) is { } earlier
+                ? (earlier, null)
+                : await TakeAsync(cancellationToken);
+        await storage.ReadBackAsync(info, cancellationToken);
+        return TakenSnapshot.Of(storage.Location, info) with { Endpoint = source?.AbsoluteUri };
     }
 
-    private async Task<TakenSnapshot> StoreAsync(CancellationToken cancellationToken)
+    private async Task<(StoredSnapshotInfo, Uri?)> TakeAsync(CancellationToken cancellationToken)
     {
-        if (await FindAsync(cancellationToken) is { } earlier)
-            return earlier;
-        await using SnapshotDraft draft = storage.OpenDraft(_scratch);
-        if (await FindAsync(cancellationToken) is { } meanwhile)
-            return meanwhile;
-        try
-        {
-            return await TakeAsync(draft, cancellationToken);
-        }
-        finally
-        {
-            draft.Delete();
-        }
-    }
-
-    /// <summary>Returns the snapshot stored by an earlier attempt, or null.</summary>
-    private async Task<TakenSnapshot?> FindAsync(CancellationToken cancellationToken)
-    {
-        StoredSnapshotInfo? info = await storage.FindAsync(cancellationToken);
-        ForeignSnapshotException.ThrowIfForeign(storage.Location, info, options.OwnerUid);
-        return info is { Sha256: { } sha256, Revision: { } revision }
-            ? new TakenSnapshot { Revision = revision, Size = info.Size, Sha256 = sha256, Location = storage.Location }
-            : null;
-    }
-
-    private async Task<TakenSnapshot> TakeAsync(SnapshotDraft draft, CancellationToken cancellationToken)
-    {
+        bool wasCompacted = false;
         for (int attempt = 1; ; attempt++)
         {
             using SnapshotSourceSelector choice = await SnapshotSourceSelector.AskAsync(options, cancellationToken);
             SnapshotSourceMember source = choice.Fit[(attempt - 1) % choice.Fit.Count];
+            var verifier = new SnapshotVerifier([.. choice.Fit.OrderBy(member => member == source)]);
+            if (wasCompacted)
+                await verifier.AskEarlyAsync(cancellationToken);
             try
             {
-                await DownloadAsync(source, draft.File, cancellationToken);
-                (string sha256, KeyValueHash history) = SnapshotVerifier.Check(Disk, draft);
-                await SnapshotVerifier.CompareAsync(
-                    history, choice.Fit.OrderBy(member => member == source), cancellationToken);
-                return await PutAsync(draft, source, sha256, history, cancellationToken);
+                return (await StoreAsync(source, verifier, cancellationToken), source.Endpoint);
             }
             catch (Exception fault) when (IsTransient(fault) && attempt < options.AttemptsMax)
             {
+                wasCompacted |= fault is HistoryCompactedException;
                 await Console.Error.WriteLineAsync(
                     $"attempt {attempt} of {options.AttemptsMax} with {source.Endpoint} failed: {fault.Message}");
             }
@@ -84,7 +61,70 @@ public sealed class SnapshotTaker(ISnapshotStorage storage, TakeOptions options)
     /// storage does its own retries.</summary>
     private static bool IsTransient(Exception fault) => fault is HistoryCompactedException or DownloadException;
 
-    private async Task DownloadAsync(SnapshotSourceMember source, FileStream file, CancellationToken cancellationToken)
+    private async Task<StoredSnapshotInfo> StoreAsync(
+        SnapshotSourceMember source, SnapshotVerifier verifier, CancellationToken cancellationToken)
+    {
+        var pipe = new Pipe(Buffering);
+        using var stored = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        SnapshotLabel? facts = null;
+        ExceptionDispatchInfo? failure = null;
+        Task producing = ProduceAsync();
+        try
+        {
+            return await storage.PutAsync(
+                options.OwnerUid,
+                pipe.Reader.AsStream(),
+                (sha256, size) => facts! with { Sha256 = sha256, Size = size },
+                cancellationToken);
+        }
+        catch (IOException)
+        {
+            failure?.Throw(); // A cloud's package may have wrapped it.
+            throw;
+        }
+        finally
+        {
+            await stored.CancelAsync();
+            await pipe.Reader.CompleteAsync();
+            await producing;
+        }
+
+        async Task ProduceAsync()
+        {
+            try
+            {
+                facts = await VerifyIntoAsync(pipe.Writer.AsStream(leaveOpen: true), source, verifier, stored.Token);
+            }
+            catch (Exception fault)
+            {
+                failure = ExceptionDispatchInfo.Capture(
+                    fault is CorruptDataException ? new IOException(fault.Message, fault) : fault);
+            }
+
+            await pipe.Writer.CompleteAsync(failure?.SourceException);
+        }
+    }
+
+    /// <returns>The label, without the hash and size of the stored file.</returns>
+    private async Task<SnapshotLabel> VerifyIntoAsync(
+        Stream output, SnapshotSourceMember source, SnapshotVerifier verifier, CancellationToken cancellationToken)
+    {
+        DateTime began = TimeProvider.System.GetUtcNow().UtcDateTime;
+        using var scan = new SnapshotScan(options.ScratchFolder);
+        await using (Stream encoded = options.Encoder?.Invoke(output) ?? output)
+            await DownloadAsync(source, scan, encoded, cancellationToken);
+        scan.Finish();
+        return new SnapshotLabel(options.OwnerUid, "", await verifier.CompareAsync(scan, cancellationToken), 0)
+        {
+            Time = began,
+            ClusterId = $"{source.ClusterId:x}",
+            PlainSize = options.Encoder is null ? null : scan.Length,
+            Recipients = options.Recipients.Count > 0 ? options.Recipients : null,
+        };
+    }
+
+    private async Task DownloadAsync(
+        SnapshotSourceMember source, SnapshotScan scan, Stream output, CancellationToken cancellationToken)
     {
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         silence.CancelAfter(options.WaitTimeout);
@@ -92,15 +132,15 @@ public sealed class SnapshotTaker(ISnapshotStorage storage, TakeOptions options)
         {
             using var call = source.Maintenance.Snapshot(
                 new SnapshotRequest(), await source.LogInAsync(cancellationToken), cancellationToken: silence.Token);
-            file.Position = 0;
-            var settled = new ThrottledFileWriter(file);
             ulong left = 0;
             while (await call.ResponseStream.MoveNext(silence.Token))
             {
-                silence.CancelAfter(options.WaitTimeout);
+                silence.CancelAfter(Timeout.InfiniteTimeSpan); // Waiting for the store is not the member's silence.
                 SnapshotResponse piece = call.ResponseStream.Current;
-                await settled.WriteAsync(piece.Blob.Memory, silence.Token);
+                scan.Append(piece.Blob.Span);
+                await output.WriteAsync(piece.Blob.Memory, cancellationToken);
                 left = piece.RemainingBytes;
+                silence.CancelAfter(options.WaitTimeout);
             }
 
             if (left != 0)
@@ -108,42 +148,19 @@ public sealed class SnapshotTaker(ISnapshotStorage storage, TakeOptions options)
                 throw new DownloadException(
                     $"the snapshot from {source.Endpoint} is truncated: {left} bytes are missing");
             }
-
-            LargeFileDeleter.Shorten(file, file.Position); // an earlier attempt may have written more
         }
         catch (RpcException fault) when (UserLogin.IsDenied(fault))
         {
             throw UserLogin.Denial(source.Endpoint, fault);
         }
-        catch (RpcException fault) when (!cancellationToken.IsCancellationRequested)
+        catch (Exception fault) when (fault is RpcException or OperationCanceledException)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             throw new DownloadException(
-                $"the snapshot transfer from {source.Endpoint} failed: {fault.Status.Detail} "
-                + $"({fault.StatusCode})", fault);
+                fault is RpcException { Status: var status } && !silence.IsCancellationRequested
+                    ? $"the snapshot transfer from {source.Endpoint} failed: {status.Detail} ({status.StatusCode})"
+                    : $"{source.Endpoint} sent no data for {options.WaitTimeout}",
+                fault);
         }
-        catch (OperationCanceledException fault) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw new DownloadException($"{source.Endpoint} sent no data for {options.WaitTimeout}", fault);
-        }
-    }
-
-    private async Task<TakenSnapshot> PutAsync(
-        SnapshotDraft draft,
-        SnapshotSourceMember source,
-        string sha256,
-        KeyValueHash history,
-        CancellationToken cancellationToken)
-    {
-        long size = draft.File.Length;
-        await storage.PutAsync(
-            draft, new SnapshotLabel(options.OwnerUid, sha256, history.Revision, size), cancellationToken);
-        return new TakenSnapshot
-        {
-            Revision = history.Revision,
-            Size = size,
-            Sha256 = sha256,
-            Location = storage.Location,
-            Endpoint = source.Endpoint.AbsoluteUri,
-        };
     }
 }

@@ -1,114 +1,80 @@
-using System.Security.Cryptography;
 using Etcdserverpb;
 using Grpc.Core;
-using Kv.Storage;
-using Kv.Storage.Pages;
 using Kv.Store;
 
 namespace Kv.Snapshots;
 
-/// <summary>Verifies a snapshot file. Its checksum must match, its pages must be consistent, and its key hash must
-/// equal a live member's. If possible, that member is not the one that sent the snapshot.</summary>
-internal static class SnapshotVerifier
+/// <summary>Compares the key hash of a snapshot with a live member's.</summary>
+/// <param name="members">Tried in order. The member that sends the snapshot comes last.</param>
+internal sealed class SnapshotVerifier(IReadOnlyList<SnapshotSourceMember> members)
 {
-    private const int HashBytes = 32;
-    private const int SectorBytes = 512;
-    private const int ChunkBytes = 1 << 20;
-
     private static readonly TimeSpan HashLimit = TimeSpan.FromMinutes(2);
 
-    /// <summary>Runs the checks that need only the file.</summary>
-    /// <returns>The SHA-256 of the whole file, and the hash of its key history.</returns>
-    /// <exception cref="IOException">The file is corrupt.</exception>
-    public static (string Sha256, KeyValueHash History) Check(RealDisk disk, SnapshotDraft draft)
-    {
-        string sha256 = CheckTrailer(draft.File);
-        string path = draft.File.Name;
-        try
-        {
-            using (var pages = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true }))
-            {
-                VerifyReport report = pages.Verify();
-                if (!report.IsClean)
-                    throw new IOException($"the snapshot's pages are damaged: {report.Faults[0]}");
-            }
+    private readonly List<string> _answers = [];
+    private (Uri Endpoint, KeyValueHash Hash)? _early;
 
-            return (sha256, HistoryHash.Compute(disk, path, revision: 0));
-        }
-        catch (CorruptDataException fault)
-        {
-            throw new IOException($"the snapshot is damaged: {fault.Message}", fault);
-        }
+    /// <summary>Gets a hash just before the snapshot begins. If every transfer outlasts the time between compactions,
+    /// this is the only one that can be compared. It leaves out only the last moment's writes.</summary>
+    public async Task AskEarlyAsync(CancellationToken cancellationToken)
+    {
+        if (await AskAsync(members[0], revision: 0, cancellationToken) is { } hash)
+            _early = (members[0].Endpoint, hash);
     }
 
-    /// <summary>Compares the snapshot's key hash with a member's hash at the same revision.</summary>
-    /// <param name="members">Tried in order until one returns a comparable hash.</param>
+    /// <returns>The snapshot's revision.</returns>
     /// <exception cref="HistoryCompactedException">No member still has that history. Retry with a new
     /// snapshot.</exception>
     /// <exception cref="IOException">The hashes differ.</exception>
-    public static async Task CompareAsync(
-        KeyValueHash history, IEnumerable<SnapshotSourceMember> members, CancellationToken cancellationToken)
+    public async Task<long> CompareAsync(SnapshotScan scan, CancellationToken cancellationToken)
     {
-        List<string> answers = [];
+        KeyValueHash history = scan.HashAt(0);
         foreach (SnapshotSourceMember member in members)
         {
-            try
+            if (await AskAsync(member, history.Revision, cancellationToken) is { } hash
+                && Confirms(member.Endpoint, hash, history))
             {
-                HashKVResponse answer = await member.Maintenance.HashKVAsync(
-                    new HashKVRequest { Revision = history.Revision },
-                    new CallOptions(
-                        await member.LogInAsync(cancellationToken),
-                        TimeProvider.System.GetUtcNow().UtcDateTime + HashLimit,
-                        cancellationToken));
-                if (answer.CompactRevision != history.CompactRevision)
-                    answers.Add($"{member.Endpoint} has compacted at revision {answer.CompactRevision}");
-                else if (answer.Hash == history.Hash)
-                    return;
-                else
-                    throw Differs(history, member.Endpoint, answer.Hash);
-            }
-            catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
-            {
-                answers.Add($"{member.Endpoint}: {refused.Status.Detail}");
+                return history.Revision;
             }
         }
 
-        throw new HistoryCompactedException(history, answers);
+        return _early is var (endpoint, early) && Confirms(endpoint, early, scan.HashAt(early.Revision))
+            ? history.Revision
+            : throw new HistoryCompactedException(history, _answers);
     }
 
-    private static IOException Differs(KeyValueHash history, Uri endpoint, uint hash) => new(
-        $"the snapshot has hash {history.Hash} at revision {history.Revision} (compacted at " +
-        $"{history.CompactRevision}), but {endpoint} has hash {hash}: either the snapshot or that member is damaged");
-
-    private static string CheckTrailer(FileStream file)
+    private bool Confirms(Uri endpoint, KeyValueHash theirs, KeyValueHash ours)
     {
-        using var pages = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        using var whole = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        file.Position = 0;
-        if (file.Length < HashBytes || file.Length % SectorBytes != HashBytes)
-            throw new IOException($"the snapshot ({file.Length} bytes) does not end with a checksum");
-
-        byte[] chunk = new byte[ChunkBytes];
-        for (long left = file.Length - HashBytes; left > 0;)
+        if ((theirs.CompactRevision, theirs.Revision) != (ours.CompactRevision, ours.Revision))
         {
-            var part = chunk.AsSpan(0, (int)Math.Min(left, ChunkBytes));
-            file.ReadExactly(part);
-            pages.AppendData(part);
-            whole.AppendData(part);
-            left -= part.Length;
+            _answers.Add($"{endpoint} has compacted at revision {theirs.CompactRevision}");
+            return false;
         }
 
-        byte[] trailer = new byte[HashBytes];
-        file.ReadExactly(trailer);
-        whole.AppendData(trailer);
-        byte[] computed = pages.GetHashAndReset();
-        if (!computed.AsSpan().SequenceEqual(trailer))
-        {
-            throw new IOException(
-                $"the snapshot was damaged in transit: expected sha256 {Convert.ToHexStringLower(trailer)}, got " +
-                Convert.ToHexStringLower(computed));
-        }
+        return theirs.Hash == ours.Hash ? true : throw new IOException(
+            $"the snapshot has hash {ours.Hash} at revision {ours.Revision} (compacted at {ours.CompactRevision}), "
+            + $"but {endpoint} has hash {theirs.Hash}: either the snapshot or that member is damaged");
+    }
 
-        return Convert.ToHexStringLower(whole.GetHashAndReset());
+    private async Task<KeyValueHash?> AskAsync(
+        SnapshotSourceMember member, long revision, CancellationToken cancellationToken)
+    {
+        try
+        {
+            HashKVResponse answer = await member.Maintenance.HashKVAsync(
+                new HashKVRequest { Revision = revision },
+                new CallOptions(
+                    await member.LogInAsync(cancellationToken),
+                    TimeProvider.System.GetUtcNow().UtcDateTime + HashLimit,
+                    cancellationToken));
+
+            // Before 3.6, etcd has no HashRevision, and its header has the revision that it hashed.
+            long latest = answer.HashRevision > 0 ? answer.HashRevision : answer.Header?.Revision ?? 0;
+            return new KeyValueHash(answer.Hash, answer.CompactRevision, revision > 0 ? revision : latest);
+        }
+        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
+        {
+            _answers.Add($"{member.Endpoint}: {refused.Status.Detail}");
+            return null;
+        }
     }
 }

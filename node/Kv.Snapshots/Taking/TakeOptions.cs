@@ -9,8 +9,14 @@ public sealed record TakeOptions
     /// <summary>The owner to record in the snapshot's label.</summary>
     public required string OwnerUid { get; init; }
 
-    /// <summary>The directory where the snapshot is downloaded and verified before it is uploaded.</summary>
+    /// <summary>The directory for the part of the verification's notes that does not fit in memory.</summary>
     public required string ScratchFolder { get; init; }
+
+    /// <summary>From <see cref="IBackupFormats.CreateEncoder"/>; null for a plain file.</summary>
+    public Func<Stream, Stream>? Encoder { get; init; }
+
+    /// <summary>The public keys that the encoder uses, for the label.</summary>
+    public IReadOnlyList<string> Recipients { get; init; } = [];
 
     /// <summary>The expected cluster ID. 0 accepts any ID, as long as all members agree.</summary>
     public ulong ClusterId { get; init; }

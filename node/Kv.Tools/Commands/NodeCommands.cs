@@ -56,6 +56,9 @@ public sealed class NodeCommands
         _error = error;
     }
 
+    /// <summary>Set only in kv-backup.</summary>
+    public IBackupFormats? BackupFormats { get; init; }
+
     /// <summary>Whether the arguments start with a command name. Otherwise they are server flags.</summary>
     public static bool IsCommand(IReadOnlyList<string> arguments) =>
         arguments.Count > 0 && Names.Contains(arguments[0]);
@@ -83,7 +86,29 @@ public sealed class NodeCommands
 
         IEnumerable<string> words = arguments is ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments;
         ParseResult? parsed = GoCommandLine.Parse(root, InvokedName.Etcdutl, words, _error);
-        return parsed?.Invoke(new InvocationConfiguration { Output = _output, Error = _error }) ?? ExitError;
+        var configuration = new InvocationConfiguration
+        {
+            Output = _output,
+            Error = _error,
+            EnableDefaultExceptionHandler = false,
+        };
+        try
+        {
+            return parsed?.Invoke(configuration) ?? ExitError;
+        }
+        catch (BackupProgramNeededException needed)
+        {
+            return Do(() => BackupProgram.ReplaceProcess(arguments, needed.Message));
+        }
+        catch (OperationCanceledException)
+        {
+            return Tell(new CommandFailedException("the command was interrupted"));
+        }
+        catch (Exception unexpected)
+        {
+            _error.WriteLine($"Unhandled exception: {unexpected}");
+            return ExitError;
+        }
     }
 
     private Command Snapshot()
@@ -92,11 +117,14 @@ public sealed class NodeCommands
         var status = new Command("status", "Gets backend snapshot status of a given file") { file };
         status.SetAction(parsed =>
             Answer(parsed, () => SnapshotStatus.Read(_disk, parsed.GetRequiredValue(file)).ToTable()));
-        var restore = new RestoreCommand(_disk, DiskSpaceCheck.FreeBytesAt, _error);
-        var running = new SnapshotCommands(_output, _error);
+        var restore = new RestoreCommand(_disk, DiskSpaceCheck.FreeBytesAt, _error) { Formats = BackupFormats };
+        var job = new JobCommand(_output, _error);
+        var files = new SnapshotCommands(job, BackupFormats);
+        var folders = new CatalogCommands(job, BackupFormats);
         return new Command("snapshot", "Manages etcd node snapshots")
         {
-            status, restore.Build(DoAsync), running.Take(), running.Delete(), running.Latest(),
+            status, restore.Build(DoAsync), files.Take(), files.Copy(), files.Delete(), folders.Latest(),
+            folders.Check(), folders.List((parsed, table) => Answer(parsed, () => table)),
         };
     }
 

@@ -10,6 +10,8 @@ namespace Kv.Tools.Commands;
 /// given by <c>--from</c>. The container that prepares a pod's volume uses the second form.</summary>
 internal sealed class RestoreCommand
 {
+    private const string IdentityVariable = "AGE_IDENTITY";
+
     private readonly IDisk _disk;
     private readonly Func<string, long> _freeBytesAt;
     private readonly TextWriter _error;
@@ -56,7 +58,7 @@ internal sealed class RestoreCommand
 
     private readonly Option<string?> _from = new("--from")
     {
-        Description = "URL to fetch the snapshot from (file:///PATH or s3://BUCKET/KEY); the restore is skipped if the "
+        Description = $"URL to fetch the snapshot from ({StoreLocation.Forms}); the restore is skipped if the "
             + "data directory already exists",
     };
 
@@ -65,13 +67,22 @@ internal sealed class RestoreCommand
         Description = "expected SHA-256 of the snapshot, in hexadecimal (requires --from)",
     };
 
-    private readonly Option<string?> _endpoint = new("--s3-endpoint")
+    private readonly Option<string?> _newest = new("--newest-in")
     {
-        Description = "URL of an S3-compatible service (default: AWS); credentials are read from AWS_ACCESS_KEY_ID and "
-            + "AWS_SECRET_ACCESS_KEY",
+        Description = "like --from, but names a cluster's folder and restores its newest snapshot",
     };
 
-    private readonly Option<string?> _region = new("--s3-region") { Description = "S3 region (default: us-east-1)" };
+    private readonly Option<string?> _clusterId = new("--cluster-id")
+    {
+        Description = "consider only snapshots of the cluster with this hexadecimal ID (requires --newest-in)",
+    };
+
+    private readonly Option<string?> _identity = new("--identity")
+    {
+        Description = $"age identity file for an encrypted snapshot (default: the text in {IdentityVariable})",
+    };
+
+    private readonly StoreOptions _store = new();
 
     private readonly Option<string?> _marker = new("--data-marker")
     {
@@ -86,46 +97,114 @@ internal sealed class RestoreCommand
         _error = error;
     }
 
+    /// <summary>Null in kv-node.</summary>
+    public IBackupFormats? Formats { get; init; }
+
     /// <param name="guard">Runs the action and converts its exceptions to an exit code.</param>
     public Command Build(Func<Func<Task>, Task<int>> guard)
     {
         var command = new Command("restore", "Restores an etcd member snapshot to an etcd directory")
         {
             _file, _data, _wal, _name, _members, _token, _urls, _skip, _bump, _mark, _from, _sha256, _marker,
-            _endpoint, _region,
+            _newest, _clusterId, _identity,
             new Option<ulong>("--initial-memory-map-size") { Description = "accepted for compatibility; no effect" },
         };
+        _store.AddTo(command);
         command.SetAction((parsed, cancellationToken) => guard(() => RunAsync(parsed, cancellationToken)));
         return command;
     }
 
     private async Task RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        string? file = parsed.GetValue(_file);
-        string? from = parsed.GetValue(_from);
-        if (file is null == from is null)
-            throw new CommandFailedException("specify the snapshot either as a file name or with --from URL");
-        if (file is not null && parsed.GetValue(_sha256) is not null)
-            throw new CommandFailedException("--sha256 can only be used with --from");
-
-        RestoreOptions options = ReadOptions(parsed);
-        if (file is not null)
+        (string? file, string? from) = (parsed.GetValue(_file), parsed.GetValue(_from));
+        string? folder = parsed.GetValue(_newest);
+        if (new[] { file, from, folder }.Count(each => each is not null) != 1)
         {
-            new SnapshotRestore(_disk, options).Run(file);
-            _error.WriteLine($"restored {file} into {options.DataDirectory}");
-            return;
+            throw new CommandFailedException(
+                "specify the snapshot either as a file name or with --from URL or --newest-in URL");
         }
 
+        if (from is null && parsed.GetValue(_sha256) is not null)
+            throw new CommandFailedException("--sha256 can only be used with --from");
+        if (folder is null && parsed.GetValue(_clusterId) is not null)
+            throw new CommandFailedException("--cluster-id can only be used with --newest-in");
+
+        RestoreOptions options = ReadOptions(parsed);
+        var decoding = new SnapshotDecoding(Formats, () => parsed.GetValue(_identity) is { } path
+            ? File.ReadAllText(path)
+            : Environment.GetEnvironmentVariable(IdentityVariable));
+        string? restored = file is null
+            ? await FetchAsync(parsed, options, decoding, cancellationToken)
+            : await RestoreFileAsync(file, options, decoding, cancellationToken);
+        _error.WriteLine(restored is null
+            ? $"{options.DataDirectory} already exists: nothing to restore"
+            : $"restored {restored} into {options.DataDirectory}");
+    }
+
+    private async Task<string> RestoreFileAsync(
+        string file, RestoreOptions options, SnapshotDecoding decoding, CancellationToken cancellationToken)
+    {
+        var restore = new SnapshotRestore(_disk, options);
+        if (IsEncoded(file))
+        {
+            await using FileStream content = File.OpenRead(file);
+            await using Stream plain = await decoding.OpenAsync(content, file, cancellationToken);
+            await restore.RunAsync(plain, file, cancellationToken);
+        }
+        else
+        {
+            restore.Run(file);
+        }
+
+        return file;
+    }
+
+    private bool IsEncoded(string path)
+    {
+        if (!_disk.FileExists(path))
+            return false;
+        using IFile file = _disk.Open(path, FileAccessMode.Read);
+        Span<byte> start = stackalloc byte[SnapshotDecoding.StartBytes];
+        return SnapshotDecoding.IsEncoded(start[..file.Read(0, start)]);
+    }
+
+    private async Task<string?> FetchAsync(
+        ParseResult parsed, RestoreOptions options, SnapshotDecoding decoding, CancellationToken cancellationToken)
+    {
+        string? folder = parsed.GetValue(_newest);
+        string sha256 = ReadHash(parsed.GetValue(_sha256));
+        ulong id = SnapshotCommands.ReadClusterId(parsed.GetValue(_clusterId));
+        StoreLocation location =
+            folder is null ? StoreLocation.OfFile(parsed.GetValue(_from)!) : StoreLocation.OfFolder(folder);
         DataMarker.RequireNone(parsed.GetValue(_marker), options.DataDirectory);
-        var settings = new S3Settings(parsed.GetValue(_endpoint), parsed.GetValue(_region));
-        using ISnapshotStorage storage =
-            SnapshotStorageFactory.Open(SnapshotStorageFactory.ParseLocation(from!), settings);
-        var restore = new StagedRestore(_disk, options, _freeBytesAt);
-        bool isDone =
-            await restore.RunAsync(storage.Location, () => OpenAsync(storage, cancellationToken), cancellationToken);
-        _error.WriteLine(isDone
-            ? $"restored {storage.Location} into {options.DataDirectory}"
-            : $"{options.DataDirectory} already exists: nothing to restore");
+
+        // A member that restarts needs neither the store nor its credentials.
+        IObjectStore? store = null;
+        try
+        {
+            return await new StagedRestore(_disk, options, decoding, _freeBytesAt)
+                .RunAsync(OpenAsync, cancellationToken);
+        }
+        finally
+        {
+            store?.Dispose();
+        }
+
+        async Task<SnapshotSource> OpenAsync()
+        {
+            store = location.Open(_store.Read(parsed, location), Formats);
+            CatalogEntry? newest = folder is null
+                ? null
+                : await new SnapshotCatalog(store, location.Key)
+                    .FindNewestAsync(id == 0 ? null : $"{id:x}", cancellationToken);
+            var storage = new SnapshotStorage(store, location.Key + newest?.Path);
+            StoredSnapshotInfo info = await storage.GetAsync(cancellationToken);
+            return new SnapshotSource(
+                storage.Location,
+                await storage.OpenAsync(info, cancellationToken),
+                info.Label?.PlainSize ?? info.File.Size,
+                newest?.Sha256 ?? sha256);
+        }
     }
 
     private RestoreOptions ReadOptions(ParseResult parsed)
@@ -145,7 +224,6 @@ internal sealed class RestoreCommand
             WalDirectory = parsed.GetRequiredValue(_wal),
             SkipsHashCheck = parsed.GetValue(_skip),
             BumpRevision = raise,
-            Sha256 = ReadHash(parsed.GetValue(_sha256)),
         };
     }
 
@@ -156,14 +234,6 @@ internal sealed class RestoreCommand
         return text.Length == 2 * SHA256.HashSizeInBytes && text.All(char.IsAsciiHexDigit)
             ? text.ToLowerInvariant()
             : throw new CommandFailedException($"--sha256 must be 64 hexadecimal digits, not '{text}'");
-    }
-
-    /// <summary>The snapshot, and its length in bytes if that is known beforehand.</summary>
-    private static async Task<(Stream Content, long? Bytes)> OpenAsync(
-        ISnapshotStorage storage, CancellationToken cancellationToken)
-    {
-        StoredSnapshotInfo? info = await storage.FindAsync(cancellationToken);
-        return (await storage.ReadAsync(cancellationToken), info?.Size);
     }
 
     private static Option<string> TextOption(string name, string value, string description) =>

@@ -6,12 +6,21 @@ using Kv.Snapshots;
 
 namespace Kv.Tools.Commands;
 
-/// <summary>The <c>snapshot take</c> and <c>snapshot delete</c> commands, run by the operator's Jobs or by hand. They
-/// have no counterpart in <c>etcdutl</c>, which never contacts running members.</summary>
-internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
+/// <summary>The commands that write and delete snapshots, run by the operator's Jobs or by hand. They have no
+/// counterpart in <c>etcdutl</c>, which never contacts running members.</summary>
+/// <param name="formats">Null in kv-node.</param>
+internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats)
 {
-    private const int ExitOk = 0;
-    private const int ExitError = 1;
+    /// <summary>A variable, because the operator also runs earlier images, which would reject a flag.</summary>
+    private const string LockIsResult = "KV_SNAPSHOT_LOCK_IS_RESULT";
+
+    private readonly StoreOptions _store = new();
+
+    private readonly Option<string> _to = new("--to")
+    {
+        Description = $"where to store the snapshot: {StoreLocation.Forms}",
+        Required = true,
+    };
 
     private readonly Option<string> _owner = new("--owner")
     {
@@ -19,17 +28,11 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         Required = true,
     };
 
-    private readonly Option<string?> _s3Endpoint = new("--s3-endpoint")
-    {
-        Description = "URL of an S3-compatible service (default: AWS); credentials are read from AWS_ACCESS_KEY_ID and "
-            + "AWS_SECRET_ACCESS_KEY",
-    };
+    private readonly Option<bool> _compress = new("--compress") { Description = "compress the snapshot with zstd" };
 
-    private readonly Option<string?> _s3Region = new("--s3-region") { Description = "S3 region (default: us-east-1)" };
-
-    private readonly Option<string?> _messageFile = new("--message-file")
+    private readonly Option<string[]> _recipients = new("--recipient")
     {
-        Description = "also write the result or the error to this file",
+        Description = "encrypt the snapshot for this age public key; repeat the flag or separate keys with commas",
     };
 
     public Command Take()
@@ -37,11 +40,6 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
         var endpoints = new Option<string>("--endpoints")
         {
             Description = "comma-separated client URLs of the members",
-            Required = true,
-        };
-        var to = new Option<string>("--to")
-        {
-            Description = "where to store the snapshot: file:///folder/name or s3://bucket/name",
             Required = true,
         };
         var authority = new Option<string?>("--cacert")
@@ -53,107 +51,97 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
             Description = "client certificate to present to the members",
         };
         var key = new Option<string?>("--key") { Description = "private key for --cert" };
-        var cluster = new Option<string?>("--cluster-id")
-        {
-            Description = "expected cluster ID, in hexadecimal",
-        };
+        var cluster = new Option<string?>("--cluster-id") { Description = "expected cluster ID, in hexadecimal" };
         var scratch = new Option<string>("--scratch")
         {
-            Description = "directory that holds the snapshot until it is verified",
+            Description = "directory for the notes of the verification, if they exceed 64 MiB",
             DefaultValueFactory = _ => Path.GetTempPath(),
         };
         var command = new Command("take", "Takes a verified snapshot of a running cluster")
         {
-            endpoints, authority, certificate, key, cluster, to, _owner, scratch, _s3Endpoint, _s3Region, _messageFile,
+            endpoints, authority, certificate, key, cluster, _to, _owner, scratch, _compress, _recipients,
         };
-        command.SetAction((parsed, cancellationToken) => DoAsync(parsed, async () =>
+        return job.Define(_store.AddTo(command), async (parsed, cancellationToken) =>
         {
             // Lower the CPU priority, because a latency-sensitive member may run on the same machine.
             ThreadPriorities.LowerPriority();
+            string[] recipients = [.. (parsed.GetValue(_recipients) ?? []).SelectMany(each => each.Split(','))];
             var options = new TakeOptions
             {
                 Endpoints = ReadEndpoints(parsed.GetRequiredValue(endpoints)),
                 OwnerUid = ReadOwner(parsed),
                 ScratchFolder = parsed.GetRequiredValue(scratch),
-                ClusterId = ReadId(parsed.GetValue(cluster)),
+                ClusterId = ReadClusterId(parsed.GetValue(cluster)),
                 CaFile = parsed.GetValue(authority),
                 CertificateFile = parsed.GetValue(certificate),
                 KeyFile = parsed.GetValue(key),
                 Login = UserLogin.FromEnvironment(),
+                Recipients = recipients,
+                Encoder = CreateEncoder(parsed, recipients),
             };
-            using ISnapshotStorage storage = Open(parsed, to);
-            return (await new SnapshotTaker(storage, options).RunAsync(cancellationToken)).ToJson();
-        }));
-        return command;
+            using IObjectStore store = Open(parsed, _to, _store, out SnapshotStorage storage);
+            return SnapshotJson.Of(await new SnapshotTaker(storage, options).RunAsync(cancellationToken));
+        });
+    }
+
+    public Command Copy()
+    {
+        var from = new Option<string>("--from") { Description = "location of the snapshot", Required = true };
+        var sourceOptions = new StoreOptions("from");
+        var command = new Command("copy", "Copies a snapshot to another location and verifies the copy")
+        {
+            from, _to, _owner,
+        };
+        return job.Define(sourceOptions.AddTo(_store.AddTo(command)), async (parsed, cancellationToken) =>
+        {
+            using IObjectStore first = Open(parsed, from, sourceOptions, out SnapshotStorage source);
+            using IObjectStore second = Open(parsed, _to, _store, out SnapshotStorage target);
+            return SnapshotJson.Of(await SnapshotCopier.RunAsync(source, target, ReadOwner(parsed), cancellationToken));
+        });
     }
 
     public Command Delete()
     {
-        var at = new Option<string>("--at")
+        var at = new Option<string>("--at") { Description = "location of the snapshot", Required = true };
+        var command = new Command("delete", "Deletes a snapshot if it belongs to the given owner") { at, _owner };
+        return job.Define(_store.AddTo(command), async (parsed, cancellationToken) =>
         {
-            Description = "location of the snapshot: file:///folder/name or s3://bucket/name",
-            Required = true,
-        };
-        var command = new Command("delete", "Deletes a snapshot if it belongs to the given owner")
-        {
-            at, _owner, _s3Endpoint, _s3Region, _messageFile,
-        };
-        command.SetAction((parsed, cancellationToken) => DoAsync(parsed, async () =>
-        {
-            using ISnapshotStorage storage = Open(parsed, at);
-            await storage.DeleteAsync(ReadOwner(parsed), cancellationToken);
-            return "{}";
-        }));
-        return command;
+            using IObjectStore store = Open(parsed, at, _store, out SnapshotStorage storage);
+            try
+            {
+                await storage.DeleteAsync(ReadOwner(parsed), cancellationToken);
+                return "{}";
+            }
+            catch (ObjectLockedException locked) when (Environment.GetEnvironmentVariable(LockIsResult) == "true")
+            {
+                return SnapshotJson.Of(new SnapshotLock(Locked: true, locked.Until));
+            }
+        });
     }
 
-    public Command Latest()
+    internal static ulong ReadClusterId(string? text)
     {
-        var folder = new Option<string>("--in")
-        {
-            Description = "folder to search, with its subfolders: file:///folder or s3://bucket/prefix",
-            Required = true,
-        };
-        var before = new Option<DateTimeOffset?>("--before")
-        {
-            Description = "ignore snapshots written at or after this time, such as 2026-01-31T12:00:00Z",
-        };
-        var command = new Command("latest", "Counts the snapshots in a folder and prints the newest")
-        {
-            folder, before, _s3Endpoint, _s3Region, _messageFile,
-        };
-        command.SetAction((parsed, cancellationToken) => DoAsync(parsed, async () => (await LatestSnapshot.FindAsync(
-            SnapshotStorageFactory.ParseLocation(parsed.GetRequiredValue(folder)),
-            parsed.GetValue(before),
-            new S3Settings(parsed.GetValue(_s3Endpoint), parsed.GetValue(_s3Region)),
-            cancellationToken)).ToJson()));
-        return command;
+        if (string.IsNullOrEmpty(text))
+            return 0;
+        return ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
+            ? id
+            : throw new CommandFailedException($"--cluster-id: '{text}' is not a hexadecimal cluster ID");
     }
 
-    private ISnapshotStorage Open(ParseResult parsed, Option<string> location) => SnapshotStorageFactory.Open(
-        SnapshotStorageFactory.ParseLocation(parsed.GetRequiredValue(location)),
-        new S3Settings(parsed.GetValue(_s3Endpoint), parsed.GetValue(_s3Region)));
-
-    private async Task<int> DoAsync(ParseResult parsed, Func<Task<string>> run)
+    private Func<Stream, Stream>? CreateEncoder(ParseResult parsed, string[] recipients)
     {
-        string? messageFile = parsed.GetValue(_messageFile);
-        try
-        {
-            string answer = await run();
-            await output.WriteLineAsync(answer);
-            if (messageFile is not null)
-                await File.WriteAllTextAsync(messageFile, answer);
-            return ExitOk;
-        }
-        catch (Exception fault) when (
-            fault is CommandFailedException or IOException or UnauthorizedAccessException or OperationCanceledException)
-        {
-            string text = fault is OperationCanceledException ? "the command was interrupted" : fault.Message;
-            await error.WriteLineAsync($"Error: {text}");
-            if (messageFile is not null)
-                await File.WriteAllTextAsync(messageFile, TakenSnapshot.ErrorJson(text));
-            return ExitError;
-        }
+        if (!parsed.GetValue(_compress) && recipients.Length == 0)
+            return null;
+        return formats?.CreateEncoder(parsed.GetValue(_compress), recipients)
+            ?? throw new BackupProgramNeededException("compression and encryption");
+    }
+
+    private IObjectStore Open(ParseResult parsed, Option<string> url, StoreOptions options, out SnapshotStorage storage)
+    {
+        var location = StoreLocation.OfFile(parsed.GetRequiredValue(url));
+        IObjectStore store = location.Open(options.Read(parsed, location), formats);
+        storage = new SnapshotStorage(store, location.Key);
+        return store;
     }
 
     private string ReadOwner(ParseResult parsed)
@@ -171,13 +159,4 @@ internal sealed class SnapshotCommands(TextWriter output, TextWriter error)
                 ? url
                 : throw new CommandFailedException($"--endpoints: '{each}' is not a valid client URL")),
     ];
-
-    private static ulong ReadId(string? text)
-    {
-        if (string.IsNullOrEmpty(text))
-            return 0;
-        return ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
-            ? id
-            : throw new CommandFailedException($"--cluster-id: '{text}' is not a hexadecimal cluster ID");
-    }
 }

@@ -12,7 +12,8 @@ public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : 
 {
     /// <summary>Maps a snapshot to the cluster whose retention policy applies to it.</summary>
     public static IEnumerable<ObjectKey> ClusterOf(V1KvSnapshot snapshot) =>
-        (snapshot.GetLabel(SnapshotNames.ScheduleLabel) ?? snapshot.GetLabel(SnapshotNames.UpgradeLabel)) is { } cluster
+        (snapshot.GetLabel(SnapshotNames.ScheduleLabel) ?? snapshot.GetLabel(SnapshotNames.UpgradeLabel) ??
+            snapshot.GetLabel(SnapshotNames.CopyLabel)) is { } cluster
             ? [new ObjectKey(snapshot.Namespace(), cluster)]
             : [];
 

@@ -1,20 +1,23 @@
 namespace Kv.Operator.Objects;
 
 /// <summary>The settings with which the restore container reads a snapshot.</summary>
-/// <param name="Url"><c>file:///...</c> or <c>s3://BUCKET/KEY</c>.</param>
+/// <param name="Url">The snapshot, or a cluster's folder if it ends with a slash.</param>
 /// <param name="BumpRevision">The amount added to the revision.</param>
-public sealed record RestoreSource(string Url, long BumpRevision)
+public sealed record RestoreSource(string Url, StoreAccess Access, long BumpRevision)
 {
-    /// <summary>The claim to mount; null if the snapshot is not on a volume.</summary>
-    public string? ClaimName { get; init; }
-
-    /// <summary>The Secret with the S3 credentials, if any.</summary>
-    public string? CredentialsSecret { get; init; }
+    /// <summary>The key of the identity Secret.</summary>
+    public const string IdentityKey = "identity";
 
     /// <summary>The SHA-256 recorded when the snapshot was taken; null if unknown.</summary>
     public string? Sha256 { get; init; }
 
-    public string? Endpoint { get; init; }
+    /// <summary>Limits the search in a folder to one cluster's snapshots.</summary>
+    public string? ClusterId { get; init; }
 
-    public string? Region { get; init; }
+    /// <summary>The Secret that may hold the private key; null if the snapshot is known to be plain.</summary>
+    public string? IdentitySecret { get; init; }
+
+    public bool IsFolder => Url.EndsWith('/');
+
+    public bool IsEncrypted => Url.EndsWith(".age", StringComparison.Ordinal);
 }

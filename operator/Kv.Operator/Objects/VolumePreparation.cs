@@ -12,11 +12,9 @@ public static class VolumePreparation
     private const string SnapshotVolume = "snapshot";
     private const string SnapshotFolder = "/snapshot";
 
-    /// <summary>The URL of a file in the mounted snapshot claim.</summary>
-    public static string UrlOf(string pathInClaim) => $"file://{SnapshotFolder}/{Escape(pathInClaim)}";
-
-    /// <summary>The URL of an S3 object.</summary>
-    public static string UrlOf(string bucket, string key) => $"s3://{bucket}/{Escape(key)}";
+    /// <summary>The URL of an object in a bucket, or of a file in the mounted snapshot claim.</summary>
+    public static string UrlOf(StoreAccess access, string key) =>
+        (access.Root ?? $"file://{SnapshotFolder}/") + Escape(key);
 
     /// <summary>Restores the first member's data directory from a snapshot.</summary>
     public static void Restore(V1Pod pod, ClusterLayout layout, string member, RestoreSource source)
@@ -26,7 +24,7 @@ public static class VolumePreparation
         [
             "snapshot",
             "restore",
-            $"--from={source.Url}",
+            source.IsFolder ? $"--newest-in={source.Url}" : $"--from={source.Url}",
             $"--data-dir={MemberPod.DataDirectory}",
             $"--data-marker={MemberPod.MarkerFile}",
             $"--name={member}",
@@ -42,10 +40,15 @@ public static class VolumePreparation
 
         if (source.Sha256 is { } hash)
             arguments.Add($"--sha256={hash}");
-        arguments.AddRange(S3Access.Flags(source.Endpoint, source.Region));
+        if (source.ClusterId is { } id)
+            arguments.Add($"--cluster-id={id}");
+        arguments.AddRange(source.Access.Flags());
         V1Container container = Add(pod, "restore", arguments);
-        container.Env = [.. container.Env!, .. S3Access.Variables(source.CredentialsSecret)];
-        if (source.ClaimName is { } claim)
+        container.Env = [.. container.Env!, .. source.Access.Variables()];
+        if (source.IdentitySecret is { } identity)
+            container.Env.Add(StoreAccess.FromSecret("AGE_IDENTITY", identity, RestoreSource.IdentityKey));
+        source.Access.Label(pod.Metadata);
+        if (source.Access.Claim is { } claim)
         {
             container.VolumeMounts!.Add(
                 new V1VolumeMount { Name = SnapshotVolume, MountPath = SnapshotFolder, ReadOnlyProperty = true });

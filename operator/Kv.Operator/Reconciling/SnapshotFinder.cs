@@ -29,9 +29,11 @@ public sealed class SnapshotFinder(IKubernetesClient client)
 
         if (desired.Name is { } name)
             return await FindAsync(layout, name, desired.BumpRevision, cancellationToken);
+        if (desired.Newest is { } newest)
+            return await CheckAsync(layout, SourceOf(newest, layout, desired.BumpRevision), cancellationToken);
         return desired.Location is { } location
             ? await CheckAsync(layout, SourceOf(location, desired.BumpRevision), cancellationToken)
-            : (null, "spec.bootstrap.fromSnapshot must set name or location.");
+            : (null, "spec.bootstrap.fromSnapshot must set name, location or newest.");
     }
 
     private async Task<(RestoreSource? Source, string? Problem)> FindAsync(
@@ -54,60 +56,64 @@ public sealed class SnapshotFinder(IKubernetesClient client)
     private async Task<(RestoreSource? Source, string? Problem)> CheckAsync(
         ClusterLayout layout, RestoreSource source, CancellationToken cancellationToken)
     {
-        if (source.ClaimName is { } claim &&
+        if (source.Access.Claim is { } claim &&
             await client.GetAsync<V1PersistentVolumeClaim>(claim, layout.Namespace, cancellationToken) is null)
         {
             return (null, $"The snapshot's PersistentVolumeClaim {claim} does not exist.");
         }
 
-        if (source.CredentialsSecret is not { } secretName)
-            return (source, null);
-        V1Secret? secret = await client.GetAsync<V1Secret>(secretName, layout.Namespace, cancellationToken);
-        string[] missing =
-        [
-            .. S3Access.RequiredKeys(secret).Where(key => secret?.Data?.ContainsKey(key) != true),
-        ];
-        if (secret is null)
-            return (null, $"The Secret {secretName} with the snapshot's S3 credentials does not exist.");
-        return missing.Length == 0
-            ? (source, null)
-            : (null, $"The Secret {secretName} is missing {string.Join(" and ", missing)}.");
+        if (source.Access.Secret is { } name)
+        {
+            if (await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken) is not { } secret)
+                return (null, $"The Secret {name} with the snapshot's credentials does not exist.");
+            if (source.Access.MissingKeys(secret) is [_, ..] missing)
+                return (null, $"The Secret {name} is missing {string.Join(" and ", missing)}.");
+        }
+
+        return await AddIdentityAsync(layout, source, cancellationToken);
     }
 
-    internal static RestoreSource SourceOf(SnapshotLocation location, long bump) => location switch
+    /// <summary>A recovery clears the volumes before it restores, so a missing key must stop it earlier.</summary>
+    private async Task<(RestoreSource? Source, string? Problem)> AddIdentityAsync(
+        ClusterLayout layout, RestoreSource source, CancellationToken cancellationToken)
     {
-        { PersistentVolumeClaim: { } claim } => new RestoreSource(VolumePreparation.UrlOf(claim.Path), bump)
-        {
-            ClaimName = claim.ClaimName,
-        },
-        _ => new RestoreSource(VolumePreparation.UrlOf(location.S3!.Bucket, location.S3.Key), bump)
-        {
-            CredentialsSecret = location.S3.CredentialsSecret,
-            Endpoint = location.S3.Endpoint,
-            Region = location.S3.Region,
-        },
-    };
+        string? given = layout.Spec.Bootstrap?.FromSnapshot?.IdentitySecret;
+        string name = given ?? $"{layout.Name}-backup-identity";
+        if (!source.IsEncrypted)
+            return (source.IsFolder || given is not null ? source with { IdentitySecret = name } : source, null);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
+        return secret?.Data?.ContainsKey(RestoreSource.IdentityKey) == true
+            ? (source with { IdentitySecret = name }, null)
+            : (null, $"The snapshot is encrypted. Create the Secret {name} with the private key in its key " +
+                $"{RestoreSource.IdentityKey}.");
+    }
 
-    /// <summary>The snapshot's status.location is a URL for S3 and a path for a volume.</summary>
+    internal static RestoreSource SourceOf(SnapshotLocation location, long bump)
+    {
+        var access = StoreAccess.Of(location);
+        return new RestoreSource(VolumePreparation.UrlOf(access, StoreAccess.KeyOf(location)), access, bump);
+    }
+
+    private static RestoreSource SourceOf(NewestSnapshot newest, ClusterLayout layout, long bump)
+    {
+        var access = StoreAccess.Of(newest.Destination);
+        string url = VolumePreparation.UrlOf(access, SnapshotStorage.FolderKeyOf(newest, layout));
+        return new RestoreSource(url, access, bump) { ClusterId = newest.ClusterId };
+    }
+
+    /// <summary>The snapshot's status.location is a URL for a bucket and a path for a volume.</summary>
     private static RestoreSource? SourceOf(V1KvSnapshot snapshot, long bump)
     {
         string location = snapshot.Status.Location!;
-        SnapshotDestination destination = snapshot.Spec.Destination;
-        if (destination.PersistentVolumeClaim is { } claim && !location.Contains("://", StringComparison.Ordinal))
+        var access = StoreAccess.Of(snapshot.Spec.Destination);
+        string? url = access.Root switch
         {
-            string url = VolumePreparation.UrlOf(location.TrimStart('/'));
-            return new RestoreSource(url, bump) { ClaimName = claim.ClaimName, Sha256 = HashOf(snapshot) };
-        }
-
-        return destination.S3 is { } store && location.StartsWith("s3://", StringComparison.Ordinal)
-            ? new RestoreSource(location, bump)
-            {
-                Sha256 = HashOf(snapshot),
-                CredentialsSecret = store.CredentialsSecret,
-                Endpoint = store.Endpoint,
-                Region = store.Region,
-            }
-            : null;
+            null when !location.Contains("://", StringComparison.Ordinal) =>
+                VolumePreparation.UrlOf(access, location.TrimStart('/')),
+            { } root when location.StartsWith(root, StringComparison.Ordinal) => location,
+            _ => null,
+        };
+        return url is null ? null : new RestoreSource(url, access, bump) { Sha256 = HashOf(snapshot) };
     }
 
     private static string? HashOf(V1KvSnapshot snapshot) =>

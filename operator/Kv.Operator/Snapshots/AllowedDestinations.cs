@@ -13,6 +13,7 @@ internal static class AllowedDestinations
         if (destination.PersistentVolumeClaim is not null && listed.All(each => each.PersistentVolumeClaim is null))
             return true;
         return IsSameStore(cluster.Snapshots?.Destination, destination) ||
+            IsSameStore(cluster.Snapshots?.CopyTo, destination) ||
             IsSameStore(cluster.Upgrade?.Destination, destination) ||
             listed.Any(each =>
                 IsSameStore(each, destination)
@@ -25,27 +26,34 @@ internal static class AllowedDestinations
         SnapshotReport.IsGood(existing) && existing.Status.Restored != true &&
         IsSameStore(existing.Spec.Destination, destination) && SnapshotLineage.IsOf(existing, layout);
 
-    public static string Describe(SnapshotDestination destination) => destination.S3 is { } s3
-        ? $"s3://{s3.Bucket}/{FolderOf(destination)} at {ServiceOf(s3)}"
-        : $"/{FolderOf(destination)} on the claim {destination.PersistentVolumeClaim?.ClaimName}";
+    /// <summary>The keys for which the cluster's spec encrypts snapshots in this store. A KvSnapshot may use no others,
+    /// and may not be plain. Null if the spec also allows plain snapshots there.</summary>
+    public static IReadOnlySet<string>? RecipientsFor(KvClusterSpec cluster, SnapshotDestination destination)
+    {
+        List<SnapshotEncryption?> uses =
+        [
+            .. new[] { cluster.Snapshots?.Destination, cluster.Upgrade?.Destination }
+                .Concat(cluster.AllowedSnapshotDestinations ?? [])
+                .Where(each => IsSameStore(each, destination)).Select(each => each!.Encryption),
+        ];
+        if (IsSameStore(cluster.Snapshots?.CopyTo, destination))
+            uses.Add(cluster.Snapshots!.Destination.Encryption);
+        return uses.Count == 0 || uses.Contains(null) ? null : uses.SelectMany(each => each!.Recipients).ToHashSet();
+    }
+
+    public static string Describe(SnapshotDestination destination) => StoreAccess.Of(destination) switch
+    {
+        { Root: { } root, Service: var service } => $"{root}{FolderOf(destination)} at {service}",
+        { Claim: var claim } => $"/{FolderOf(destination)} on the claim {claim}",
+    };
 
     /// <summary>The path or prefix with a trailing slash; empty for the root.</summary>
     public static string FolderOf(SnapshotDestination destination) =>
-        (destination.S3?.Prefix ?? destination.PersistentVolumeClaim?.Path)?.Trim('/') is { Length: > 0 } folder
+        (destination.S3?.Prefix ?? destination.Gcs?.Prefix ?? destination.Azure?.Prefix ??
+            destination.PersistentVolumeClaim?.Path)?.Trim('/') is { Length: > 0 } folder
             ? folder + "/"
             : "";
 
     private static bool IsSameStore(SnapshotDestination? allowed, SnapshotDestination destination) =>
-        (allowed, destination) switch
-        {
-            ({ S3: { } one }, { S3: { } other }) => one.Bucket == other.Bucket &&
-                ServiceOf(one).Equals(ServiceOf(other), StringComparison.OrdinalIgnoreCase),
-            ({ PersistentVolumeClaim: { } one }, { PersistentVolumeClaim: { } other }) =>
-                one.ClaimName == other.ClaimName,
-            _ => false,
-        };
-
-    // The region counts because another AWS partition can have a bucket of the same name.
-    private static string ServiceOf(S3Store store) =>
-        store.Endpoint?.TrimEnd('/') ?? $"AWS {store.Region ?? "us-east-1"}";
+        allowed is not null && StoreAccess.Of(allowed).IsSameStore(StoreAccess.Of(destination));
 }

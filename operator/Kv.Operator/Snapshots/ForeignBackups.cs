@@ -1,4 +1,3 @@
-using System.Text.Json;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
@@ -50,12 +49,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         if (!isStale && !IsUndecided(layout))
             return new DestinationCheck(known, checkedAt);
 
-        // The Job is built like that of a snapshot, but belongs to the cluster.
-        var folder = new V1KvSnapshot
-        {
-            Metadata = new() { Name = layout.Name, NamespaceProperty = layout.Namespace, Uid = layout.Uid },
-            Spec = new KvSnapshotSpec { Cluster = layout.Name, Destination = layout.Spec.Snapshots!.Destination },
-        };
+        V1KvSnapshot folder = FolderJobs.FolderOf(layout, layout.Spec.Snapshots!.Destination);
         var waiting = new DestinationCheck(known, checkedAt) { Recheck = ForJob };
         if (await client.GetAsync<V1Job>(
             SnapshotNames.ListJobOf(folder), layout.Namespace, cancellationToken) is { } running)
@@ -79,7 +73,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         V1KvCluster cluster, V1KvSnapshot folder, V1Job job, CancellationToken cancellationToken)
     {
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
-        if (Parse(answer.Output) is { } listing)
+        if (FolderJobs.Parse<Listing>(answer.Output) is { } listing)
         {
             string url = SnapshotStorage.FolderUrlOf(folder);
             DestinationCheck check = listing.Count > 0
@@ -140,33 +134,12 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     private DestinationCheck Say(V1KvCluster cluster, string status, string reason, string text)
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
-        V1Condition? before = ConditionOf(cluster);
-        var condition = new V1Condition
-        {
-            Type = ConditionType,
-            Status = status,
-            Reason = reason,
-            Message = PlaceOf(cluster.Spec.Snapshots!) + text,
-            LastTransitionTime = before?.Status == status ? before.LastTransitionTime : now,
-        };
+        V1Condition condition =
+            FolderJobs.Say(cluster, ConditionType, (status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
         return new DestinationCheck(condition, now);
     }
 
-    /// <summary>The start of every message. It records which destination was checked.</summary>
-    private static string PlaceOf(SnapshotScheduleSpec schedule) =>
-        $"The destination {AllowedDestinations.Describe(schedule.Destination)} ";
-
-    private static Listing? Parse(string? output)
-    {
-        try
-        {
-            return output is null ? null : JsonSerializer.Deserialize<Listing>(output, JsonSerializerOptions.Web);
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
+    private static string PlaceOf(SnapshotScheduleSpec schedule) => FolderJobs.PlaceOf(schedule.Destination);
 
     private sealed record Listing(int Count, string? Location, DateTime? Time);
 }

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Planning;
 
 namespace Kv.Operator.Snapshots;
 
@@ -27,6 +28,9 @@ internal static class JobResources
                 .MinBy(amount => amount?.ToDecimal())!);
         return [new() { Limits = limits, Requests = small }, new() { Limits = limits, Requests = requests }, new()];
     }
+
+    /// <summary>Whether the image is known to upload a snapshot without a local copy.</summary>
+    public static bool Streams(string image) => Releases.OfImage(image) >= new Version(10, 2);
 
     /// <summary>The ephemeral storage to request for a snapshot that is written to an emptyDir. It is null if GKE
     /// Autopilot's default is enough, because some kubelets offer no ephemeral storage to the scheduler.</summary>

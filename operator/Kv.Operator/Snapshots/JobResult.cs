@@ -25,6 +25,12 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
     /// <summary>Whether kv-node ran the command and reported why it failed.</summary>
     public bool HasReportedError { get; private init; }
 
+    /// <summary>Whether a deletion did not happen, because the bucket still protects the file.</summary>
+    public bool IsLocked { get; private init; }
+
+    /// <summary>The end of the file's lock; null if there is none, or if it is not known.</summary>
+    public DateTime? LockedUntil { get; private init; }
+
     /// <summary>A pod in which our container has exited while a sidecar still runs.</summary>
     public V1Pod? LingeringPod { get; private init; }
 
@@ -40,6 +46,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         return new JobResult(result?.Revision, result?.Size, result?.Sha256, result?.Verified == true, trouble)
         {
             HasSucceeded = succeeded is not null,
+            IsLocked = result?.Locked == true,
+            LockedUntil = result?.LockedUntil?.UtcDateTime,
             HasPods = own.Length > 0,
             Output = succeeded is null ? null : StateOf(succeeded)!.Terminated!.Message,
             HasEnded = own.Any(pod => StateOf(pod)?.Terminated is not null),
@@ -102,5 +110,12 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         }
     }
 
-    private sealed record Message(long? Revision, long? Size, string? Sha256, bool? Verified, string? Error);
+    private sealed record Message(
+        long? Revision,
+        long? Size,
+        string? Sha256,
+        bool? Verified,
+        string? Error,
+        bool? Locked,
+        DateTimeOffset? LockedUntil);
 }

@@ -19,7 +19,8 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         V1ResourceRequirements[] choices = (snapshot.Spec.Resources ?? layout.Spec.Snapshots?.Resources) is { } given
             ? [given]
             : JobResources.DefaultsFor(layout.Spec.Resources);
-        bool usesScratch = snapshot.Spec.Destination.S3 is not null && job.Name() == SnapshotNames.TakeJobOf(snapshot);
+        bool usesScratch = snapshot.Spec.Destination.S3 is not null &&
+            job.Name() == SnapshotNames.TakeJobOf(snapshot) && !JobResources.Streams(container.Image!);
         if (usesScratch && JobResources.ScratchOf(layout.Cluster) is { } scratch)
         {
             choices =

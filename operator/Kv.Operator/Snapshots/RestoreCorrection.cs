@@ -10,7 +10,8 @@ internal static class RestoreCorrection
 {
     private const string Container = "restore";
 
-    private static readonly string[] SourceFlags = ["--from=", "--bump-revision=", "--s3-"];
+    private static readonly string[] SourceFlags =
+        ["--from=", "--newest-in=", "--cluster-id=", "--bump-revision=", "--s3-", "--gcs-", "--azure-"];
 
     /// <param name="source">Null if the spec's snapshot cannot be read.</param>
     public static ObservedPod Apply(
@@ -43,7 +44,9 @@ internal static class RestoreCorrection
             .Where(each => SourceFlags.Any(flag => each.StartsWith(flag, StringComparison.Ordinal)));
         string? claim = pod.Spec.Volumes?.FirstOrDefault(each => each.Name == "snapshot")
             ?.PersistentVolumeClaim?.ClaimName;
-        string? secret = restore.Env?.FirstOrDefault(each => each.Name == "S3_CA_PEM")?.ValueFrom?.SecretKeyRef?.Name;
-        return string.Join('\n', [.. flags, claim, secret]);
+        IEnumerable<string?> secrets = (restore.Env ?? [])
+            .Where(each => each.Name is "S3_CA_PEM" or "GCS_CA_PEM" or "AZURE_CA_PEM" or "AGE_IDENTITY")
+            .Select(each => each.ValueFrom?.SecretKeyRef?.Name);
+        return string.Join('\n', [.. flags, claim, .. secrets]);
     }
 }

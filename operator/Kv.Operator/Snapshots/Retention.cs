@@ -4,8 +4,8 @@ using Kv.Operator.Api;
 namespace Kv.Operator.Snapshots;
 
 /// <summary>Selects the scheduled snapshots to delete. A verified snapshot expires when no retention rule keeps it. The
-/// newest verified snapshot and all unfinished ones are always kept. The last three failed snapshots are kept for
-/// diagnosis.</summary>
+/// newest verified snapshot, locked ones and all unfinished ones are always kept. The last three failed snapshots are
+/// kept for diagnosis.</summary>
 public static class Retention
 {
     private const int FailedMax = 3;
@@ -25,7 +25,7 @@ public static class Retention
         DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
         IEnumerable<V1KvSnapshot> good = over.Where(SnapshotReport.IsGood)
             .Skip(Math.Max(1, retention.KeepLast ?? 1))
-            .Where(each => oldest is null || TimeOf(each) < oldest);
+            .Where(each => (oldest is null || TimeOf(each) < oldest) && !(each.Status.LockedUntil >= now.UtcDateTime));
         return [.. failed, .. good];
     }
 

@@ -1,4 +1,5 @@
 using k8s.Models;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Snapshots;
@@ -43,7 +44,7 @@ internal sealed record SchedulePlan(
         catch (FormatException fault)
         {
             // Delete no snapshots while the schedule is invalid.
-            return new SchedulePlan(before, condition.Refuse(fault.Message), [], [], RecheckMax);
+            return new SchedulePlan(KubernetesJson.Clone(before), condition.Refuse(fault.Message), [], [], RecheckMax);
         }
 
         var status = new KvScheduleStatus

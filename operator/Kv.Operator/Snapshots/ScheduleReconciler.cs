@@ -13,10 +13,13 @@ public sealed class ScheduleReconciler(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
     private readonly ForeignBackups _foreign = new(client, clock);
+    private readonly DestinationAccess _access = new(client, clock);
+    private readonly SnapshotImport _import = new(client, clock);
 
     /// <summary>Whether this reconciler writes the condition.</summary>
     public static bool Writes(V1Condition condition) =>
-        condition.Type is SchedulePlan.ConditionType or ForeignBackups.ConditionType;
+        condition.Type is SchedulePlan.ConditionType or ForeignBackups.ConditionType or SnapshotImport.ConditionType
+            or DestinationAccess.ConditionType or DestinationAccess.CopyConditionType or ScheduledCopies.ConditionType;
 
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
@@ -37,16 +40,40 @@ public sealed class ScheduleReconciler(
         var plan = SchedulePlan.Make(cluster, snapshots, upgrades, clock.GetUtcNow());
         DestinationCheck check = await _foreign.CheckAsync(layout, cancellationToken);
         plan.Status.DestinationCheckedAt = check.CheckedAt;
-        await WriteAsync(cluster, plan.Status, [plan.Condition, check.Condition], cancellationToken);
+        FolderStep[] steps =
+        [
+            .. await _access.CheckAsync(layout, plan.Status, cancellationToken),
+            await _import.AdvanceAsync(layout, plan.Status, cancellationToken),
+        ];
+        var copies = ScheduledCopies.Plan(
+            layout, snapshots, await FindAsync(layout, SnapshotNames.CopyLabel, cancellationToken), clock.GetUtcNow());
+        await WriteAsync(
+            cluster,
+            plan.Status,
+            [plan.Condition, check.Condition, copies.Condition, .. steps.Select(step => step.Condition)],
+            cancellationToken);
         if (check.Condition is { Status: "True" } found && ForeignBackups.ConditionOf(cluster)?.Status != "True")
             events.Publish(cluster, isWarning: true, ForeignBackups.ConditionType, found.Message ?? "");
-        if (check.Finished is { } job)
+        foreach (V1Job job in steps.Select(step => step.Finished).Append(check.Finished).OfType<V1Job>())
             await client.DeleteAsync(job, "Background", cancellationToken);
 
         bool isToBeMade = plan.Status.Current is { } current && snapshots.All(each => each.Name() != current);
         if (isToBeMade)
             await MakeAsync(cluster, plan.Status, cancellationToken);
-        foreach (V1KvSnapshot misplaced in plan.Misplaced)
+        if (copies.Missing is { } copy)
+            await CreateAsync(cluster, copy, cancellationToken);
+        await DeleteUnwantedAsync(layout, plan, copies, cancellationToken);
+
+        bool mustCheckAgain = isToBeMade && check.Condition?.Status == "Unknown";
+        return steps.Select(step => step.Recheck)
+            .Append(check.Recheck ?? (mustCheckAgain ? TimeSpan.FromSeconds(1) : plan.Recheck)).Min();
+    }
+
+    private async Task DeleteUnwantedAsync(
+        ClusterLayout layout, SchedulePlan plan, ScheduledCopies copies, CancellationToken cancellationToken)
+    {
+        V1KvCluster cluster = layout.Cluster;
+        foreach (V1KvSnapshot misplaced in plan.Misplaced.Concat(copies.Misplaced))
         {
             string text = $"Recreating the pending snapshot {misplaced.Name()} because its destination changed.";
             await DeleteAsync(cluster, misplaced, "SnapshotReplaced", text, cancellationToken);
@@ -55,17 +82,15 @@ public sealed class ScheduleReconciler(
         // A restored snapshot expires only once its file can be deleted with it.
         V1KvSnapshot[] due =
         [
-            .. plan.Expired.Where(each =>
-                !SnapshotReport.IsGood(each) || SnapshotLineage.FindDoubt(each, layout) is null),
+            .. plan.Expired.Concat(copies.Expired)
+                .Where(each => !SnapshotReport.IsGood(each) || SnapshotLineage.FindDoubt(each, layout) is null)
+                .Where(each => !copies.Originals.Contains(each.Name())),
         ];
         foreach (V1KvSnapshot expired in await UnreadAsync(cluster, due, cancellationToken))
         {
             string text = $"Deleting the snapshot {expired.Name()} according to the retention policy.";
             await DeleteAsync(cluster, expired, "SnapshotExpired", text, cancellationToken);
         }
-
-        bool mustCheckAgain = isToBeMade && check.Condition?.Status == "Unknown";
-        return check.Recheck ?? (mustCheckAgain ? TimeSpan.FromSeconds(1) : plan.Recheck);
     }
 
     /// <summary>Filters out snapshots in use by a restore. Checks all clusters in the namespace, because any of them
@@ -131,6 +156,11 @@ public sealed class ScheduleReconciler(
                 DeletionPolicy = SnapshotDeletion.Delete,
             },
         };
+        await CreateAsync(cluster, snapshot, cancellationToken);
+    }
+
+    private async Task CreateAsync(V1KvCluster cluster, V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    {
         try
         {
             await client.CreateAsync(

@@ -19,6 +19,9 @@ public sealed class SnapshotCleanup(
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan BetweenJobs = TimeSpan.FromMinutes(10);
 
+    /// <summary>Shorter than the Job's TTL, because only the Job records that the file is to be deleted.</summary>
+    private static readonly TimeSpan WhileLocked = TimeSpan.FromHours(6);
+
     private readonly SnapshotPrerequisites _obstacles = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
@@ -38,7 +41,16 @@ public sealed class SnapshotCleanup(
         string location = SnapshotStorage.Of(snapshot).Location;
         string advice = $"To keep the file {location}, delete the Job {job.Name()}.";
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
-        if (answer.HasSucceeded || SnapshotJob.IsComplete(job))
+        if (answer.IsLocked)
+        {
+            events.Publish(snapshot, isWarning: false, "DeletionWaiting",
+                $"{SnapshotReport.Locked(snapshot, answer.LockedUntil)} {advice}");
+            DateTime? soonest = job.CreationTimestamp() + BetweenJobs;
+            DateTime? due = new[] { answer.LockedUntil, job.CreationTimestamp() + WhileLocked }.Min();
+            if (await RepeatAsync(snapshot, job, new[] { due, soonest }.Max(), cancellationToken) is { } wait)
+                return wait;
+        }
+        else if (answer.HasSucceeded || SnapshotJob.IsComplete(job))
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted", $"The snapshot was deleted: {location}");
         }
@@ -47,13 +59,8 @@ public sealed class SnapshotCleanup(
             events.Publish(snapshot, isWarning: true, "DeletionFailed",
                 $"The snapshot could not be deleted: {answer.Trouble ?? failed.Message}. " +
                 $"The operator will retry. {advice}");
-            TimeSpan? wait = job.CreationTimestamp() + BetweenJobs - clock.GetUtcNow().UtcDateTime;
-            if (wait > TimeSpan.Zero)
+            if (await RepeatAsync(snapshot, job, job.CreationTimestamp() + BetweenJobs, cancellationToken) is { } wait)
                 return wait;
-
-            // The names alternate, so that the next Job exists before this one is deleted.
-            string first = SnapshotNames.DeleteJobOf(snapshot);
-            await CreateJobAsync(snapshot, job.Name() == first ? $"{first}-2" : first, cancellationToken);
         }
         else
         {
@@ -107,11 +114,24 @@ public sealed class SnapshotCleanup(
     /// <summary>Finds a Job that is still deleting an earlier file at this snapshot's location.</summary>
     internal async Task<V1Job?> FindJobAtAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
-        static (string?, string?, string) PlaceOf(V1KvSnapshot each) =>
-            (SnapshotStorage.Of(each).Claim, each.Spec.Destination.S3?.Endpoint, SnapshotStorage.Of(each).Url);
+        var site = SnapshotStorage.Of(snapshot);
+        bool IsSame(SnapshotStorage other) => other.Access.IsSameStore(site.Access) && other.Url == site.Url;
         IList<V1Job> jobs =
             await client.ListAsync<V1Job>(snapshot.Namespace(), $"{DeletedSnapshot}=true", cancellationToken);
-        return jobs.FirstOrDefault(job => SnapshotOf(job) is { } old && PlaceOf(old) == PlaceOf(snapshot));
+        return jobs.FirstOrDefault(job => SnapshotOf(job) is { } old && IsSame(SnapshotStorage.Of(old)));
+    }
+
+    /// <returns>The time until the next Job is due; null once it exists.</returns>
+    private async Task<TimeSpan?> RepeatAsync(
+        V1KvSnapshot snapshot, V1Job job, DateTime? due, CancellationToken cancellationToken)
+    {
+        if (due - clock.GetUtcNow().UtcDateTime is { Ticks: > 0 } wait)
+            return wait;
+
+        // The names alternate, so that the next Job exists before this one is deleted.
+        string first = SnapshotNames.DeleteJobOf(snapshot);
+        await CreateJobAsync(snapshot, job.Name() == first ? $"{first}-2" : first, cancellationToken);
+        return null;
     }
 
     /// <summary>A restored Job has lost its owner, or is in another namespace than it was made for. It would repeat

@@ -16,6 +16,7 @@ public static class SnapshotJob
 
     private const string MessageFile = "/dev/termination-log";
     private const string ScratchFolder = "/tmp";
+    private const string SourceFolder = "/source";
     private const string TlsFolder = "/etc/kv/tls";
     private const string TlsVolume = "tls";
 
@@ -52,6 +53,7 @@ public static class SnapshotJob
             $"--cluster-id={layout.Cluster.Status?.ClusterId}",
             $"--scratch={ScratchFolder}",
             .. Told(snapshot, site),
+            .. EncodingFlags(snapshot.Spec.Destination),
             .. tls is null
                 ? []
                 : new[]
@@ -73,14 +75,31 @@ public static class SnapshotJob
         return job;
     }
 
+    /// <summary>The Job that takes the place of <see cref="Take"/> for a copy.</summary>
+    public static V1Job Copy(V1KvSnapshot copy, V1KvSnapshot original, ClusterLayout layout)
+    {
+        (SnapshotStorage site, SnapshotStorage source) = (SnapshotStorage.Of(copy), SnapshotStorage.Of(original));
+        V1Job job = Make(copy, layout, site, SnapshotNames.TakeJobOf(copy));
+        job.Spec.ActiveDeadlineSeconds = (long)DeadlineOf(copy).TotalSeconds;
+        job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
+        source.AddTo(job.Spec.Template, SourceFolder, "FROM_");
+        job.Spec.Template.Spec!.Containers![0].Args =
+        [
+            "snapshot", "copy", $"--from={source.UrlAt(SourceFolder)}", $"--to={site.Url}", .. Told(copy, site),
+            .. source.Access.Flags("from-"),
+        ];
+        return job;
+    }
+
     public static V1Job Delete(V1KvSnapshot snapshot, ClusterLayout layout)
     {
         var site = SnapshotStorage.Of(snapshot);
         V1Job job = Make(snapshot, layout, site, SnapshotNames.DeleteJobOf(snapshot));
         job.Spec.ActiveDeadlineSeconds = (long)DefaultDeadline.TotalSeconds;
         job.Spec.TtlSecondsAfterFinished = DeletedTtlSeconds;
-        job.Spec.Template.Spec!.Containers![0].Args =
-            ["snapshot", "delete", $"--at={site.Url}", .. Told(snapshot, site)];
+        V1Container container = job.Spec.Template.Spec!.Containers![0];
+        container.Args = ["snapshot", "delete", $"--at={site.Url}", .. Told(snapshot, site)];
+        container.Env!.Add(new V1EnvVar { Name = "KV_SNAPSHOT_LOCK_IS_RESULT", Value = "true" });
         return job;
     }
 
@@ -100,18 +119,26 @@ public static class SnapshotJob
     }
 
     /// <summary>Finds the newest file in the snapshot's folder that is older than the KvCluster.</summary>
-    public static V1Job Latest(V1KvSnapshot snapshot, ClusterLayout layout)
+    public static V1Job Latest(V1KvSnapshot snapshot, ClusterLayout layout) => InFolder(
+        snapshot,
+        layout,
+        SnapshotNames.ListJobOf(snapshot),
+        "latest",
+        $"--before={TimeConverter.ToText(layout.Cluster.CreationTimestamp() ?? DateTime.UnixEpoch)}");
+
+    /// <summary>Runs a command on the snapshot's folder, once.</summary>
+    public static V1Job InFolder(
+        V1KvSnapshot snapshot, ClusterLayout layout, string name, string command, params string[] flags)
     {
         var site = SnapshotStorage.Of(snapshot);
-        V1Job job = Make(snapshot, layout, site, SnapshotNames.ListJobOf(snapshot));
+        V1Job job = Make(snapshot, layout, site, name);
         job.Spec.BackoffLimit = 0;
         job.Spec.ActiveDeadlineSeconds = ListingDeadlineSeconds;
         job.Spec.TtlSecondsAfterFinished = DeletedTtlSeconds;
         job.Spec.Template.Spec!.Containers![0].Args =
         [
-            "snapshot", "latest", $"--in={SnapshotStorage.FolderUrlOf(snapshot)}",
-            $"--before={TimeConverter.ToText(layout.Cluster.CreationTimestamp() ?? DateTime.UnixEpoch)}",
-            $"--message-file={MessageFile}", .. site.Flags(),
+            "snapshot", command, $"--in={SnapshotStorage.FolderUrlOf(snapshot)}", .. flags,
+            $"--message-file={MessageFile}", .. site.Access.Flags(),
         ];
         return job;
     }
@@ -144,7 +171,18 @@ public static class SnapshotJob
         job.Status?.Conditions?.FirstOrDefault(each => each.Type == how && each.Status == "True");
 
     private static string[] Told(V1KvSnapshot snapshot, SnapshotStorage site) =>
-        [$"--owner={snapshot.Status?.Owner ?? snapshot.Uid()}", $"--message-file={MessageFile}", .. site.Flags()];
+    [
+        $"--owner={snapshot.Status?.Owner ?? snapshot.Uid()}", $"--message-file={MessageFile}", .. site.Access.Flags(),
+    ];
+
+    // An earlier image rejects these flags, so it cannot write a plain file by mistake.
+    private static IEnumerable<string> EncodingFlags(SnapshotDestination destination)
+    {
+        if (destination.Compression == SnapshotCompression.Zstd)
+            yield return "--compress";
+        if (destination.Encryption is { } encryption)
+            yield return $"--recipient={string.Join(',', encryption.Recipients)}";
+    }
 
     private static V1Job Make(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage site, string name)
     {
@@ -155,7 +193,7 @@ public static class SnapshotJob
             [SnapshotNames.JobLabel] = name,
             ["velero.io/exclude-from-backup"] = "true", // A restored Job would run again.
         };
-        return new V1Job
+        var job = new V1Job
         {
             Metadata = new V1ObjectMeta
             {
@@ -174,17 +212,19 @@ public static class SnapshotJob
                         Labels = labels.UnionBy(UserLabels(layout), each => each.Key).ToDictionary(),
                         Annotations = layout.Spec.PodMetadata?.Annotations,
                     },
-                    Spec = Pod(snapshot, layout, site),
+                    Spec = Pod(snapshot, layout),
                 },
             },
         };
+        site.AddTo(job.Spec.Template);
+        return job;
     }
 
     // The labels that identify members are left out, so that the Job's pod is never taken for one.
     private static IEnumerable<KeyValuePair<string, string>> UserLabels(ClusterLayout layout) =>
         layout.Spec.PodMetadata?.Labels?.Where(each => !layout.Labels().ContainsKey(each.Key)) ?? [];
 
-    private static V1PodSpec Pod(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage site) => new()
+    private static V1PodSpec Pod(V1KvSnapshot snapshot, ClusterLayout layout) => new()
     {
         RestartPolicy = "Never",
         AutomountServiceAccountToken = false,
@@ -208,16 +248,15 @@ public static class SnapshotJob
                 ImagePullPolicy = layout.Spec.ImagePullPolicy.ToString(),
                 Env =
                 [
-                    .. site.Variables(),
                     new V1EnvVar { Name = "DOTNET_EnableDiagnostics", Value = "0" },
                     new V1EnvVar { Name = "DOTNET_GCGen0MaxBudget", Value = YoungGenerationMaxBytes },
                 ],
                 SecurityContext = RestrictedProfile.OfContainer(),
                 TerminationMessagePath = MessageFile,
                 TerminationMessagePolicy = "FallbackToLogsOnError",
-                VolumeMounts = [new V1VolumeMount { Name = "tmp", MountPath = ScratchFolder }, .. site.Mounts()],
+                VolumeMounts = [new V1VolumeMount { Name = "tmp", MountPath = ScratchFolder }],
             },
         ],
-        Volumes = [new V1Volume { Name = "tmp", EmptyDir = new V1EmptyDirVolumeSource() }, .. site.Volumes()],
+        Volumes = [new V1Volume { Name = "tmp", EmptyDir = new V1EmptyDirVolumeSource() }],
     };
 }

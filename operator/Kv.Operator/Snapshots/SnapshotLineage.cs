@@ -14,6 +14,8 @@ internal static class SnapshotLineage
         V1KvCluster cluster = layout.Cluster;
         if (snapshot.Spec.Cluster != cluster.Name() || OtherNamespaceOf(snapshot) is not null)
             return false;
+        if (snapshot.GetAnnotation(SnapshotNames.ImportedInto) is { } heir && heir == cluster.Status?.ClusterId)
+            return true;
         string? uid = snapshot.GetAnnotation(Names.ClusterUid);
         bool isSameObject = uid is not null
             ? uid == cluster.Uid()

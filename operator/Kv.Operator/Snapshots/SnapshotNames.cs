@@ -21,6 +21,12 @@ public static class SnapshotNames
     /// <summary>On a KvSnapshot: its scheduled time.</summary>
     public const string ScheduledAt = "kvoperator.io/scheduled-at";
 
+    /// <summary>On the copy of a scheduled KvSnapshot: the name of the cluster.</summary>
+    public const string CopyLabel = "kvoperator.io/snapshot-copy";
+
+    /// <summary>On an imported KvSnapshot: the ID of the cluster whose retention covers it.</summary>
+    public const string ImportedInto = "kvoperator.io/imported-into";
+
     /// <summary>On a pre-upgrade KvSnapshot: the name of the cluster.</summary>
     public const string UpgradeLabel = "kvoperator.io/snapshot-before-upgrade";
 
@@ -47,7 +53,7 @@ public static class SnapshotNames
 
     /// <summary>Includes a hash of the UID, so that a KvSnapshot recreated under the same name gets different Jobs.
     /// </summary>
-    private static string JobOf(V1KvSnapshot snapshot, string what)
+    internal static string JobOf(V1KvSnapshot snapshot, string what)
     {
         string name = snapshot.Name().Replace('.', '-');
         byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(snapshot.Uid()));

@@ -10,6 +10,8 @@ namespace Kv.Operator.Snapshots;
 /// temporary.</summary>
 public sealed class SnapshotPrerequisites(IKubernetesClient client)
 {
+    private static readonly string[] TlsKeys = ["ca.crt", "tls.crt", "tls.key"];
+
     /// <returns>Null if all prerequisites are met.</returns>
     public async Task<(string Reason, string Message)?> FindAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken cancellationToken)
@@ -22,12 +24,20 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} is being deleted.");
         if (await FindForbiddenAsync(snapshot, layout, cancellationToken) is { } forbidden)
             return ("DestinationNotAllowed", forbidden);
+        if (snapshot.Spec.CopyOf is not null)
+            return await FindForCopyAsync(snapshot, layout, cancellationToken);
+        if (AllowedDestinations.RecipientsFor(layout.Spec, snapshot.Spec.Destination) is { } required &&
+            snapshot.Spec.Destination.Encryption?.Recipients.All(required.Contains) != true)
+        {
+            return ("DestinationNotAllowed", NeedsEncryption(snapshot));
+        }
+
         bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
         if (!hasFormed)
             return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no ready member yet.");
 
         if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
-            await MissingAsync(snapshot, tls, _ => ["ca.crt", "tls.crt", "tls.key"], cancellationToken) is { } noTls)
+            await MissingAsync(snapshot, tls, MissingTlsKeys, cancellationToken) is { } noTls)
         {
             return noTls;
         }
@@ -50,7 +60,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     public async Task<(string Reason, string Message)?> FindAtDestinationAsync(
         V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
-        var site = SnapshotStorage.Of(snapshot);
+        var site = StoreAccess.Of(snapshot.Spec.Destination);
         if (site.Claim is { } claim)
         {
             V1PersistentVolumeClaim? found =
@@ -61,17 +71,47 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         }
 
         return site.Secret is { } secret
-            ? await MissingAsync(snapshot, secret, S3Access.RequiredKeys, cancellationToken)
+            ? await MissingAsync(snapshot, secret, site.MissingKeys, cancellationToken)
             : null;
     }
+
+    private async Task<(string Reason, string Message)?> FindForCopyAsync(
+        V1KvSnapshot copy, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        string name = copy.Spec.CopyOf!;
+        V1KvSnapshot? source = await client.GetAsync<V1KvSnapshot>(name, copy.Namespace(), cancellationToken);
+        if (source is null || source.Spec.Cluster != copy.Spec.Cluster)
+            return ("SourceMissing", $"The cluster {copy.Spec.Cluster} has no KvSnapshot {name} to copy.");
+        if (!SnapshotReport.IsGood(source))
+            return ("SourceMissing", $"The KvSnapshot {name} cannot be copied until it is Done.");
+        if (AllowedDestinations.RecipientsFor(layout.Spec, copy.Spec.Destination) is not null &&
+            !SnapshotStorage.Of(source).Ending.EndsWith(".age", StringComparison.Ordinal))
+        {
+            return ("DestinationNotAllowed", NeedsEncryption(copy));
+        }
+
+        return await FindForReadingAsync(source, cancellationToken) ??
+            await FindAtDestinationAsync(copy, cancellationToken);
+    }
+
+    private static string NeedsEncryption(V1KvSnapshot snapshot) =>
+        $"The KvCluster {snapshot.Spec.Cluster} encrypts its snapshots in " +
+        $"{AllowedDestinations.Describe(snapshot.Spec.Destination)}. Use the same encryption.recipients, or add a " +
+        "destination without encryption to spec.allowedSnapshotDestinations.";
+
+    private static IReadOnlyList<string> MissingTlsKeys(V1Secret secret) =>
+        [.. TlsKeys.Where(key => secret.Data?.ContainsKey(key) != true)];
 
     /// <summary>Repeats the schema's validation, because an older API server may not enforce all of its rules.
     /// </summary>
     private static string? ProblemOf(KvSnapshotSpec spec)
     {
         SnapshotDestination destination = spec.Destination;
-        if (destination.PersistentVolumeClaim is null == destination.S3 is null)
-            return "Set exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3.";
+        object?[] stores = [destination.PersistentVolumeClaim, destination.S3, destination.Gcs, destination.Azure];
+        if (stores.Count(each => each is not null) != 1)
+            return "Set exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3, gcs or azure.";
+        if (spec.CopyOf is not null && destination is not { Compression: null, Encryption: null })
+            return "A copy has the same bytes as its original, so it cannot set compression or encryption.";
         if (Regex.IsMatch(AllowedDestinations.FolderOf(destination), Patterns.MisleadingPath))
             return $"The path or prefix in spec.destination {Patterns.MisleadingPathText}.";
         return spec.Deadline is not null && DurationText.Parse(spec.Deadline) is null
@@ -114,14 +154,14 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     private async Task<(string Reason, string Message)?> MissingAsync(
         V1KvSnapshot snapshot,
         string name,
-        Func<V1Secret, IReadOnlyList<string>> keysOf,
+        Func<V1Secret, IReadOnlyList<string>> missingIn,
         CancellationToken cancellationToken)
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(name, snapshot.Namespace(), cancellationToken);
         if (secret is null)
             return ("SecretMissing", $"The Secret {name} does not exist in this namespace.");
-        string[] missing = [.. keysOf(secret).Where(key => secret.Data?.ContainsKey(key) != true)];
-        return missing.Length == 0
+        IReadOnlyList<string> missing = missingIn(secret);
+        return missing.Count == 0
             ? null
             : ("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");
     }

@@ -132,20 +132,27 @@ public sealed class SnapshotReconciler(
         if (snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null && ForeignBackups.IsUndecided(layout))
             return Soon;
 
-        string? location = await SeparateLocationAsync(snapshot, layout, cancellationToken);
+        V1KvSnapshot? original = snapshot.Spec.CopyOf is { } name
+            ? await client.GetAsync<V1KvSnapshot>(name, snapshot.Namespace(), cancellationToken)
+            : null;
+        if (snapshot.Spec.CopyOf is not null && original is null)
+            return Soon;
+        string? location = original is null
+            ? await SeparateLocationAsync(snapshot, layout, cancellationToken)
+            : ScheduledCopies.LocationOf(snapshot, original);
         DateTime? begun = snapshot.Status?.StartedAt;
         string running = $"The Job {SnapshotNames.TakeJobOf(snapshot)} is taking the snapshot.";
         snapshot = await _writer.ReportAsync(
             snapshot, SnapshotReport.Running, "Running", running, cancellationToken, status =>
             {
-                status.ClusterId = layout.Cluster.Status.ClusterId;
+                status.ClusterId = original is null ? layout.Cluster.Status.ClusterId : original.Status.ClusterId;
                 status.Location ??= location;
             });
-        if (await _jobs.TryStartAsync(
-            SnapshotJob.Take(snapshot, layout), snapshot, layout, cancellationToken) is not { } refusal)
-        {
+        V1Job job = original is null
+            ? SnapshotJob.Take(snapshot, layout)
+            : SnapshotJob.Copy(snapshot, original, layout);
+        if (await _jobs.TryStartAsync(job, snapshot, layout, cancellationToken) is not { } refusal)
             return Recheck;
-        }
 
         snapshot.Status.StartedAt = begun; // there is no Job
         return await AwaitAsync(snapshot, "NotAllowed", refusal, cancellationToken);

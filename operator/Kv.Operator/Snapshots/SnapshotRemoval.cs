@@ -106,6 +106,8 @@ internal sealed class SnapshotRemoval(
             await client.GetAsync<V1Job>(SnapshotNames.DeleteJobOf(snapshot), snapshot.Namespace(), cancellationToken);
         if (job is not null)
             return await FollowAsync(snapshot, job, cancellationToken);
+        if (snapshot.Status.LockedUntil > clock.GetUtcNow().UtcDateTime)
+            return AwaitLock(snapshot, snapshot.Status.LockedUntil);
 
         (string Reason, string Message)? obstacle =
             await _obstacles.FindAtDestinationAsync(snapshot, cancellationToken);
@@ -122,6 +124,8 @@ internal sealed class SnapshotRemoval(
         if (!job.IsOwnedBy(snapshot))
             return Recheck;
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
+        if (answer.IsLocked)
+            return AwaitLock(snapshot, answer.LockedUntil); // the Job is recreated after its TTL
         if (answer.HasSucceeded || SnapshotJob.IsComplete(job))
         {
             events.Publish(snapshot, isWarning: false, "SnapshotDeleted",
@@ -140,6 +144,12 @@ internal sealed class SnapshotRemoval(
         events.Publish(snapshot, isWarning: true, "DeletionFailed",
             $"The snapshot could not be deleted: {answer.Trouble ?? failed.Message}");
         return TimeSpan.FromMinutes(1); // the Job is recreated after its TTL
+    }
+
+    private TimeSpan AwaitLock(V1KvSnapshot snapshot, DateTime? until)
+    {
+        events.Publish(snapshot, isWarning: false, "DeletionWaiting", SnapshotReport.Locked(snapshot, until));
+        return TimeSpan.FromMinutes(10);
     }
 
     private TimeSpan Block(V1KvSnapshot snapshot, string cause)

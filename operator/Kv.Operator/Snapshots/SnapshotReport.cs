@@ -23,6 +23,11 @@ public static class SnapshotReport
     public static string? TroubleOf(V1KvSnapshot snapshot) =>
         snapshot.Status?.Message?.Split(TroubleMarker, 2) is [_, var trouble] ? trouble : null;
 
+    /// <summary>The message of the event DeletionWaiting.</summary>
+    public static string Locked(V1KvSnapshot snapshot, DateTime? until) =>
+        $"The bucket locks the file {SnapshotStorage.Of(snapshot).Location}" +
+        $"{(until is null ? "" : $" until {until:u}")}. It will be deleted when the lock ends.";
+
     /// <summary>Whether the snapshot is in a terminal phase.</summary>
     public static bool IsOver(V1KvSnapshot snapshot) => snapshot.Status?.Phase is Done or Failed;
 

@@ -5,33 +5,28 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>The URL, flags, variables and volume with which a kv-node pod writes, reads or deletes a snapshot.
-/// </summary>
+/// <summary>The URL and volume with which a kv-node pod writes, reads or deletes a snapshot.</summary>
 public sealed class SnapshotStorage
 {
     public const string MountPath = "/snapshots";
+
+    /// <summary>Matches the ending of a snapshot's file name.</summary>
+    internal const string AnyEnding = @"\.db(?:\.zst)?(?:\.age)?";
+
     private const string FileRoot = $"file://{MountPath}/";
-    private const string VolumeName = "snapshots";
 
-    private readonly SnapshotDestination _destination;
+    private SnapshotStorage(StoreAccess access, string location) => (Access, Location) = (access, location);
 
-    private SnapshotStorage(SnapshotDestination destination, string url, string location)
-    {
-        _destination = destination;
-        (Url, Location) = (url, location);
-    }
+    public StoreAccess Access { get; }
 
     /// <summary>The URL passed to kv-node commands.</summary>
-    public string Url { get; }
+    public string Url => UrlAt(MountPath);
 
     /// <summary>The location shown to users: the URL, or the path in the volume.</summary>
     public string Location { get; }
 
-    /// <summary>The claim that holds the snapshot; null for S3.</summary>
-    public string? Claim => _destination.PersistentVolumeClaim?.ClaimName;
-
-    /// <summary>The Secret with the S3 credentials; null for a claim.</summary>
-    public string? Secret => _destination.S3?.CredentialsSecret;
+    /// <summary>The file name's ending, which shows its compression and encryption.</summary>
+    public string Ending => Regex.Match(Location, AnyEnding + @"\z").Value;
 
     /// <summary>Computes the snapshot's location, which is unique within its destination.</summary>
     public static SnapshotStorage Of(V1KvSnapshot snapshot)
@@ -40,70 +35,81 @@ public sealed class SnapshotStorage
         // namespace, and to an object of an earlier release, which did not escape the prefix.
         string location = snapshot.Status?.Location is { Length: > 0 } recorded
             ? recorded
-            : $"{FolderOf(snapshot, snapshot.Namespace(), Escape)}{snapshot.Name()}.db";
-        return new SnapshotStorage(snapshot.Spec.Destination, UrlOf(snapshot, location), location);
+            : LocationIn(snapshot, snapshot.Name() + EndingOf(snapshot.Spec.Destination));
+        return new SnapshotStorage(StoreAccess.Of(snapshot.Spec.Destination), location);
     }
 
     /// <summary>The URL of the folder that holds the snapshots of this snapshot's cluster.</summary>
     public static string FolderUrlOf(V1KvSnapshot snapshot) =>
-        UrlOf(snapshot, FolderOf(snapshot, snapshot.Namespace(), Escape));
+        new SnapshotStorage(StoreAccess.Of(snapshot.Spec.Destination), LocationIn(snapshot, "")).Url;
+
+    /// <summary>The key of the folder in which to look for the newest snapshot.</summary>
+    public static string FolderKeyOf(NewestSnapshot newest, ClusterLayout layout) =>
+        FolderKeyOf(newest.Destination, newest.Namespace ?? layout.Namespace, newest.Cluster ?? layout.Name);
+
+    /// <summary>The location of a path below the folder of this snapshot's cluster.</summary>
+    public static string LocationIn(V1KvSnapshot snapshot, string path) => LocationOf(
+        StoreAccess.Of(snapshot.Spec.Destination),
+        FolderKeyOf(snapshot.Spec.Destination, snapshot.Namespace(), snapshot.Spec.Cluster) + path);
 
     /// <summary>The location that keeps the snapshot apart from those of other clusters with the same name.</summary>
     public static string SeparateLocationOf(V1KvSnapshot snapshot, string clusterId) =>
-        $"{FolderOf(snapshot, snapshot.Namespace(), Escape)}{clusterId}/{snapshot.Name()}.db";
+        LocationIn(snapshot, $"{clusterId}/{snapshot.Name()}{EndingOf(snapshot.Spec.Destination)}");
 
     /// <summary>Converts a URL that kv-node reports to the location shown to users.</summary>
     public static string LocationOf(string url) => url.StartsWith(FileRoot, StringComparison.Ordinal)
         ? Uri.UnescapeDataString(url[FileRoot.Length..])
         : url;
 
+    public static string LocationOf(StoreAccess access, string key) =>
+        access.Root is { } root ? root + Escape(key) : key;
+
     /// <summary>Whether an operator could have stored the snapshot at this location.</summary>
-    public static bool CanBeAt(V1KvSnapshot snapshot, string @namespace, string location) =>
-        new[] { FolderOf(snapshot, @namespace, Escape), FolderOf(snapshot, @namespace, path => path) }.Any(folder =>
-            Regex.IsMatch(
-                location, $@"\A{Regex.Escape(folder)}([0-9a-f]{{1,16}}/)?{Regex.Escape(snapshot.Name())}\.db\z")) &&
-        (snapshot.Spec.Destination.S3 is null || !location.Contains("$(", StringComparison.Ordinal));
-
-    public IEnumerable<string> Flags() => S3Access.Flags(_destination.S3?.Endpoint, _destination.S3?.Region);
-
-    public IEnumerable<V1EnvVar> Variables() => S3Access.Variables(Secret);
-
-    public IEnumerable<V1VolumeMount> Mounts(bool readOnly = false)
+    public static bool CanBeAt(V1KvSnapshot snapshot, string @namespace, string location)
     {
-        if (Claim is null)
-            yield break;
-        yield return new V1VolumeMount
-        {
-            Name = VolumeName,
-            MountPath = MountPath,
-            ReadOnlyProperty = readOnly ? true : null,
-        };
+        var access = StoreAccess.Of(snapshot.Spec.Destination);
+        string key = FolderKeyOf(snapshot.Spec.Destination, @namespace, snapshot.Spec.Cluster);
+        string file = $"([0-9a-f]{{1,16}}/)?{Regex.Escape(snapshot.Name())}{AnyEnding}";
+        return new[] { LocationOf(access, key), access.Root + key }
+                .Any(folder => Regex.IsMatch(location, $@"\A{Regex.Escape(folder)}{file}\z")) &&
+            (access.Root is null || !location.Contains("$(", StringComparison.Ordinal));
     }
 
-    public IEnumerable<V1Volume> Volumes()
+    /// <summary>The URL if the claim is mounted at this path.</summary>
+    public string UrlAt(string mountPath) => Access.Root is null ? $"file://{mountPath}/{Escape(Location)}" : Location;
+
+    /// <summary>Gives the pod's first container the claim, the variables and the identity that it needs.</summary>
+    /// <param name="prefix">Precedes the variables of a command's second store, which is only read.</param>
+    public void AddTo(V1PodTemplateSpec pod, string mountPath = MountPath, string prefix = "")
     {
-        if (Claim is not { } claim)
-            yield break;
-        yield return new V1Volume
+        V1Container container = pod.Spec!.Containers![0];
+        container.Env = [.. Access.Variables(prefix), .. container.Env!];
+        Access.Label(pod.Metadata!);
+        if (Access.Claim is not { } claim)
+            return;
+
+        // A pod that lists one claim twice never starts.
+        V1Volume? volume = pod.Spec.Volumes!.FirstOrDefault(each => each.PersistentVolumeClaim?.ClaimName == claim);
+        if (volume is null)
         {
-            Name = VolumeName,
-            PersistentVolumeClaim = new V1PersistentVolumeClaimVolumeSource { ClaimName = claim },
-        };
+            volume = new() { Name = mountPath[1..], PersistentVolumeClaim = new() { ClaimName = claim } };
+            pod.Spec.Volumes!.Add(volume);
+        }
+
+        container.VolumeMounts!.Add(
+            new() { Name = volume.Name, MountPath = mountPath, ReadOnlyProperty = prefix.Length > 0 ? true : null });
     }
 
-    private static string FolderOf(V1KvSnapshot snapshot, string? @namespace, Func<string, string> escape) =>
-        snapshot.Spec.Destination.S3 is { } s3
-            ? $"s3://{s3.Bucket}/{escape(Below(s3.Prefix, $"{@namespace}/{snapshot.Spec.Cluster}/"))}"
-            : Below(snapshot.Spec.Destination.PersistentVolumeClaim?.Path, $"{snapshot.Spec.Cluster}/");
+    private static string EndingOf(SnapshotDestination destination) =>
+        ".db" + (destination.Compression == SnapshotCompression.Zstd ? ".zst" : "") +
+        (destination.Encryption is null ? "" : ".age");
 
-    private static string UrlOf(V1KvSnapshot snapshot, string location) =>
-        snapshot.Spec.Destination.S3 is null ? FileRoot + Escape(location) : location;
+    private static string FolderKeyOf(SnapshotDestination destination, string? @namespace, string cluster) =>
+        AllowedDestinations.FolderOf(destination) +
+        (destination.PersistentVolumeClaim is null ? $"{@namespace}/{cluster}/" : $"{cluster}/");
 
     /// <summary>Escapes only the characters that would change a URL's meaning, so that other S3 tools can use the
     /// location as it is. Kubernetes would expand <c>$(NAME)</c> in a container's arguments.</summary>
     private static string Escape(string path) =>
         string.Concat(path.Select(each => each is '%' or '#' or '?' or '\\' or '$' ? Uri.HexEscape(each) : $"{each}"));
-
-    private static string Below(string? folder, string name) =>
-        folder?.Trim('/') is { Length: > 0 } trimmed ? $"{trimmed}/{name}" : name;
 }

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Snapshots;
@@ -19,12 +20,9 @@ internal static class SnapshotUsage
     }
 
     /// <summary>Whether an explicit location refers to this KvSnapshot's file.</summary>
-    private static bool IsAt(SnapshotLocation? location, V1KvSnapshot snapshot) => location switch
-    {
-        { PersistentVolumeClaim: { } file } =>
-            file.ClaimName == snapshot.Spec.Destination.PersistentVolumeClaim?.ClaimName &&
-            file.Path == snapshot.Status?.Location,
-        { S3: { } stored } => $"s3://{stored.Bucket}/{stored.Key}" == snapshot.Status?.Location,
-        _ => false,
-    };
+    private static bool IsAt(SnapshotLocation? location, V1KvSnapshot snapshot) =>
+        location is not null && StoreAccess.Of(location) is var access &&
+        access.Claim == snapshot.Spec.Destination.PersistentVolumeClaim?.ClaimName &&
+        snapshot.Status?.Location is { } stored && StoreAccess.KeyOf(location) is var key &&
+        (stored == access.Root + key || stored == SnapshotStorage.LocationOf(access, key));
 }

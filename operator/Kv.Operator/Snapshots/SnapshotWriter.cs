@@ -42,6 +42,7 @@ internal sealed class SnapshotWriter(IKubernetesClient client, ISnapshotEvents e
             status.Revision = answer.Revision;
             status.Size = answer.Size;
             status.Sha256 = answer.Sha256;
+            status.LockedUntil = answer.LockedUntil;
             status.Verified = answer.IsVerified;
             status.Location = SnapshotStorage.Of(snapshot).Location;
         });

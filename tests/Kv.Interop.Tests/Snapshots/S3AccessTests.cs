@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Interop.Tests.Processes;
+using Kv.Interop.Tests.Snapshots.Stores;
 using Kv.Interop.Tests.Wire;
 using Kv.Testing;
 using Microsoft.AspNetCore.Http;
@@ -25,7 +26,7 @@ public sealed class S3AccessTests : IAsyncLifetime
 
     private NodeProcess _node = null!;
     private S3Server _server = null!;
-    private S3FaultProxy _proxy = null!;
+    private StoreProxy _proxy = null!;
 
     [Fact]
     public async Task A_store_without_conditional_writes_works_and_nothing_is_overwritten()
@@ -128,7 +129,7 @@ public sealed class S3AccessTests : IAsyncLifetime
         _node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(_folder["node"]));
         using var client = new ApiClient(_node.Url);
         await client.CallAsync<PutResponse>("KV/Put", new PutRequest { Key = ByteString.CopyFromUtf8("key") });
-        _proxy = await S3FaultProxy.StartAsync(_server, seed: 1);
+        _proxy = await StoreProxy.StartAsync(_server.Address, seed: 1);
     }
 
     public async ValueTask DisposeAsync()
@@ -173,7 +174,7 @@ public sealed class S3AccessTests : IAsyncLifetime
     private async Task ServeTlsAsync(TestAuthority authority, string? name = null)
     {
         await _proxy.DisposeAsync();
-        _proxy = await S3FaultProxy.StartAsync(_server, seed: 1, host =>
+        _proxy = await StoreProxy.StartAsync(_server.Address, seed: 1, host =>
             authority.Issue("s3", new TestCertificateOptions { Hosts = [name ?? host] }).Certificate);
     }
 

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Interop.Tests.Processes;
+using Kv.Interop.Tests.Snapshots.Stores;
 using Kv.Interop.Tests.Wire;
 using Kv.Testing;
 using Microsoft.AspNetCore.Http;
@@ -34,7 +35,7 @@ public sealed class S3Tests(ITestOutputHelper output)
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartNodeAsync(folder);
         using S3Server server = await S3Server.StartAsync();
-        await using S3FaultProxy proxy = await S3FaultProxy.StartAsync(server, seed);
+        await using StoreProxy proxy = await StoreProxy.StartAsync(server.Address, seed);
         proxy.FaultPercent = FaultPercent;
         try
         {
@@ -69,7 +70,7 @@ public sealed class S3Tests(ITestOutputHelper output)
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartNodeAsync(folder, values: 1);
         using S3Server server = await S3Server.StartAsync();
-        await using S3FaultProxy proxy = await S3FaultProxy.StartAsync(server, seed);
+        await using StoreProxy proxy = await StoreProxy.StartAsync(server.Address, seed);
         await server.PutAsync(Key, "Dear reader,");
         proxy.FaultPercent = FaultPercent;
 
@@ -89,7 +90,7 @@ public sealed class S3Tests(ITestOutputHelper output)
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartNodeAsync(folder);
         using S3Server server = await S3Server.StartAsync();
-        await using S3FaultProxy proxy = await S3FaultProxy.StartAsync(server, seed: 1);
+        await using StoreProxy proxy = await StoreProxy.StartAsync(server.Address, seed: 1);
         using var isDead = new CancellationTokenSource();
         var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         string verb = at == "uploadId=" ? "POST" : "PUT";
@@ -150,7 +151,7 @@ public sealed class S3Tests(ITestOutputHelper output)
         using var folder = new TempDirectory();
         await using NodeProcess node = await StartNodeAsync(folder, values: 1);
         using S3Server server = await S3Server.StartAsync();
-        await using S3FaultProxy proxy = await S3FaultProxy.StartAsync(server, seed: 1);
+        await using StoreProxy proxy = await StoreProxy.StartAsync(server.Address, seed: 1);
         JsonElement taken = Json((await TakeAsync(proxy.Url, folder, node)).MustSucceed());
         proxy.Etag = "\"version no. 7\"";
         proxy.OnRequest = request =>

@@ -88,7 +88,7 @@ public sealed class StagedRestoreTests
         File.Delete(directory[Older]);
         MustRefuse(directory, "Error: ");
         Assert.Equal(
-            (1, "", "Error: specify the snapshot either as a file name or with --from URL\n"),
+            (1, "", "Error: specify the snapshot either as a file name or with --from URL or --newest-in URL\n"),
             NodeCommandsTests.Run("snapshot", "restore", "--data-dir", directory["data"]));
     }
 
@@ -191,7 +191,7 @@ public sealed class StagedRestoreTests
 
     private static string UrlOf(string file) => new Uri(file).AbsoluteUri;
 
-    private static Task<bool> RestoreAsync(SimulatedDisk disk, byte[] snapshot, long freeBytes = long.MaxValue)
+    private static async Task<bool> RestoreAsync(SimulatedDisk disk, byte[] snapshot, long freeBytes = long.MaxValue)
     {
         var options = new RestoreOptions
         {
@@ -203,10 +203,9 @@ public sealed class StagedRestoreTests
             SkipsHashCheck = false,
             BumpRevision = 1000,
         };
-        return new StagedRestore(disk, options, _ => freeBytes).RunAsync(
-            "memory",
-            () => Task.FromResult<(Stream, long?)>((new MemoryStream(snapshot), snapshot.Length)),
-            CancellationToken.None);
+        var source = new SnapshotSource("memory", new MemoryStream(snapshot), snapshot.Length, Sha256: "");
+        return await new StagedRestore(disk, options, new SnapshotDecoding(formats: null, () => null), _ => freeBytes)
+            .RunAsync(() => Task.FromResult(source), CancellationToken.None) is not null;
     }
 
     private static void MustBeWhole(SimulatedDisk disk)

@@ -26,6 +26,9 @@ internal sealed class SnapshotServer : Maintenance.MaintenanceBase, IAsyncDispos
 
     public HashKVResponse? HashAnswer { get; set; }
 
+    /// <summary>If set, only the latest revision can be hashed, as if a compaction followed every request.</summary>
+    public bool IsAlwaysCompacting { get; set; }
+
     /// <summary>The first BreakCount transfers fail after this many bytes.</summary>
     public int BreaksAfter { get; set; } = int.MaxValue;
 
@@ -45,7 +48,7 @@ internal sealed class SnapshotServer : Maintenance.MaintenanceBase, IAsyncDispos
         Task.FromResult(Told);
 
     public override Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context) =>
-        HashAnswer is null
+        HashAnswer is null || (IsAlwaysCompacting && request.Revision > 0)
             ? throw new RpcException(new Status(StatusCode.OutOfRange, "required revision has been compacted"))
             : Task.FromResult(HashAnswer);
 

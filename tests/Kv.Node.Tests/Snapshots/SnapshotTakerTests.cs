@@ -165,6 +165,22 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
         Assert.False(File.Exists(Target));
     }
 
+    [Theory]
+    [InlineData(0u, 0)]
+    [InlineData(1u, 1)]
+    public void If_compactions_outrun_the_transfer_a_hash_from_just_before_it_is_compared(uint error, int exit)
+    {
+        KeyValueHash early = HistoryHash.Compute(new RealDisk(), _made[Name], _member.HashAnswer!.HashRevision - 1);
+        foreach (SnapshotServer server in new[] { _member, _other })
+        {
+            server.IsAlwaysCompacting = true;
+            (server.HashAnswer!.Hash, server.HashAnswer.HashRevision) = (early.Hash ^ error, early.Revision);
+        }
+
+        Assert.Equal(exit, Take("me").Exit);
+        Assert.Equal((2, exit == 0), (_member.SnapshotCount + _other.SnapshotCount, File.Exists(Target)));
+    }
+
     [Fact]
     public void An_interrupted_download_is_retried_on_another_member()
     {

@@ -37,7 +37,7 @@ public sealed partial class DependencyTests
     [Fact]
     public void The_snapshot_library_does_not_use_the_command_line() =>
         Assert.DoesNotContain(
-            typeof(ISnapshotStorage).Assembly.GetReferencedAssemblies(),
+            typeof(IObjectStore).Assembly.GetReferencedAssemblies(),
             used => used.Name is "System.CommandLine" or "Kv.Ctl" or "Kv.Tools");
 
     [Theory]

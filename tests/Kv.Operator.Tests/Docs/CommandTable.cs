@@ -1,6 +1,7 @@
 namespace Kv.Operator.Tests.Docs;
 
-/// <summary>Lists how each documented command is verified. The first matching prefix wins.</summary>
+/// <summary>Lists how each documented command is verified. The first matching prefix or page wins.
+/// </summary>
 internal static class CommandTable
 {
     private const string Benchmark = "a benchmark takes minutes and needs an idle machine";
@@ -9,6 +10,10 @@ internal static class CommandTable
 
     public static IReadOnlyList<(string Begins, Verification Verification)> Lines { get; } =
     [
+        ("docs/disaster.md", Verification.Test(
+            "Kv.Operator.Tests/RealNodes/DisasterTests.cs",
+            "The_page_leads_from_nothing_to_every_key_of_the_last_backup",
+            "docs/disaster.md")),
         ("kubectl apply --server-side -f charts/install.yaml", Verification.Followed),
         ("kubectl apply", Verification.Run),
         ("kubectl annotate", Verification.Run),
@@ -53,6 +58,7 @@ internal static class CommandTable
         ("dotnet run -c Release --project tests/Kv.Simulation.Tests", Verification.Not("it takes minutes, or hours")),
         ("dotnet publish node/Kv.Server -c Release -r linux-x64", Verification.Not(
             "Dockerfile.node does so, and tests/run.sh has it built before any test")),
+        ("dotnet publish node/Kv.Backup", Verification.Not("Dockerfile.node does so too")),
         ("dotnet publish node/Kv.Server -c Release -r linux-arm64", Verification.Not(
             "it takes the compilers for another machine")),
         ("dotnet artifacts/bin/Kv.Operator.Tests", Verification.Not("it runs these very tests")),
@@ -105,8 +111,9 @@ internal static class CommandTable
 
     /// <summary>The index of the table entry for a command; -1 if none matches.</summary>
     public static int LineOf(DocCommand command) => Lines.ToList().FindIndex(line =>
-        command.Text.StartsWith(line.Begins, StringComparison.Ordinal)
-        && (command.Text.Length == line.Begins.Length || EndsWord(command.Text[line.Begins.Length])));
+        command.Document == line.Begins
+        || (command.Text.StartsWith(line.Begins, StringComparison.Ordinal)
+            && (command.Text.Length == line.Begins.Length || EndsWord(command.Text[line.Begins.Length]))));
 
     private static bool EndsWord(char next) => !char.IsLetterOrDigit(next) && next != '-';
 

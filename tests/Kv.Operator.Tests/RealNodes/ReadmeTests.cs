@@ -12,6 +12,16 @@ namespace Kv.Operator.Tests.RealNodes;
 [Kubernetes(KubernetesAttribute.Real)]
 public sealed class ReadmeTests : IAsyncLifetime
 {
+    internal const string RemoveOperator =
+        "helm uninstall kv-operator --namespace kv-operator --ignore-not-found --wait --cascade foreground";
+
+    /// <summary>Also removes what <see cref="Scenarios.ScenarioFixture"/> applies: Helm refuses to take it
+    /// over.</summary>
+    internal const string RemoveDefinitions = """
+        kubectl delete --ignore-not-found -n kv-operator {clusterrole,clusterrolebinding,sa}/kv-operator
+        kubectl delete --ignore-not-found -f crds
+        """;
+
     private const string Prelude = """
         trap 'jobs -p | xargs -r kill' EXIT
         export TMPDIR=$HOME
@@ -105,23 +115,20 @@ public sealed class ReadmeTests : IAsyncLifetime
         Assert.Contains("cannot create resource \"pods\"", output, Ordinal);
     }
 
-    /// <summary>Also removes what <see cref="Scenarios.ScenarioFixture"/> applies: Helm refuses to take it
-    /// over.</summary>
     private async Task RemoveInstallationAsync()
     {
-        await RunAsync(
-            "helm uninstall kv-operator --namespace kv-operator --ignore-not-found --wait --cascade foreground");
+        await RunAsync(RemoveOperator);
         await RealCluster.RemoveFinalizersAsync(new Kubectl(RealCluster.Kubeconfig, _folder["cache"]), "default");
         await RunAsync(
-            "kubectl delete --ignore-not-found -n kv-operator {clusterrole,clusterrolebinding,sa}/kv-operator",
-            "kubectl delete --ignore-not-found -f crds",
+            RemoveDefinitions,
             "kubectl delete pods,pvc,secrets,pdb,networkpolicies --all",
             "kubectl delete services --field-selector 'metadata.name!=kubernetes'");
     }
 
     private static string Documented(string start)
     {
-        DocCommand? found = DocCommand.All.OrderBy(command => command.Document != "README.md")
+        DocCommand? found = DocCommand.All.Where(command => command.Document != DisasterTests.Page)
+            .OrderBy(command => command.Document != "README.md")
             .FirstOrDefault(command => command.Text.StartsWith(start, Ordinal));
         Assert.True(found is not null, $"No document has a command that starts with '{start}'.");
         return found.Text.Replace("REGISTRY", "localhost", Ordinal).Replace("pod/demo-", "pod/store-", Ordinal);

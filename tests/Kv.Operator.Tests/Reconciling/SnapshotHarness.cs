@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
@@ -61,6 +62,15 @@ internal sealed class SnapshotHarness : IDisposable
 
     /// <summary>Every file ever written.</summary>
     public List<string> Written { get; } = [];
+
+    /// <summary>Every Job that has run.</summary>
+    public List<V1Job> Ran { get; } = [];
+
+    /// <summary>The result of <c>snapshot check</c>.</summary>
+    public string MissingRights { get; set; } = "{}";
+
+    /// <summary>Until then, the bucket reveals a lock on new files and rejects all deletions.</summary>
+    public DateTimeOffset? LockedUntil { get; set; }
 
     /// <summary>If set, Jobs fail.</summary>
     public bool DoJobsFail { get; set; }
@@ -211,10 +221,15 @@ internal sealed class SnapshotHarness : IDisposable
     private void Run(V1Job job)
     {
         IList<string> args = job.Spec.Template.Spec!.Containers![0].Args!;
+        static bool IsAfter(string flag) => flag.StartsWith("--after=", StringComparison.Ordinal);
+        Ran.Add(job);
         string message = DoJobsFail ? Error("the disk is on fire") : args[1] switch
         {
             "take" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), ValueOf(args, "--endpoints") != ","),
-            "latest" when HasEarlierImage => "Unrecognized command",
+            "latest" or "check" or "list" when HasEarlierImage => "Unrecognized command",
+            "copy" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), Kept.ContainsKey(ValueOf(args, "--from"))),
+            "check" => MissingRights,
+            "list" => List(ValueOf(args, "--in"), args.Any(IsAfter) ? ValueOf(args, "--after") : ""),
             "latest" => Latest(ValueOf(args, "--in"), ValueOf(args, "--before")),
             _ => Remove(ValueOf(args, "--at"), ValueOf(args, "--owner")),
         };
@@ -246,14 +261,42 @@ internal sealed class SnapshotHarness : IDisposable
             _times[url] = Clock.GetUtcNow();
         }
 
-        return """{"revision":7,"size":512,"sha256":"ab","location":"x","verified":true}""";
+        return $$"""{"revision":7,"size":512,"sha256":"ab","location":"x","verified":true,"lockedUntil":{{Lock}}}""";
     }
 
     private string Remove(string url, string owner)
     {
+        if (LockedUntil > Clock.GetUtcNow())
+            return $$"""{"locked":true,"lockedUntil":{{Lock}}}""";
         if (Kept.GetValueOrDefault(url) == owner)
             Kept.Remove(url);
         return "{}";
+    }
+
+    private string Lock => JsonSerializer.Serialize(LockedUntil);
+
+    private string List(string folder, string after)
+    {
+        const int PageSize = 2;
+        string[] urls =
+        [
+            .. Kept.Keys.Where(url => url.StartsWith(folder, StringComparison.Ordinal))
+                .Where(url => string.CompareOrdinal(url, folder + after) > 0).Order(StringComparer.Ordinal),
+        ];
+        return JsonSerializer.Serialize(new
+        {
+            more = urls.Length > PageSize,
+            entries = urls.Take(PageSize).Select(url => new
+            {
+                path = url[folder.Length..],
+                state = "verified",
+                time = _times[url],
+                size = 512,
+                revision = 7,
+                sha256 = "ab",
+                owner = Kept[url],
+            }),
+        });
     }
 
     private string Latest(string folder, string before)

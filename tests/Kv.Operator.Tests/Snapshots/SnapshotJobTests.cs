@@ -44,10 +44,12 @@ public sealed class SnapshotJobTests : IDisposable
     [InlineData("{}", 4096, true, "100m 128Mi")]
     [InlineData("""{"snapshots":{"resources":{"requests":{"cpu":"1"}}}}""", 4096, false, "1 5376Mi")]
     [InlineData("""{"snapshots":{"resources":{"requests":{"ephemeral-storage":"9Gi"}}}}""", 4096, false, "9Gi")]
-    public async Task A_large_snapshot_requests_ephemeral_storage_if_the_namespace_admits_it(
-        string spec, long mebibytes, bool isRejected, string requests)
+    [InlineData("{}", 4096, false, "100m 128Mi", "10.2.0")]
+    public async Task A_large_snapshot_by_an_earlier_image_requests_ephemeral_storage_if_the_namespace_admits_it(
+        string spec, long mebibytes, bool isRejected, string requests, string tag = "3.7.1")
     {
         SetCluster(spec);
+        _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Image = $"kv-node:{tag}");
         _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Status.Members![0].DbSize = mebibytes << 20);
         _harness.Api.Forbids = entity => isRejected &&
             entity is V1Pod { Spec.Containers: [{ Resources.Requests: { } asked }] } &&

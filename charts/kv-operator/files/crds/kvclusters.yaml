@@ -69,6 +69,98 @@ spec:
                 items:
                   type: object
                   properties:
+                    azure:
+                      description: Stores snapshots in Azure Blob Storage.
+                      type: object
+                      required:
+                      - account
+                      - container
+                      properties:
+                        account:
+                          description: Name of the storage account.
+                          type: string
+                          minLength: 3
+                          maxLength: 24
+                          pattern: "^[a-z0-9]+$"
+                        container:
+                          description: Name of the container. The container must already exist.
+                          type: string
+                          minLength: 3
+                          maxLength: 63
+                          pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                        credentialsSecret:
+                          description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                        endpoint:
+                          description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                          type: string
+                          minLength: 1
+                          maxLength: 512
+                          pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                        prefix:
+                          description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                          type: string
+                          maxLength: 512
+                      x-kubernetes-validations:
+                      - message: "destination.azure.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                        rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                    compression:
+                      description: Compression of new snapshots. Zstd adds .zst to their names. Defaults to None.
+                      type: string
+                      enum:
+                      - None
+                      - Zstd
+                    encryption:
+                      description: Encrypts new snapshots in the age format, and adds .age to their names.
+                      type: object
+                      required:
+                      - recipients
+                      properties:
+                        recipients:
+                          description: Public keys from age-keygen. The private key of any one of them can restore the snapshot.
+                          type: array
+                          maxItems: 16
+                          items:
+                            type: string
+                            maxLength: 62
+                            pattern: "^age1[02-9ac-hj-np-z]{58}$"
+                      x-kubernetes-validations:
+                      - message: encryption.recipients needs at least one public key
+                        rule: size(self.recipients) > 0
+                    gcs:
+                      description: Stores snapshots in Google Cloud Storage.
+                      type: object
+                      required:
+                      - bucket
+                      properties:
+                        bucket:
+                          description: Name of the bucket. The bucket must already exist.
+                          type: string
+                          minLength: 3
+                          maxLength: 222
+                          pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                        credentialsSecret:
+                          description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                          pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                        endpoint:
+                          description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                          type: string
+                          minLength: 1
+                          maxLength: 512
+                          pattern: "^https?://[^/\\s$]+/?$"
+                        prefix:
+                          description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                          type: string
+                          maxLength: 512
+                      x-kubernetes-validations:
+                      - message: "destination.gcs.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                        rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                     persistentVolumeClaim:
                       description: Stores snapshots in a directory on a PersistentVolumeClaim.
                       type: object
@@ -96,6 +188,12 @@ spec:
                       required:
                       - bucket
                       properties:
+                        addressing:
+                          description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                          type: string
+                          enum:
+                          - Path
+                          - VirtualHost
                         bucket:
                           description: Name of the bucket. The bucket must already exist.
                           type: string
@@ -114,6 +212,12 @@ spec:
                           minLength: 1
                           maxLength: 512
                           pattern: "^https?://[^/\\s]+/?$"
+                        kmsKeyId:
+                          description: "ID, ARN or alias of the KMS key for server-side encryption. Defaults to the bucket's setting."
+                          type: string
+                          minLength: 1
+                          maxLength: 512
+                          pattern: "^[-A-Za-z0-9:/_.]+$"
                         prefix:
                           description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
                           type: string
@@ -127,8 +231,8 @@ spec:
                       - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
                         rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                   x-kubernetes-validations:
-                  - message: set exactly one of destination.persistentVolumeClaim and destination.s3
-                    rule: "has(self.persistentVolumeClaim) != has(self.s3)"
+                  - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
+                    rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
               auth:
                 description: The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they use client certificates or generated passwords, which both need TLS. This field does not enable authentication.
                 type: object
@@ -189,10 +293,83 @@ spec:
                         default: 1000000000
                         minimum: 0
                         maximum: 1000000000000
+                      identitySecret:
+                        description: Name of the Secret whose key identity holds the private key of an encrypted snapshot. Defaults to CLUSTER-backup-identity. Only the restore reads it.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                       location:
-                        description: Location of a snapshot file that has no KvSnapshot object, such as one saved with etcdctl. Set either name or location.
+                        description: Location of a snapshot file that has no KvSnapshot object, such as one saved with etcdctl.
                         type: object
                         properties:
+                          azure:
+                            description: Reads the snapshot from Azure Blob Storage.
+                            type: object
+                            required:
+                            - account
+                            - container
+                            - key
+                            properties:
+                              account:
+                                description: Name of the storage account.
+                                type: string
+                                minLength: 3
+                                maxLength: 24
+                                pattern: "^[a-z0-9]+$"
+                              container:
+                                description: Name of the container. The container must already exist.
+                                type: string
+                                minLength: 3
+                                maxLength: 63
+                                pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                              credentialsSecret:
+                                description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                              endpoint:
+                                description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                                type: string
+                                minLength: 1
+                                maxLength: 512
+                                pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                              key:
+                                description: Name of the snapshot in the container.
+                                type: string
+                                minLength: 1
+                                maxLength: 1024
+                          gcs:
+                            description: Reads the snapshot from Google Cloud Storage.
+                            type: object
+                            required:
+                            - bucket
+                            - key
+                            properties:
+                              bucket:
+                                description: Name of the bucket. The bucket must already exist.
+                                type: string
+                                minLength: 3
+                                maxLength: 222
+                                pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                              credentialsSecret:
+                                description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                                type: string
+                                minLength: 1
+                                maxLength: 253
+                                pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                              endpoint:
+                                description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                                type: string
+                                minLength: 1
+                                maxLength: 512
+                                pattern: "^https?://[^/\\s$]+/?$"
+                              key:
+                                description: Name of the snapshot in the bucket.
+                                type: string
+                                minLength: 1
+                                maxLength: 1024
                           persistentVolumeClaim:
                             description: "Reads the snapshot from a PersistentVolumeClaim in the cluster's namespace. The file is not modified."
                             type: object
@@ -221,6 +398,12 @@ spec:
                             - bucket
                             - key
                             properties:
+                              addressing:
+                                description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                                type: string
+                                enum:
+                                - Path
+                                - VirtualHost
                               bucket:
                                 description: Name of the bucket. The bucket must already exist.
                                 type: string
@@ -250,17 +433,209 @@ spec:
                                 minLength: 1
                                 maxLength: 64
                         x-kubernetes-validations:
-                        - message: set exactly one of location.persistentVolumeClaim and location.s3
-                          rule: "has(self.persistentVolumeClaim) != has(self.s3)"
+                        - message: set exactly one of location.persistentVolumeClaim and location.s3, gcs or azure
+                          rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
                       name:
-                        description: "Name of the KvSnapshot to restore, in the cluster's namespace. Set either name or location."
+                        description: "Name of the KvSnapshot to restore, in the cluster's namespace. Set one of name, location and newest."
                         type: string
                         minLength: 1
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                      newest:
+                        description: Restores the newest snapshot of a cluster in a destination. It needs no KvSnapshot object.
+                        type: object
+                        required:
+                        - destination
+                        properties:
+                          cluster:
+                            description: "Name of the cluster that was backed up. Defaults to this cluster's name."
+                            type: string
+                            minLength: 1
+                            maxLength: 40
+                            pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
+                          clusterId:
+                            description: ID of the cluster that was backed up. Needed only if unrelated clusters have used the same folder.
+                            type: string
+                            minLength: 1
+                            maxLength: 16
+                            pattern: "^[1-9a-f][0-9a-f]*$"
+                          destination:
+                            description: The destination to which the cluster wrote its snapshots.
+                            type: object
+                            properties:
+                              azure:
+                                description: Stores snapshots in Azure Blob Storage.
+                                type: object
+                                required:
+                                - account
+                                - container
+                                properties:
+                                  account:
+                                    description: Name of the storage account.
+                                    type: string
+                                    minLength: 3
+                                    maxLength: 24
+                                    pattern: "^[a-z0-9]+$"
+                                  container:
+                                    description: Name of the container. The container must already exist.
+                                    type: string
+                                    minLength: 3
+                                    maxLength: 63
+                                    pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                                  credentialsSecret:
+                                    description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                                  endpoint:
+                                    description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 512
+                                    pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                                  prefix:
+                                    description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                                    type: string
+                                    maxLength: 512
+                                x-kubernetes-validations:
+                                - message: "destination.azure.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                                  rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                              compression:
+                                description: Compression of new snapshots. Zstd adds .zst to their names. Defaults to None.
+                                type: string
+                                enum:
+                                - None
+                                - Zstd
+                              encryption:
+                                description: Encrypts new snapshots in the age format, and adds .age to their names.
+                                type: object
+                                required:
+                                - recipients
+                                properties:
+                                  recipients:
+                                    description: Public keys from age-keygen. The private key of any one of them can restore the snapshot.
+                                    type: array
+                                    maxItems: 16
+                                    items:
+                                      type: string
+                                      maxLength: 62
+                                      pattern: "^age1[02-9ac-hj-np-z]{58}$"
+                                x-kubernetes-validations:
+                                - message: encryption.recipients needs at least one public key
+                                  rule: size(self.recipients) > 0
+                              gcs:
+                                description: Stores snapshots in Google Cloud Storage.
+                                type: object
+                                required:
+                                - bucket
+                                properties:
+                                  bucket:
+                                    description: Name of the bucket. The bucket must already exist.
+                                    type: string
+                                    minLength: 3
+                                    maxLength: 222
+                                    pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                                  credentialsSecret:
+                                    description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                                  endpoint:
+                                    description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 512
+                                    pattern: "^https?://[^/\\s$]+/?$"
+                                  prefix:
+                                    description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                                    type: string
+                                    maxLength: 512
+                                x-kubernetes-validations:
+                                - message: "destination.gcs.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                                  rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                              persistentVolumeClaim:
+                                description: Stores snapshots in a directory on a PersistentVolumeClaim.
+                                type: object
+                                required:
+                                - claimName
+                                properties:
+                                  claimName:
+                                    description: Name of the PersistentVolumeClaim, in the same namespace.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                                  path:
+                                    description: Directory for snapshots, relative to the root of the volume. Each file is stored as PATH/CLUSTER/SNAPSHOT.db.
+                                    type: string
+                                    maxLength: 512
+                                x-kubernetes-validations:
+                                - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
+                                  rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
+                                - message: "destination.persistentVolumeClaim.path cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                                  rule: "!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                              s3:
+                                description: Stores snapshots in S3 or an S3-compatible object store.
+                                type: object
+                                required:
+                                - bucket
+                                properties:
+                                  addressing:
+                                    description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                                    type: string
+                                    enum:
+                                    - Path
+                                    - VirtualHost
+                                  bucket:
+                                    description: Name of the bucket. The bucket must already exist.
+                                    type: string
+                                    minLength: 3
+                                    maxLength: 63
+                                    pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
+                                  credentialsSecret:
+                                    description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                                  endpoint:
+                                    description: URL of the S3-compatible service. Leave unset for AWS S3.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 512
+                                    pattern: "^https?://[^/\\s]+/?$"
+                                  kmsKeyId:
+                                    description: "ID, ARN or alias of the KMS key for server-side encryption. Defaults to the bucket's setting."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 512
+                                    pattern: "^[-A-Za-z0-9:/_.]+$"
+                                  prefix:
+                                    description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                                    type: string
+                                    maxLength: 512
+                                  region:
+                                    description: Region used to sign requests. Defaults to us-east-1.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 64
+                                x-kubernetes-validations:
+                                - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                                  rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                            x-kubernetes-validations:
+                            - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
+                              rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
+                          namespace:
+                            description: "Namespace of the cluster that was backed up. Defaults to this cluster's namespace."
+                            type: string
+                            minLength: 1
+                            maxLength: 63
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                     x-kubernetes-validations:
-                    - message: set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location
-                      rule: "has(self.name) != has(self.location)"
+                    - message: set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location or newest
+                      rule: "(has(self.name) ? 1 : 0) + (has(self.location) ? 1 : 0) + (has(self.newest) ? 1 : 0) == 1"
                 x-kubernetes-validations:
                 - message: "set exactly one source in spec.bootstrap: fromSnapshot or fromEtcd"
                   rule: "has(self.fromSnapshot) != has(self.fromEtcd)"
@@ -687,16 +1062,102 @@ spec:
                 - destination
                 - schedule
                 properties:
-                  deadline:
-                    description: Time limit for each snapshot, such as 90m, 2h or 1d. Defaults to 1h.
-                    type: string
-                    minLength: 2
-                    maxLength: 8
-                    pattern: "^[1-9][0-9]{0,5}[mhdw]$"
-                  destination:
-                    description: Where to store scheduled snapshots. Set either persistentVolumeClaim or s3.
+                  copyTo:
+                    description: A second destination, which gets a copy of each scheduled snapshot. Retention applies to the copies separately.
                     type: object
                     properties:
+                      azure:
+                        description: Stores snapshots in Azure Blob Storage.
+                        type: object
+                        required:
+                        - account
+                        - container
+                        properties:
+                          account:
+                            description: Name of the storage account.
+                            type: string
+                            minLength: 3
+                            maxLength: 24
+                            pattern: "^[a-z0-9]+$"
+                          container:
+                            description: Name of the container. The container must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.azure.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      compression:
+                        description: Compression of new snapshots. Zstd adds .zst to their names. Defaults to None.
+                        type: string
+                        enum:
+                        - None
+                        - Zstd
+                      encryption:
+                        description: Encrypts new snapshots in the age format, and adds .age to their names.
+                        type: object
+                        required:
+                        - recipients
+                        properties:
+                          recipients:
+                            description: Public keys from age-keygen. The private key of any one of them can restore the snapshot.
+                            type: array
+                            maxItems: 16
+                            items:
+                              type: string
+                              maxLength: 62
+                              pattern: "^age1[02-9ac-hj-np-z]{58}$"
+                        x-kubernetes-validations:
+                        - message: encryption.recipients needs at least one public key
+                          rule: size(self.recipients) > 0
+                      gcs:
+                        description: Stores snapshots in Google Cloud Storage.
+                        type: object
+                        required:
+                        - bucket
+                        properties:
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 222
+                            pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+/?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.gcs.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                       persistentVolumeClaim:
                         description: Stores snapshots in a directory on a PersistentVolumeClaim.
                         type: object
@@ -724,6 +1185,12 @@ spec:
                         required:
                         - bucket
                         properties:
+                          addressing:
+                            description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                            type: string
+                            enum:
+                            - Path
+                            - VirtualHost
                           bucket:
                             description: Name of the bucket. The bucket must already exist.
                             type: string
@@ -742,6 +1209,12 @@ spec:
                             minLength: 1
                             maxLength: 512
                             pattern: "^https?://[^/\\s]+/?$"
+                          kmsKeyId:
+                            description: "ID, ARN or alias of the KMS key for server-side encryption. Defaults to the bucket's setting."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^[-A-Za-z0-9:/_.]+$"
                           prefix:
                             description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
                             type: string
@@ -755,10 +1228,187 @@ spec:
                         - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
                           rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                     x-kubernetes-validations:
-                    - message: set exactly one of destination.persistentVolumeClaim and destination.s3
-                      rule: "has(self.persistentVolumeClaim) != has(self.s3)"
+                    - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
+                      rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
+                  deadline:
+                    description: Time limit for each snapshot, such as 90m, 2h or 1d. Defaults to 1h.
+                    type: string
+                    minLength: 2
+                    maxLength: 8
+                    pattern: "^[1-9][0-9]{0,5}[mhdw]$"
+                  destination:
+                    description: Where to store scheduled snapshots. Set one of persistentVolumeClaim, s3, gcs and azure.
+                    type: object
+                    properties:
+                      azure:
+                        description: Stores snapshots in Azure Blob Storage.
+                        type: object
+                        required:
+                        - account
+                        - container
+                        properties:
+                          account:
+                            description: Name of the storage account.
+                            type: string
+                            minLength: 3
+                            maxLength: 24
+                            pattern: "^[a-z0-9]+$"
+                          container:
+                            description: Name of the container. The container must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.azure.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      compression:
+                        description: Compression of new snapshots. Zstd adds .zst to their names. Defaults to None.
+                        type: string
+                        enum:
+                        - None
+                        - Zstd
+                      encryption:
+                        description: Encrypts new snapshots in the age format, and adds .age to their names.
+                        type: object
+                        required:
+                        - recipients
+                        properties:
+                          recipients:
+                            description: Public keys from age-keygen. The private key of any one of them can restore the snapshot.
+                            type: array
+                            maxItems: 16
+                            items:
+                              type: string
+                              maxLength: 62
+                              pattern: "^age1[02-9ac-hj-np-z]{58}$"
+                        x-kubernetes-validations:
+                        - message: encryption.recipients needs at least one public key
+                          rule: size(self.recipients) > 0
+                      gcs:
+                        description: Stores snapshots in Google Cloud Storage.
+                        type: object
+                        required:
+                        - bucket
+                        properties:
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 222
+                            pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+/?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.gcs.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      persistentVolumeClaim:
+                        description: Stores snapshots in a directory on a PersistentVolumeClaim.
+                        type: object
+                        required:
+                        - claimName
+                        properties:
+                          claimName:
+                            description: Name of the PersistentVolumeClaim, in the same namespace.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          path:
+                            description: Directory for snapshots, relative to the root of the volume. Each file is stored as PATH/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
+                          rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
+                        - message: "destination.persistentVolumeClaim.path cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      s3:
+                        description: Stores snapshots in S3 or an S3-compatible object store.
+                        type: object
+                        required:
+                        - bucket
+                        properties:
+                          addressing:
+                            description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                            type: string
+                            enum:
+                            - Path
+                            - VirtualHost
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: URL of the S3-compatible service. Leave unset for AWS S3.
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s]+/?$"
+                          kmsKeyId:
+                            description: "ID, ARN or alias of the KMS key for server-side encryption. Defaults to the bucket's setting."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^[-A-Za-z0-9:/_.]+$"
+                          prefix:
+                            description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                          region:
+                            description: Region used to sign requests. Defaults to us-east-1.
+                            type: string
+                            minLength: 1
+                            maxLength: 64
+                        x-kubernetes-validations:
+                        - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                    x-kubernetes-validations:
+                    - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
+                      rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
                   immediate:
                     description: If true, the first snapshot is taken immediately instead of at the first scheduled time.
+                    type: boolean
+                  importExisting:
+                    description: "If true, the operator creates a KvSnapshot for each file in this cluster's folder that has none. Retention then also deletes the scheduled snapshots of the cluster that this one was restored from."
                     type: boolean
                   resources:
                     description: "Requests and limits of the cluster's snapshot Jobs. Defaults to the members' CPU and memory limits, with requests of 100m and 128Mi."
@@ -825,6 +1475,8 @@ spec:
                 x-kubernetes-validations:
                 - message: "spec.snapshots.schedule must be a cron expression with five fields (minute, hour, day of month, month, day of week), such as '0 3 * * *'"
                   rule: "self.schedule.matches('^ *([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?(,([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?)* +([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?(,([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|1[0-2]|[A-Za-z]{3})(-(0?[1-9]|1[0-2]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|1[0-2]|[A-Za-z]{3})(-(0?[1-9]|1[0-2]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?)* +([*]|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?(,([*]|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?)* *$')"
+                - message: "spec.snapshots.copyTo cannot set compression or encryption: a copy has the same bytes as its original"
+                  rule: "!has(self.copyTo) || !(has(self.copyTo.compression) || has(self.copyTo.encryption))"
               storage:
                 description: Persistent storage. Each member gets its own PersistentVolumeClaim.
                 type: object
@@ -1024,6 +1676,98 @@ spec:
                     description: Where to store the pre-upgrade snapshot. Defaults to spec.snapshots.destination.
                     type: object
                     properties:
+                      azure:
+                        description: Stores snapshots in Azure Blob Storage.
+                        type: object
+                        required:
+                        - account
+                        - container
+                        properties:
+                          account:
+                            description: Name of the storage account.
+                            type: string
+                            minLength: 3
+                            maxLength: 24
+                            pattern: "^[a-z0-9]+$"
+                          container:
+                            description: Name of the container. The container must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.azure.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      compression:
+                        description: Compression of new snapshots. Zstd adds .zst to their names. Defaults to None.
+                        type: string
+                        enum:
+                        - None
+                        - Zstd
+                      encryption:
+                        description: Encrypts new snapshots in the age format, and adds .age to their names.
+                        type: object
+                        required:
+                        - recipients
+                        properties:
+                          recipients:
+                            description: Public keys from age-keygen. The private key of any one of them can restore the snapshot.
+                            type: array
+                            maxItems: 16
+                            items:
+                              type: string
+                              maxLength: 62
+                              pattern: "^age1[02-9ac-hj-np-z]{58}$"
+                        x-kubernetes-validations:
+                        - message: encryption.recipients needs at least one public key
+                          rule: size(self.recipients) > 0
+                      gcs:
+                        description: Stores snapshots in Google Cloud Storage.
+                        type: object
+                        required:
+                        - bucket
+                        properties:
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 222
+                            pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+/?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.gcs.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                       persistentVolumeClaim:
                         description: Stores snapshots in a directory on a PersistentVolumeClaim.
                         type: object
@@ -1051,6 +1795,12 @@ spec:
                         required:
                         - bucket
                         properties:
+                          addressing:
+                            description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                            type: string
+                            enum:
+                            - Path
+                            - VirtualHost
                           bucket:
                             description: Name of the bucket. The bucket must already exist.
                             type: string
@@ -1069,6 +1819,12 @@ spec:
                             minLength: 1
                             maxLength: 512
                             pattern: "^https?://[^/\\s]+/?$"
+                          kmsKeyId:
+                            description: "ID, ARN or alias of the KMS key for server-side encryption. Defaults to the bucket's setting."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^[-A-Za-z0-9:/_.]+$"
                           prefix:
                             description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
                             type: string
@@ -1082,8 +1838,8 @@ spec:
                         - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
                           rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                     x-kubernetes-validations:
-                    - message: set exactly one of destination.persistentVolumeClaim and destination.s3
-                      rule: "has(self.persistentVolumeClaim) != has(self.s3)"
+                    - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
+                      rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
                   resources:
                     description: "Requests and limits of the pre-upgrade snapshot's Jobs. Defaults to spec.snapshots.resources."
                     type: object
@@ -1437,6 +2193,12 @@ spec:
                 description: State of the snapshot schedule in spec.snapshots.
                 type: object
                 properties:
+                  accessChecked:
+                    description: "Hashes of the destinations' settings whose access needs no further test."
+                    type: array
+                    maxItems: 2
+                    items:
+                      type: string
                   current:
                     description: Name of the KvSnapshot in progress.
                     type: string
@@ -1444,6 +2206,9 @@ spec:
                     description: Time when the destination was last checked for the snapshots of an earlier cluster.
                     type: string
                     format: date-time
+                  importedUpTo:
+                    description: While existing snapshots are imported, the path of the last file that was handled.
+                    type: string
                   lastRun:
                     description: Scheduled time of the most recently started snapshot.
                     type: string

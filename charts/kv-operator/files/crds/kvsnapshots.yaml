@@ -61,6 +61,12 @@ spec:
                 minLength: 1
                 maxLength: 40
                 pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
+              copyOf:
+                description: Name of another KvSnapshot of this cluster. If set, its file is copied as it is, instead of taking a new snapshot. Cannot be changed later.
+                type: string
+                minLength: 1
+                maxLength: 253
+                pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
               deadline:
                 description: Time limit for taking the snapshot, such as 90m, 2h or 1d. Defaults to 1h.
                 type: string
@@ -75,9 +81,101 @@ spec:
                 - Retain
                 - Delete
               destination:
-                description: Where to store the snapshot. Set either persistentVolumeClaim or s3. Cannot be changed later.
+                description: Where to store the snapshot. Cannot be changed later.
                 type: object
                 properties:
+                  azure:
+                    description: Stores snapshots in Azure Blob Storage.
+                    type: object
+                    required:
+                    - account
+                    - container
+                    properties:
+                      account:
+                        description: Name of the storage account.
+                        type: string
+                        minLength: 3
+                        maxLength: 24
+                        pattern: "^[a-z0-9]+$"
+                      container:
+                        description: Name of the container. The container must already exist.
+                        type: string
+                        minLength: 3
+                        maxLength: 63
+                        pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                      credentialsSecret:
+                        description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                      endpoint:
+                        description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                        type: string
+                        minLength: 1
+                        maxLength: 512
+                        pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                      prefix:
+                        description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                        type: string
+                        maxLength: 512
+                    x-kubernetes-validations:
+                    - message: "destination.azure.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                      rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                  compression:
+                    description: Compression of new snapshots. Zstd adds .zst to their names. Defaults to None.
+                    type: string
+                    enum:
+                    - None
+                    - Zstd
+                  encryption:
+                    description: Encrypts new snapshots in the age format, and adds .age to their names.
+                    type: object
+                    required:
+                    - recipients
+                    properties:
+                      recipients:
+                        description: Public keys from age-keygen. The private key of any one of them can restore the snapshot.
+                        type: array
+                        maxItems: 16
+                        items:
+                          type: string
+                          maxLength: 62
+                          pattern: "^age1[02-9ac-hj-np-z]{58}$"
+                    x-kubernetes-validations:
+                    - message: encryption.recipients needs at least one public key
+                      rule: size(self.recipients) > 0
+                  gcs:
+                    description: Stores snapshots in Google Cloud Storage.
+                    type: object
+                    required:
+                    - bucket
+                    properties:
+                      bucket:
+                        description: Name of the bucket. The bucket must already exist.
+                        type: string
+                        minLength: 3
+                        maxLength: 222
+                        pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                      credentialsSecret:
+                        description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                      endpoint:
+                        description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                        type: string
+                        minLength: 1
+                        maxLength: 512
+                        pattern: "^https?://[^/\\s$]+/?$"
+                      prefix:
+                        description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                        type: string
+                        maxLength: 512
+                    x-kubernetes-validations:
+                    - message: "destination.gcs.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                      rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                   persistentVolumeClaim:
                     description: Stores snapshots in a directory on a PersistentVolumeClaim.
                     type: object
@@ -105,6 +203,12 @@ spec:
                     required:
                     - bucket
                     properties:
+                      addressing:
+                        description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                        type: string
+                        enum:
+                        - Path
+                        - VirtualHost
                       bucket:
                         description: Name of the bucket. The bucket must already exist.
                         type: string
@@ -123,6 +227,12 @@ spec:
                         minLength: 1
                         maxLength: 512
                         pattern: "^https?://[^/\\s]+/?$"
+                      kmsKeyId:
+                        description: "ID, ARN or alias of the KMS key for server-side encryption. Defaults to the bucket's setting."
+                        type: string
+                        minLength: 1
+                        maxLength: 512
+                        pattern: "^[-A-Za-z0-9:/_.]+$"
                       prefix:
                         description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
                         type: string
@@ -136,8 +246,8 @@ spec:
                     - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
                       rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
                 x-kubernetes-validations:
-                - message: set exactly one of destination.persistentVolumeClaim and destination.s3
-                  rule: "has(self.persistentVolumeClaim) != has(self.s3)"
+                - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
+                  rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
               resources:
                 description: "Requests and limits of this snapshot's Jobs. Defaults to the cluster's spec.snapshots.resources."
                 type: object
@@ -170,6 +280,8 @@ spec:
             x-kubernetes-validations:
             - message: "spec.cluster and spec.destination of a KvSnapshot cannot be changed: create a new KvSnapshot instead"
               rule: "self.cluster == oldSelf.cluster && self.destination == oldSelf.destination"
+            - message: "spec.copyOf of a KvSnapshot cannot be changed: create a new KvSnapshot instead"
+              rule: "has(self.copyOf) == has(oldSelf.copyOf) && (!has(self.copyOf) || self.copyOf == oldSelf.copyOf)"
           status:
             type: object
             default:
@@ -209,8 +321,12 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               location:
-                description: "Where the snapshot is stored: an S3 URL, or a path on the PersistentVolumeClaim."
+                description: "Where the snapshot is stored: a URL, or a path on the PersistentVolumeClaim."
                 type: string
+              lockedUntil:
+                description: Time until which the bucket forbids deleting the file. Retention waits for it.
+                type: string
+                format: date-time
               message:
                 description: Details of the current phase, such as what the snapshot is waiting for or why it failed.
                 type: string

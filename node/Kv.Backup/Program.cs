@@ -1,0 +1,13 @@
+using Kv.Storage;
+using Kv.Tools.Commands;
+
+namespace Kv.Backup;
+
+/// <summary>kv-node's snapshot commands, with the clouds and formats that the server leaves out. kv-node starts this
+/// program when a command needs them.</summary>
+internal static class Program
+{
+    private static int Main(string[] arguments) =>
+        new NodeCommands(new RealDisk(), Console.Out, Console.Error) { BackupFormats = new BackupFormats() }
+            .Run(arguments);
+}

@@ -1,0 +1,153 @@
+using System.Buffers.Binary;
+using System.Collections;
+using Kv.Storage;
+using Kv.Storage.Scan;
+using Kv.Wire;
+
+namespace Kv.Store;
+
+/// <summary>Computes what <see cref="StoreHash"/> does, from the digests of a <see cref="PageScan"/> instead of the
+/// rows and an index. CRCs can be joined without the data.
+/// <code>
+/// digest of a row          | CRC of key and value, 4 | hash of the user's key, 8 | length, varint |
+/// digest of a meta value   | the revision, 8 |
+/// </code>
+/// A collision of two key hashes can only make a good snapshot fail.</summary>
+public sealed class ScannedHistory
+{
+    private const int KeyHashOffset = 4;
+    private const int LengthOffset = 12;
+
+    private readonly ScannedTree _tree;
+    private readonly long _finished;
+    private readonly long _compacted;
+    private long _last;
+    private int _rows;
+    private int _oldRows; // at or before the compacted revision
+    private int _recentRows; // after the last finished compaction
+
+    private ScannedHistory(ScannedTree tree)
+    {
+        _tree = tree;
+        _finished = ReadRevision(MetaKeys.FinishedCompaction.ToArray());
+        _compacted = Math.Max(_finished, ReadRevision(MetaKeys.ScheduledCompaction.ToArray()));
+    }
+
+    private delegate void RowVisitor(int number, Revision revision, bool isDelete, ReadOnlySpan<byte> digest);
+
+    /// <summary>The <see cref="ValueDigest"/> for the scan. An invalid value gets an empty digest.</summary>
+    public static int Digest(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Span<byte> digest)
+    {
+        if (key.SequenceEqual(MetaKeys.FinishedCompaction) || key.SequenceEqual(MetaKeys.ScheduledCompaction))
+        {
+            bool isValid = Revision.TryDecode(value, out Revision compacted, out _);
+            BinaryPrimitives.WriteInt64LittleEndian(digest, compacted.Main);
+            return isValid ? sizeof(long) : 0;
+        }
+
+        if (!Revision.TryDecode(key, out _, out _) || !KeyValueView.TryRead(value, out KeyValueView row))
+            return 0;
+        var second = default(HashCode);
+        second.AddBytes(row.Key);
+        BinaryPrimitives.WriteUInt32LittleEndian(digest, Crc32C.Append(Crc32C.Compute(key), value));
+        BinaryPrimitives.WriteUInt32LittleEndian(digest[KeyHashOffset..], Crc32C.Compute(row.Key));
+        BinaryPrimitives.WriteInt32LittleEndian(digest[(KeyHashOffset + sizeof(uint))..], second.ToHashCode());
+        return LengthOffset + Varint.Write(digest[LengthOffset..], (ulong)(key.Length + value.Length));
+    }
+
+    /// <param name="revision">0 for the latest. A later revision than that counts as the latest.</param>
+    /// <param name="keysMax">How many keys are held in memory at a time. More keys take more passes.</param>
+    /// <exception cref="CorruptDataException">A row or a compaction revision is invalid.</exception>
+    public static KeyValueHash Compute(ScannedTree tree, long revision = 0, int keysMax = 500_000)
+    {
+        var history = new ScannedHistory(tree);
+        history.Count();
+        long current = Math.Max(Math.Max(history._last, 1), history._compacted);
+        long at = revision > 0 ? Math.Min(revision, current) : current;
+        (uint hash, bool hasKeys) = history.Hash(at, shownAt: at, keysMax);
+        if (!hasKeys && history._oldRows > 0)
+            hash = history.Hash(at, shownAt: history._compacted, keysMax).Hash;
+        return new KeyValueHash(hash, history._compacted, at);
+    }
+
+    private void Count() => Visit((_, revision, _, _) =>
+    {
+        _last = revision.Main;
+        _rows++;
+        _oldRows += revision.Main <= _compacted ? 1 : 0;
+        _recentRows += revision.Main > _finished ? 1 : 0;
+    });
+
+    private (uint Hash, bool HasKeys) Hash(long at, long shownAt, int keysMax)
+    {
+        BitArray replaced = FindReplaced(shownAt, keysMax);
+        var joined = new CrcChain(new RowHash().Value);
+        bool hasKeys = false;
+        Visit((number, revision, isDelete, digest) =>
+        {
+            if (revision.Main > at)
+                return;
+            bool isShown = !isDelete && !replaced[number];
+            hasKeys |= isShown;
+            if (!isShown && revision.Main <= _compacted)
+                return;
+            Varint.Read(digest[LengthOffset..], out ulong length);
+            joined.Append(BinaryPrimitives.ReadUInt32LittleEndian(digest), (int)length);
+        });
+        return (joined.Value, hasKeys);
+    }
+
+    // A finished compaction leaves one row per key, so only later rows can replace another.
+    private BitArray FindReplaced(long until, int keysMax)
+    {
+        var replaced = new BitArray(_rows);
+        if (_oldRows == 0)
+            return replaced; // All rows are hashed.
+        uint passes = (uint)(_recentRows / keysMax) + 1;
+        var lastRows = new Dictionary<ulong, int>(Math.Min(_recentRows, keysMax + (keysMax / 16)));
+        for (uint pass = 0; pass < passes; pass++)
+        {
+            lastRows.Clear();
+            Visit((number, revision, _, digest) =>
+            {
+                if (revision.Main > _finished && revision.Main <= until && (KeyOf(digest) >> 32) % passes == pass)
+                    lastRows[KeyOf(digest)] = number;
+            });
+            Visit((number, _, _, digest) =>
+                replaced[number] |= lastRows.TryGetValue(KeyOf(digest), out int last) && last > number);
+        }
+
+        return replaced;
+    }
+
+    private static ulong KeyOf(ReadOnlySpan<byte> digest) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(digest[KeyHashOffset..]);
+
+    private void Visit(RowVisitor visitor)
+    {
+        int number = 0;
+        Revision? before = null;
+        _tree.Visit(StoreBuckets.Name(StoreBucket.Key), (key, digest) =>
+        {
+            if (!Revision.TryDecode(key, out Revision revision, out bool isDelete) || digest.IsEmpty
+                || revision <= before || revision.Sub > int.MaxValue)
+            {
+                CorruptDataException.Throw($"bucket key, row {Convert.ToHexString(key)}", "the row is invalid");
+            }
+
+            before = revision;
+            visitor(number++, revision, isDelete, digest);
+        });
+    }
+
+    private long ReadRevision(byte[] name)
+    {
+        long revision = -1;
+        _tree.Visit(StoreBuckets.Name(StoreBucket.Meta), (key, digest) =>
+        {
+            if (key.SequenceEqual(name) && !BinaryPrimitives.TryReadInt64LittleEndian(digest, out revision))
+                CorruptDataException.Throw("bucket meta", "a compaction revision is invalid");
+        });
+        return revision;
+    }
+}

@@ -1,0 +1,53 @@
+using System.CommandLine;
+using Kv.Primitives;
+using Kv.Snapshots;
+
+namespace Kv.Tools.Commands;
+
+/// <summary>Runs a command whose result is one line of JSON. The operator reads it from a file.</summary>
+internal sealed class JobCommand(TextWriter output, TextWriter error)
+{
+    private const int ExitOk = 0;
+    private const int ExitError = 1;
+
+    public Option<string?> MessageFile { get; } = new("--message-file")
+    {
+        Description = "also write the result or the error to this file",
+    };
+
+    public Command Define(Command command, Func<ParseResult, CancellationToken, Task<string>> run) =>
+        DefineWithExit(command, async (parsed, cancellationToken) =>
+            await ReportAsync(parsed, await run(parsed, cancellationToken)));
+
+    /// <param name="run">Reports its own result, and returns the exit code.</param>
+    public Command DefineWithExit(Command command, Func<ParseResult, CancellationToken, Task<int>> run)
+    {
+        command.Options.Add(MessageFile);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            try
+            {
+                return await run(parsed, cancellationToken);
+            }
+            catch (Exception fault) when (fault is
+                CommandFailedException or IOException or UnauthorizedAccessException or OperationCanceledException)
+            {
+                string text = fault is OperationCanceledException ? "the command was interrupted" : fault.Message;
+                await error.WriteLineAsync($"Error: {text}");
+                await WriteMessageAsync(parsed, SnapshotJson.Of(new SnapshotError(text)));
+                return ExitError;
+            }
+        });
+        return command;
+    }
+
+    public async Task<int> ReportAsync(ParseResult parsed, string answer)
+    {
+        await output.WriteLineAsync(answer);
+        await WriteMessageAsync(parsed, answer);
+        return ExitOk;
+    }
+
+    private Task WriteMessageAsync(ParseResult parsed, string message) =>
+        parsed.GetValue(MessageFile) is { } path ? File.WriteAllTextAsync(path, message) : Task.CompletedTask;
+}

@@ -1,0 +1,150 @@
+using System.Text.RegularExpressions;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Rebuilds KvSnapshots from the catalog in the schedule's destination. A Job's result is small, so each Job
+/// lists one page. The objects get a <see cref="SnapshotRecord"/>, as if a backup tool had restored them.</summary>
+internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider clock)
+{
+    public const string ConditionType = "SnapshotsImported";
+
+    private const string PathPattern =
+        @"\A(?:(?<id>[0-9a-f]{1,16})/)?(?<name>[-a-z0-9.]{1,253}?)" + SnapshotStorage.AnyEnding + @"\z";
+
+    private readonly FolderJobs _jobs = new(client, clock);
+
+    /// <param name="status">Gets the progress.</param>
+    public async Task<FolderStep> AdvanceAsync(
+        ClusterLayout layout, KvScheduleStatus status, CancellationToken cancellationToken)
+    {
+        SnapshotDestination destination = layout.Spec.Snapshots!.Destination;
+        string place = FolderJobs.PlaceOf(destination);
+        V1Condition? known = FolderJobs.ConditionOf(layout.Cluster, ConditionType);
+        bool hasBegun = known?.Message?.StartsWith(place, StringComparison.Ordinal) == true;
+        status.ImportedUpTo = null;
+        if (layout.Spec.Snapshots.ImportExisting != true || layout.Cluster.Status?.ClusterId is null)
+            return new FolderStep(null);
+        if (hasBegun && known!.Status == "True")
+            return new FolderStep(known);
+
+        FolderStep Say(string value, string reason, string text) => new(FolderJobs.Say(
+            layout.Cluster, ConditionType, (value, reason, place + text), clock.GetUtcNow().UtcDateTime));
+
+        string? after = status.ImportedUpTo = hasBegun ? layout.Cluster.Status.Snapshots?.ImportedUpTo : null;
+
+        // Kubernetes would expand $(NAME) in an argument, and the path comes from the bucket.
+        string[] command =
+            after is null ? ["list"] : ["list", $"--after={after.Replace("$", "$$", StringComparison.Ordinal)}"];
+        FolderOutcome outcome =
+            await _jobs.RunAsync(layout, destination, FolderJobs.HashOf(place + after), command, cancellationToken);
+        if (outcome.Failure is var (why, cause))
+            return Say("False", why, $"could not be listed: {cause}") with { Recheck = outcome.Recheck };
+        FolderStep running = Say("False", "Importing", "is being listed.") with { Recheck = outcome.Recheck };
+        if (FolderJobs.Parse<Page>(outcome.Output) is not { Entries: { } entries } page)
+            return running;
+
+        foreach (V1KvSnapshot snapshot in entries.Select(entry => Build(layout, entry)).OfType<V1KvSnapshot>())
+            await CreateAsync(snapshot, cancellationToken);
+        status.ImportedUpTo = page.More ? entries[^1].Path : null;
+        FolderStep step = page.More
+            ? running with { Recheck = TimeSpan.FromMilliseconds(50) }
+            : Say("True", "Imported", "was listed, and KvSnapshots were created for its verified snapshots.");
+        return step with { Finished = outcome.Job };
+    }
+
+    /// <summary>Returns null for a file that no KvSnapshot can have written.</summary>
+    private static V1KvSnapshot? Build(ClusterLayout layout, Entry entry)
+    {
+        Match path = Regex.Match(entry.Path, PathPattern);
+        string name = path.Groups["name"].Value;
+        if (entry.State != "verified" || !Regex.IsMatch(name, Patterns.ObjectName))
+            return null;
+        SnapshotDestination destination = KubernetesJson.Clone(layout.Spec.Snapshots!.Destination);
+        (destination.Compression, destination.Encryption) = (null, null);
+        V1KvSnapshot snapshot = FolderJobs.FolderOf(layout, destination);
+        snapshot.Metadata.Name = name;
+        snapshot.Status = new KvSnapshotStatus
+        {
+            Phase = SnapshotReport.Done,
+            Restored = true,
+            Verified = true,
+            Location = SnapshotStorage.LocationIn(snapshot, entry.Path),
+            ClusterId = entry.ClusterId ?? (path.Groups["id"].Success ? path.Groups["id"].Value : null),
+            Owner = entry.Owner,
+            Revision = entry.Revision,
+            Size = entry.Size,
+            Sha256 = entry.Sha256,
+            LockedUntil = entry.LockedUntil?.UtcDateTime,
+            StartedAt = entry.Time.UtcDateTime,
+            CompletedAt = entry.Time.UtcDateTime,
+        };
+        snapshot.SetAnnotation(SnapshotNames.Record, SnapshotRecord.UpdateOf(snapshot)!);
+        snapshot.SetLabel(Names.ManagedBy, Names.FieldManager);
+
+        // An object with an invalid record would take a new snapshot.
+        if (SnapshotRecord.Read(snapshot) is null)
+            return null;
+        bool wasScheduled = Regex.IsMatch(name, $@"\A{layout.Name}-[0-9]{{8}}-[0-9]{{4}}-[0-9a-f]{{4}}(-copy)?\z");
+        if (wasScheduled && entry.Owner is not null && IsInherited(layout, snapshot))
+        {
+            snapshot.SetLabel(SnapshotNames.ScheduleLabel, layout.Name);
+            snapshot.SetAnnotation(Names.ClusterUid, layout.Uid);
+            snapshot.SetAnnotation(SnapshotNames.ImportedInto, layout.Cluster.Status.ClusterId!);
+            snapshot.Spec.DeletionPolicy = SnapshotDeletion.Delete;
+        }
+
+        (snapshot.Metadata.Uid, snapshot.Status) = (null, null!);
+        return snapshot;
+    }
+
+    /// <summary>Whether this cluster took the snapshot, or was restored from one beside it. A cluster that started
+    /// empty or from other data must never push the only backups of a lost one out of the retention.</summary>
+    private static bool IsInherited(ClusterLayout layout, V1KvSnapshot snapshot)
+    {
+        var site = SnapshotStorage.Of(snapshot);
+        bool IsIn(StoreAccess access, string folder) => access.IsSameStore(site.Access) &&
+            SnapshotStorage.LocationOf(access, folder) == FolderOf(site.Location);
+        bool isOwn = snapshot.Status.ClusterId == layout.Cluster.Status.ClusterId;
+        return isOwn || layout.Spec.Bootstrap?.FromSnapshot switch
+        {
+            { Newest.ClusterId: { } id } => snapshot.Status.ClusterId == id,
+            { Newest: { } newest } =>
+                IsIn(StoreAccess.Of(newest.Destination), SnapshotStorage.FolderKeyOf(newest, layout)),
+            { Location: { } location } => IsIn(StoreAccess.Of(location), FolderOf(StoreAccess.KeyOf(location))),
+            _ => false,
+        };
+    }
+
+    private static string FolderOf(string path) => path[..(path.LastIndexOf('/') + 1)];
+
+    private async Task CreateAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.CreateAsync(
+                snapshot, new WriteOptions { FieldManager = Names.FieldManager }, cancellationToken);
+        }
+        catch (KubernetesException there) when (there.IsAlreadyExists)
+        {
+            // An existing object is never changed.
+        }
+    }
+
+    private sealed record Page(Entry[]? Entries, bool More);
+
+    private sealed record Entry(
+        string Path,
+        string State,
+        DateTimeOffset Time,
+        long Size,
+        long? Revision,
+        string? Sha256,
+        string? Owner,
+        string? ClusterId,
+        DateTimeOffset? LockedUntil);
+}

@@ -1,0 +1,65 @@
+#!/usr/bin/env bash
+# Takes and restores a large snapshot in pods with 256 MiB of memory and 100 MiB of ephemeral storage, plain and with
+# compression and encryption. The destination is MinIO. Needs the cluster of tests/tools/cluster.sh without an operator.
+#
+#   tests/tools/cluster.sh run tests/Kv.Benchmarks/measure-backup.sh [MEBIBYTES]      the default is 4096
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+mebibytes=${1:-4096}
+data=$(mktemp -d -p /var/tmp)
+k() { kubectl --namespace backup-bench "$@"; }
+finish() {
+    kill "$minio"
+    kubectl delete namespace backup-bench --timeout=3m
+    helm uninstall kv-operator --namespace kv-operator --wait
+    rm -rf "$data"
+} > /dev/null
+
+endpoint=http://$KV_CLUSTER_GATEWAY:19000
+mkdir -p "$data/objects/backups"
+MINIO_ROOT_USER=bench MINIO_ROOT_PASSWORD=bench-secret MINIO_UPDATE=off MINIO_BROWSER=off \
+    "$(tests/tools/get-object-stores.sh)/minio" server "$data/objects" --address "${endpoint#http://}" \
+    --certs-dir "$data/certs" --quiet > /dev/null 2>&1 &
+minio=$!
+trap finish EXIT
+helm install kv-operator charts/kv-operator --namespace kv-operator --create-namespace --wait \
+    --set image.registry=localhost --set members.registry=localhost > /dev/null
+kubectl create namespace backup-bench > /dev/null
+age-keygen -o "$data/identity" 2> /dev/null
+k create secret generic access --from-literal=accessKeyId=bench --from-literal=secretAccessKey=bench-secret \
+    --from-file=identity="$data/identity" > /dev/null
+
+bucket="s3: { bucket: backups, endpoint: '$endpoint', credentialsSecret: access }"
+small="{ limits: { memory: 256Mi, ephemeral-storage: 100Mi } }"
+cluster() { # NAME FIELDS
+    k apply -f - > /dev/null <<< "{ apiVersion: kvoperator.io/v1, kind: KvCluster, metadata: { name: $1 },
+        spec: { replicas: 1, storage: { size: 20Gi, quota: 8Gi, retention: { whenDeleted: Delete } }, $2 } }"
+}
+seconds() { # POD-SELECTOR STATUSES
+    k get pods -l "$1" -o json | jq -r ".items[].status.$2[] | select(.name | IN(\"snapshot\", \"restore\")) |
+        .restartCount as \$restarts | .state.terminated |
+        \"\((.finishedAt | fromdate) - (.startedAt | fromdate)) s, \(.reason), \(\$restarts) restarts\""
+}
+
+cluster source "resources: { limits: { memory: 4Gi } }, allowedSnapshotDestinations: [{ $bucket }]"
+k wait --for=condition=Ready kvc/source --timeout=3m > /dev/null
+node tests/Kv.Benchmarks/fill.js "$(k get pod source-0 -o 'jsonpath={.status.podIP}')" "$mebibytes"
+
+encoding="compression: Zstd, encryption: { recipients: [$(age-keygen -y "$data/identity")] }"
+for name in plain encoded; do
+    destination=$bucket
+    [ "$name" = plain ] || destination+=", $encoding"
+    k apply -f - > /dev/null <<< "{ apiVersion: kvoperator.io/v1, kind: KvSnapshot, metadata: { name: $name },
+        spec: { cluster: source, resources: $small, destination: { $destination } } }"
+    k wait --for=condition=Ready "kvs/$name" --timeout=10m > /dev/null
+    job=$(k get jobs -o name | sed -n "s,.*/\($name-.*\),\1,p")
+    echo "take $name: $(seconds "job-name=$job" containerStatuses), $(k get "kvs/$name" -o 'jsonpath={.status.size}') bytes"
+done
+k delete kvc/source > /dev/null
+for name in plain encoded; do
+    cluster "$name" "resources: $small, bootstrap: { fromSnapshot: { name: $name, identitySecret: access } }"
+    k wait --for=create "pod/$name-0" --timeout=1m > /dev/null
+    k wait --for=condition=Initialized "pod/$name-0" --timeout=10m > /dev/null
+    echo "restore $name: $(seconds "kvoperator.io/cluster=$name" initContainerStatuses)"
+    k delete "kvc/$name" > /dev/null
+done
