@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using System.Runtime.ExceptionServices;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Primitives;
@@ -67,7 +66,6 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
         var pipe = new Pipe(Buffering);
         using var stored = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         SnapshotLabel? facts = null;
-        ExceptionDispatchInfo? failure = null;
         Task producing = ProduceAsync();
         try
         {
@@ -77,31 +75,29 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
                 (sha256, size) => facts! with { Sha256 = sha256, Size = size },
                 cancellationToken);
         }
-        catch (IOException)
-        {
-            failure?.Throw(); // A cloud's package may have wrapped it.
-            throw;
-        }
         finally
         {
             await stored.CancelAsync();
             await pipe.Reader.CompleteAsync();
-            await producing;
+            await producing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The pipe has reported it.
         }
 
         async Task ProduceAsync()
         {
+            Exception? failure = null;
             try
             {
                 facts = await VerifyIntoAsync(pipe.Writer.AsStream(leaveOpen: true), source, verifier, stored.Token);
             }
             catch (Exception fault)
             {
-                failure = ExceptionDispatchInfo.Capture(
-                    fault is CorruptDataException ? new IOException(fault.Message, fault) : fault);
+                failure = fault is CorruptDataException ? new IOException(fault.Message, fault) : fault;
+                throw;
             }
-
-            await pipe.Writer.CompleteAsync(failure?.SourceException);
+            finally
+            {
+                await pipe.Writer.CompleteAsync(failure);
+            }
         }
     }
 

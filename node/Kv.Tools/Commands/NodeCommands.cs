@@ -104,7 +104,7 @@ public sealed class NodeCommands
         {
             return Tell(new CommandFailedException("the command was interrupted"));
         }
-        catch (Exception unexpected)
+        catch (Exception unexpected) when (unexpected is not OutOfMemoryException)
         {
             _error.WriteLine($"Unhandled exception: {unexpected}");
             return ExitError;

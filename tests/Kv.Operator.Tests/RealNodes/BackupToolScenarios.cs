@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Programs;
@@ -208,5 +209,41 @@ public sealed class BucketInUseScenarios : BackupToolScenario
         await TakeAsync(cluster, "tuesday", to);
 
         Assert.Equal(2, store.Objects.Count());
+    }
+}
+
+public sealed class SecondDestinationScenarios : BackupToolScenario
+{
+    [Fact]
+    public async Task A_compressed_snapshot_is_restored_from_its_copy_after_the_bucket_is_gone()
+    {
+        SnapshotDestination second = await NewClaimAsync();
+        using (S3rver store = await StartS3Async())
+        {
+            SnapshotDestination first = await NewBucketAsync(store);
+            first.Compression = SnapshotCompression.Zstd;
+            await using ScenarioCluster cluster =
+                await ScenarioCluster.CreateNamedAsync(Site, "lost", spec => spec.Replicas = 1);
+            await PutAsync(cluster);
+            var schedule = new SnapshotScheduleSpec
+            {
+                Schedule = "0 0 29 2 *",
+                Immediate = true,
+                Destination = first,
+                CopyTo = second,
+            };
+
+            await cluster.ChangeAsync($$"""{ "snapshots": {{KubernetesJson.Serialize(schedule)}} }""");
+
+            await cluster.UntilAsync("have a copy", current =>
+                ConditionOf(current, "CopyReady")?.Status == "True" &&
+                ConditionOf(current, "DestinationReady")?.Status == "True" &&
+                ConditionOf(current, "CopyDestinationReady")?.Status == "True");
+        }
+
+        var newest = new NewestSnapshot { Cluster = "lost", Destination = second };
+        await using ScenarioCluster successor =
+            await CreateAsync(1, spec => spec.Bootstrap = new() { FromSnapshot = new() { Newest = newest } });
+        await MustServeKeyAsync(successor);
     }
 }

@@ -88,6 +88,7 @@ public sealed class CloudDestinationTests : IDisposable
     public async Task A_deletion_waits_for_a_lock_that_was_set_later()
     {
         WatchedDeletions.Define(_harness.Api);
+        _harness.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
         _harness.StartWatching();
         _harness.AddSnapshot(SnapshotHarness.ToS3(), SnapshotDeletion.Delete);
         await _harness.StepAsync();

@@ -117,7 +117,7 @@ public sealed class GoogleMock : StoreServer
         if (request.Method == "GET")
         {
             return request.Query["alt"] == "media"
-                ? Results.Bytes(found.Content.ToArray(), enableRangeProcessing: true)
+                ? Results.Stream(new MemoryStream([.. found.Content]), enableRangeProcessing: true)
                 : Results.Json(Describe(found));
         }
 
