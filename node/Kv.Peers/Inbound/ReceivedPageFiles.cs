@@ -6,9 +6,9 @@ using Kv.Storage;
 
 namespace Kv.Peers.Inbound;
 
-/// <summary>Stores page files received from the leader in the snapshot directory. Each has a name of its own that starts
-/// with <c>tmp</c>, until <see cref="SnapshotFiles.TryAdmit"/> renames it. etcd uses the same prefix and deletes such
-/// files at startup.
+/// <summary>Stores page files received from the leader in the snapshot directory. Each has a name of its own that
+/// starts with <c>tmp</c>, until <see cref="SnapshotFiles.TryAdmit"/> renames it. etcd uses the same prefix and deletes
+/// such files at startup.
 /// <para>Data arrives a few KiB at a time, too little to justify a system call. It is collected into blocks, and one
 /// block is written while the next fills.</para>
 /// <para>The file is synced incrementally. Otherwise the kernel would buffer gigabytes, and a WAL sync on the same disk

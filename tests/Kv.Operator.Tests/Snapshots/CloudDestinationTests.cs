@@ -67,7 +67,8 @@ public sealed class CloudDestinationTests : IDisposable
         Assert.Equal(isAllowed ? "Verified" : "DestinationNotAllowed", SnapshotReport.ReasonOf(_harness.Only));
         Assert.Equal(isAllowed ? [Folder + "one.db.zst.age"] : [], _harness.Written);
         Assert.All(
-            ContainersOf("take"), take => Assert.Equal(["--compress", "--recipient=age1second"], take.Args!.TakeLast(2)));
+            ContainersOf("take"),
+            take => Assert.Equal(["--compress", "--recipient=age1second"], take.Args!.TakeLast(2)));
     }
 
     [Fact]
@@ -166,7 +167,8 @@ public sealed class CloudDestinationTests : IDisposable
         await _harness.StepAsync(20);
         Assert.Equal("Imported", _harness.ConditionOf("SnapshotsImported")!.Reason);
         Assert.Equal(
-            files.Order(), _harness.Snapshots.Where(SnapshotReport.IsGood).Select(each => each.Status.Location).Order());
+            files.Order(),
+            _harness.Snapshots.Where(SnapshotReport.IsGood).Select(each => each.Status.Location).Order());
         Change(spec => spec.Retention!.KeepLast = 1);
         await _harness.HoursAsync(1);
 

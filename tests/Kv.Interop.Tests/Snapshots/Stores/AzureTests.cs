@@ -64,5 +64,6 @@ public sealed class AzureTests(AzuriteServer server) : CloudStoreTests<AzuriteSe
         $"{form["client_id"]} {form["client_assertion"]}" == "backup jwt"
             ? Results.Json(new { access_token = "granted", token_type = "Bearer", expires_in = 3600 })
             : Results.Json(
-                new { error = "invalid_client", error_description = "No matching federated identity" }, statusCode: 400);
+                new { error = "invalid_client", error_description = "No matching federated identity" },
+                statusCode: 400);
 }
