@@ -70,6 +70,16 @@ check_format() {
     "${idle[@]}" dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049
 }
 
+# These tests often wait for elections, so more of them run at once than there are cores.
+run_interop_tests() {
+    local without=()
+    if ! has micromamba; then
+        say "no micromamba, and so no MinIO and SeaweedFS: S3 is tested only with s3rver"
+        without=(-class- '*.MinioTests' -class- '*.SeaweedTests')
+    fi
+    phase Kv.Interop.Tests run_tests Kv.Interop.Tests -maxThreads 3 "${without[@]}"
+}
+
 # The operator and the sandbox's fake Kubernetes are tested against real Kubernetes, which stores its objects in
 # kv-node. If micromamba is not available to download Kubernetes, all tests use the sandbox.
 run_operator_tests() {
@@ -123,7 +133,7 @@ run_long_tier() {
         case $project in
             Kv.Node.Tests | Kv.Simulation.Tests) ;;
             Kv.Operator.Tests) run_operator_tests ;;
-            Kv.Interop.Tests) phase "$project" run_tests "$project" -maxThreads 3 ;; # they often wait for elections
+            Kv.Interop.Tests) run_interop_tests ;;
             *) phase "$project" run_tests "$project" ;;
         esac
     done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Takes and restores a large snapshot in pods with 256 MiB of memory and 100 MiB of ephemeral storage, plain and with
-# compression and encryption. The destination is MinIO. Needs the cluster of tests/tools/cluster.sh without an operator.
+# Takes and restores a large snapshot in pods with 256 MiB of memory, plain and with compression and encryption. The
+# destination is MinIO. Needs the cluster of tests/tools/cluster.sh without an operator.
 #
 #   tests/tools/cluster.sh run tests/Kv.Benchmarks/measure-backup.sh [MEBIBYTES]      the default is 4096
 set -euo pipefail
@@ -30,7 +30,8 @@ k create secret generic access --from-literal=accessKeyId=bench --from-literal=s
     --from-file=identity="$data/identity" > /dev/null
 
 bucket="s3: { bucket: backups, endpoint: '$endpoint', credentialsSecret: access }"
-small="{ limits: { memory: 256Mi, ephemeral-storage: 100Mi } }"
+# These kubelets neither offer nor limit ephemeral storage, so the scratch file is measured instead.
+small="{ limits: { memory: 256Mi } }"
 cluster() { # NAME FIELDS
     k apply -f - > /dev/null <<< "{ apiVersion: kvoperator.io/v1, kind: KvCluster, metadata: { name: $1 },
         spec: { replicas: 1, storage: { size: 20Gi, quota: 8Gi, retention: { whenDeleted: Delete } }, $2 } }"
@@ -39,6 +40,16 @@ seconds() { # POD-SELECTOR STATUSES
     k get pods -l "$1" -o json | jq -r ".items[].status.$2[] | select(.name | IN(\"snapshot\", \"restore\")) |
         .restartCount as \$restarts | .state.terminated |
         \"\((.finishedAt | fromdate) - (.startedAt | fromdate)) s, \(.reason), \(\$restarts) restarts\""
+}
+await_snapshot() { # NAME; prints the largest size of the scratch file
+    local largest=0 size
+    until k wait --for=condition=Ready "kvs/$1" --timeout=2s &> /dev/null; do
+        [ "$SECONDS" -lt 3600 ] || return 1
+        for size in $(find /proc/[0-9]*/fd -lname '*/kv-snapshot-*' -exec stat -L -c %s {} + 2> /dev/null); do
+            largest=$((size > largest ? size : largest))
+        done
+    done
+    echo "$largest"
 }
 
 cluster source "resources: { limits: { memory: 4Gi } }, allowedSnapshotDestinations: [{ $bucket }]"
@@ -51,9 +62,10 @@ for name in plain encoded; do
     [ "$name" = plain ] || destination+=", $encoding"
     k apply -f - > /dev/null <<< "{ apiVersion: kvoperator.io/v1, kind: KvSnapshot, metadata: { name: $name },
         spec: { cluster: source, resources: $small, destination: { $destination } } }"
-    k wait --for=condition=Ready "kvs/$name" --timeout=10m > /dev/null
+    scratch=$(await_snapshot "$name")
     job=$(k get jobs -o name | sed -n "s,.*/\($name-.*\),\1,p")
-    echo "take $name: $(seconds "job-name=$job" containerStatuses), $(k get "kvs/$name" -o 'jsonpath={.status.size}') bytes"
+    size=$(k get "kvs/$name" -o 'jsonpath={.status.size}')
+    echo "take $name: $(seconds "job-name=$job" containerStatuses), $size bytes stored, $scratch of scratch"
 done
 k delete kvc/source > /dev/null
 for name in plain encoded; do
