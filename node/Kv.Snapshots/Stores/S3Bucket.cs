@@ -49,7 +49,8 @@ internal sealed class S3Bucket : IDisposable
 
     public static bool IsError(Exception fault) =>
         fault is AmazonServiceException or AmazonClientException or WebException or HttpRequestException
-            or HttpIOException or IOException { InnerException: SocketException } or AuthenticationException
+            or HttpIOException or SocketException or IOException { InnerException: SocketException }
+            or AuthenticationException
             or TimeoutException or OperationCanceledException { InnerException: TimeoutException }
             or ArgumentOutOfRangeException; // thrown by the SDK for unexpected headers
 

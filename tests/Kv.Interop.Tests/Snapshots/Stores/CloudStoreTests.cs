@@ -41,7 +41,7 @@ public abstract class CloudStoreTests<TServer>(TServer server) : StoreTests<TSer
     [InlineData("slow", "timed out")]
     [InlineData("failing", "on fire")]
     [InlineData("full", "no room")]
-    [InlineData("cut off", "connection|transport|sending the request|copying content")]
+    [InlineData("cut off", "[Cc]onnection|pipe|prematurely|sending the request|copying content")]
     public async Task A_fault_in_mid_upload_is_named_and_leaves_no_object(string fault, string cause)
     {
         await using StoreProxy proxy = await StoreProxy.StartAsync(Server.Address, seed: 1);
