@@ -43,7 +43,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await using ScenarioCluster copy = await BeginAsync(claim, "source/of a day.db", replicas: 3);
 
         // The missing file is reported, and the restore succeeds once it exists.
-        await UntilReportedAsync(copy, "RestoreFailed", "Could not find");
+        await UntilReportedAsync(copy, "RestoreFailed", "day.db: no such object");
         await WriteAsync(claim, "source/of a day.db", snapshot);
         long start = Stopwatch.GetTimestamp();
         await copy.UntilReadyAsync();
