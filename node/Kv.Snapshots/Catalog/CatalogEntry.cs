@@ -23,6 +23,12 @@ public sealed record CatalogEntry(string Path, string State, DateTime Time, long
     public string? ClusterId { get; init; }
 
     public DateTime? LockedUntil { get; init; }
+
+    /// <summary>Sorts the oldest first. LINQ's ordering by value types would add much native code to the server.
+    /// </summary>
+    public static int CompareByAge(CatalogEntry left, CatalogEntry right) => left.Time != right.Time
+        ? left.Time.CompareTo(right.Time)
+        : (left.Revision ?? 0).CompareTo(right.Revision ?? 0);
 }
 
 /// <summary>As many entries as fit in a container's termination message. The operator parses it.</summary>

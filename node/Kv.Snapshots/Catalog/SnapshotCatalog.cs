@@ -18,23 +18,25 @@ public sealed class SnapshotCatalog(IObjectStore store, string folder)
     public async Task<IReadOnlyList<CatalogEntry>> ListAsync(
         string after, int countMax, CancellationToken cancellationToken)
     {
-        List<string> keys = await store.ListAsync(folder, cancellationToken).Select(found => found.Key)
-            .Where(key => IsSnapshot(key) || SnapshotStorage.SubjectsOf(key).Any(IsSnapshot))
-            .Take(ObjectsMax + 1).ToListAsync(cancellationToken);
-        if (keys.Count > ObjectsMax)
-            throw new CommandFailedException($"{store.UrlOf(folder)} holds too many snapshots; name a subfolder");
-        ILookup<string, string> labels = keys
-            .SelectMany(key => SnapshotStorage.SubjectsOf(key).Select(subject => (subject, key)))
-            .ToLookup(pair => pair.subject, pair => pair.key);
-
-        List<CatalogEntry> entries = [];
-        IEnumerable<string> wanted = keys
-            .Where(key => IsSnapshot(key) && string.CompareOrdinal(key, folder + after) > 0)
-            .Order(StringComparer.Ordinal);
-        foreach (string[] batch in wanted.Chunk(RequestsMax).TakeWhile(_ => entries.Count < countMax))
+        List<string> keys = [];
+        Dictionary<string, List<string>> labels = [];
+        await foreach (StoredObject found in store.ListAsync(folder, cancellationToken))
         {
-            entries.AddRange((await Task.WhenAll(batch.Select(key => ReadAsync(key, labels[key], cancellationToken))))
-                .OfType<CatalogEntry>());
+            if (IsSnapshot(found.Key) && string.CompareOrdinal(found.Key, folder + after) > 0)
+                keys.Add(found.Key);
+            foreach (string subject in SnapshotStorage.SubjectsOf(found.Key).Where(IsSnapshot))
+                labels[subject] = [.. labels.GetValueOrDefault(subject) ?? [], found.Key];
+            if (keys.Count + labels.Count > ObjectsMax)
+                throw new CommandFailedException($"{store.UrlOf(folder)} holds too many snapshots; name a subfolder");
+        }
+
+        keys.Sort(StringComparer.Ordinal);
+        List<CatalogEntry> entries = [];
+        foreach (string[] batch in keys.Chunk(RequestsMax).TakeWhile(_ => entries.Count < countMax))
+        {
+            CatalogEntry?[] read = await Task.WhenAll(
+                batch.Select(key => ReadAsync(key, labels.GetValueOrDefault(key) ?? [], cancellationToken)));
+            entries.AddRange(read.OfType<CatalogEntry>());
         }
 
         return [.. entries.Take(countMax)];
@@ -48,9 +50,9 @@ public sealed class SnapshotCatalog(IObjectStore store, string folder)
         CatalogEntry[] all =
         [
             .. (await ListAsync("", int.MaxValue, cancellationToken))
-                .Where(each => clusterId is null || (each.ClusterId ?? SubfolderOf(each)) == clusterId)
-                .OrderBy(each => each.Time).ThenBy(each => each.Revision),
+                .Where(each => clusterId is null || (each.ClusterId ?? SubfolderOf(each)) == clusterId),
         ];
+        Array.Sort(all, CatalogEntry.CompareByAge);
         if (all is not [.., var newest])
         {
             throw new CommandFailedException(

@@ -17,7 +17,10 @@ public sealed record AccessCheck(string? List, string? Write, string? Read, stri
         string key = folder + TestName;
         StoredObject? stored = null;
         string? list = await TryAsync(async () =>
-            await store.ListAsync(folder, cancellationToken).AnyAsync(cancellationToken));
+        {
+            await foreach (StoredObject _ in store.ListAsync(folder, cancellationToken))
+                break;
+        });
 
         // A test object that could not be deleted would hide that writing has since been forbidden.
         await TryAsync(async () =>

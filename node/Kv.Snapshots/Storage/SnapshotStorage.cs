@@ -51,15 +51,14 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
         }
 
         string? id = file.Metadata.GetValueOrDefault(LabelName);
-        List<SnapshotLabel> fitting = [];
+        SnapshotLabel? label = null;
         foreach (string name in id is null && labels is not null ? labels : [LabelKeyOf(id)])
         {
             // If the sizes differ, the label belongs to another file at this key.
             if (await ReadLabelAsync(name, cancellationToken) is { Label: { } found } && found.Size == file.Size)
-                fitting.Add(found);
+                label = found.Time < label?.Time ? label : found;
         }
 
-        SnapshotLabel? label = fitting.MaxBy(each => each.Time);
         return new StoredSnapshotInfo(file, store.KeepsMetadata ? owner : label?.OwnerUid, label);
     }
 

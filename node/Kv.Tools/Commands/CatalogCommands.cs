@@ -93,7 +93,8 @@ internal sealed class CatalogCommands(JobCommand job, IBackupFormats? formats)
             new("state", "State", "state"), new("location", "Location", "location"),
         ],
         [
-            .. entries.OrderBy(entry => ClusterOf(folder, entry), StringComparer.Ordinal).ThenBy(entry => entry.Time)
+            .. entries.OrderBy(entry => ClusterOf(folder, entry), StringComparer.Ordinal)
+                .ThenBy(entry => entry, Comparer<CatalogEntry>.Create(CatalogEntry.CompareByAge))
                 .Select(entry => new Cell[]
                 {
                     new(ClusterOf(folder, entry)), new(entry.ClusterId ?? ""),
@@ -110,7 +111,7 @@ internal sealed class CatalogCommands(JobCommand job, IBackupFormats? formats)
         string[] folders = (folder + entry.Path).Split('/')[..^1];
         if (folders is [_, .., var last] && last.Length is > 12 and <= 16 && last.All(char.IsAsciiHexDigitLower))
             folders = folders[..^1];
-        int depth = folder.Count(each => each == '/');
+        int depth = folder.AsSpan().Count('/');
         return string.Join('/', folders.TakeLast(Math.Max(1, folders.Length - depth)));
     }
 

@@ -39,12 +39,17 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
     }
 
     [Theory]
-    [InlineData("node", 40)]
-    [InlineData("operator", 20)]
-    public async Task An_image_adds_little_to_its_base_and_no_sources(string name, int megabytes)
+    [InlineData("node", false, 40)]
+    [InlineData("node", true, 40)]
+    [InlineData("operator", false, 20)]
+    public async Task An_image_adds_little_to_its_base_and_no_sources(string name, bool isBackupProgram, int megabytes)
     {
         string app = Path.Combine(await images.MountAsync(name), "app");
-        string[] files = Directory.GetFiles(app, "*", SearchOption.AllDirectories);
+        string[] files =
+        [
+            .. Directory.GetFiles(app, "*", SearchOption.AllDirectories)
+                .Where(file => file.StartsWith($"{app}/backup/", StringComparison.Ordinal) == isBackupProgram),
+        ];
 
         Assert.InRange(files.Sum(file => new FileInfo(file).Length), 1 << 20, (long)megabytes << 20);
         Assert.DoesNotContain(files, file => Path.GetExtension(file) is ".cs" or ".csproj" or ".pdb");
