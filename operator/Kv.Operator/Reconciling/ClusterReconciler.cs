@@ -105,6 +105,13 @@ public sealed class ClusterReconciler(
         ObservedCluster observed = observation.Observed with { Record = record };
         Step step =
             AccessReport.Add(PlanStep(desired, observed, obstacle, certificates is null), observation, isLockedOut);
+        if (step.Action is ClusterAction.Nothing && IsTouched(desired) && StatusReport.RaisesQuota(layout, observation))
+        {
+            // The members are outdated as soon as this status is saved, so it must not say that they are ready.
+            var wait = new ClusterAction.Wait("the members to get the larger quota", Times.Recheck);
+            step = step with { Reason = ProgressReason.GrowingVolumes, Action = wait };
+        }
+
         step = step with { AdoptionDelay = state.Adoption.Observe(new PlanContext(desired, observed), step) };
 
         if (!step.Action.IsPassive && !mayAct)

@@ -54,6 +54,10 @@ public static class StatusReport
         return status;
     }
 
+    /// <summary>Whether the next status has a larger default quota than the one that the plan was made with.</summary>
+    public static bool RaisesQuota(ClusterLayout layout, Observation observation) =>
+        QuotaOf(layout, observation, layout.Cluster.Status?.DefaultQuota) > layout.QuotaBytes;
+
     public static bool AreEqual(KvClusterStatus? left, KvClusterStatus right) =>
         left is not null && KubernetesJson.Serialize(left) == KubernetesJson.Serialize(right);
 

@@ -27,7 +27,10 @@ public sealed class VolumeTests : RealNodeTest
     public async Task A_volume_gets_a_corrected_class_grows_without_a_restart_and_is_deleted_with_its_cluster()
     {
         string folder;
-        await using (ScenarioCluster cluster = await CreateAsync(1, spec => spec.Storage.StorageClassName = "typo"))
+
+        // The default quota would grow with the volume, and that restarts the member.
+        await using (ScenarioCluster cluster = await CreateAsync(
+            1, spec => (spec.Storage.StorageClassName, spec.Storage.Quota) = ("typo", "512Mi")))
         {
             await cluster.UntilAsync(
                 "report the unbound claim", current => ScenarioCluster.IsTrue(current, "Degraded"));

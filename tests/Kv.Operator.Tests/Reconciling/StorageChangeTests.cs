@@ -25,6 +25,21 @@ public sealed class StorageChangeTests
         Assert.Equal(2, harness.Invariants.CreatedOf<V1Pod>());
     }
 
+    [Fact]
+    public async Task A_larger_volume_is_not_ready_until_its_member_has_the_larger_quota()
+    {
+        using var harness = new Harness(1);
+        await harness.SettleAsync();
+        long? quota = harness.Cluster!.Status.DefaultQuota;
+
+        harness.Change(cluster => cluster.Spec.Storage.Size = "100Gi");
+        await harness.StepUntilAsync(() => harness.Cluster is { Status.Phase: "Running" } cluster &&
+            cluster.Status.ObservedGeneration == cluster.Generation());
+
+        Assert.True(harness.Cluster.Status.DefaultQuota > quota);
+        Assert.Equal(2, harness.Invariants.CreatedOf<V1Pod>());
+    }
+
     [Theory]
     [InlineData(false, "matches its spec")]
     [InlineData(true, "requests 107374182400 bytes and cannot shrink")]
