@@ -17,6 +17,7 @@ exit_codes='(exit ?code|(exited|ended|ends) with( code)?)[^a-z0-9]{1,8}[0-9]+'
 harmless_exit_codes='[^0-9](0|137|143)$'
 
 declare -A outcomes=() # Pass, Fail or Skip for each test method and each step
+declare -A causes=()   # the start of each failed test's message
 flaky=()
 
 say() { printf '== %s\n' "$*"; }
@@ -76,6 +77,7 @@ passes_alone() { # PROJECT METHOD
 }
 
 judge_failure() { # PROJECT METHOD FAILURES
+    causes[$2]=$(tr -s ' \n' ' ' <<< "${3:0:3000}")
     if ! may_retry "$3"; then
         fail "$2"
     elif [ "${#flaky[@]}" -ge "$flaky_max" ]; then
@@ -125,11 +127,14 @@ names_with() { # OUTCOME
 
 # Prints the last lines of the run; fails if the run did.
 finish() {
-    local failed
+    local failed name
     failed=$(names_with Fail | wc -l)
     names_with Skip | sed 's/^/== skipped: /'
     [ "${#flaky[@]}" -eq 0 ] || printf '== flaky: %s\n' "${flaky[@]}"
-    names_with Fail | sed 's/^/== failed: /'
+    while read -r name; do
+        echo "== failed: $name"
+        [ -z "${causes[$name]:-}" ] || echo "   ${causes[$name]:0:900}"
+    done < <(names_with Fail)
     echo "$(names_with Pass | wc -l) passed, $failed failed"
     [ "$failed" -eq 0 ]
 }
