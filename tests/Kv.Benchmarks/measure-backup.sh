@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Takes and restores a large snapshot in pods with 256 MiB of memory, plain and with compression and encryption. The
-# destination is MinIO. Needs the cluster of tests/tools/cluster.sh without an operator.
+# Takes and restores a large snapshot in pods with 256 MiB of memory and 100 MiB of ephemeral storage, plain and with
+# compression and encryption. The destination is MinIO. Needs the cluster of tests/tools/cluster.sh without an
+# operator.
 #
 #   tests/tools/cluster.sh run tests/Kv.Benchmarks/measure-backup.sh [MEBIBYTES]      the default is 4096
 set -euo pipefail
@@ -30,8 +31,7 @@ k create secret generic access --from-literal=accessKeyId=bench --from-literal=s
     --from-file=identity="$data/identity" > /dev/null
 
 bucket="s3: { bucket: backups, endpoint: '$endpoint', credentialsSecret: access }"
-# These kubelets neither offer nor limit ephemeral storage, so the scratch file is measured instead.
-small="{ limits: { memory: 256Mi } }"
+small="{ limits: { memory: 256Mi, ephemeral-storage: 100Mi } }"
 cluster() { # NAME FIELDS
     k apply -f - > /dev/null <<< "{ apiVersion: kvoperator.io/v1, kind: KvCluster, metadata: { name: $1 },
         spec: { replicas: 1, storage: { size: 20Gi, quota: 8Gi, retention: { whenDeleted: Delete } }, $2 } }"
@@ -41,6 +41,7 @@ seconds() { # POD-SELECTOR STATUSES
         .restartCount as \$restarts | .state.terminated |
         \"\((.finishedAt | fromdate) - (.startedAt | fromdate)) s, \(.reason), \(\$restarts) restarts\""
 }
+# The scratch file has no name, and so the kubelet does not count it.
 await_snapshot() { # NAME; prints the largest size of the scratch file
     local largest=0 size
     until k wait --for=condition=Ready "kvs/$1" --timeout=2s &> /dev/null; do

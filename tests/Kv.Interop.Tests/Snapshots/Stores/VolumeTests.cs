@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Kv.Interop.Tests.Processes;
 using Kv.Snapshots;
 using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;
@@ -29,6 +30,50 @@ public sealed class VolumeTests(VolumeServer server) : StoreTests<VolumeServer>(
     }
 
     [Fact]
+    public async Task A_process_that_is_killed_on_a_slow_volume_leaves_no_backup_and_the_next_one_succeeds()
+    {
+        await using BackupTool tool = await StartAsync(Server, mebibytes: 4);
+        var partial = new FileInfo($"/{Folder}.one.db.partial");
+        string url = Server.UrlOf(Key);
+        using (Process taking = Process.Start(new ProcessStartInfo(
+            NodeProgram.Ours.File, ["snapshot", "take", $"--endpoints={tool.Endpoint}", $"--to={url}", "--owner=mine"])
+        {
+            Environment = { ["LD_PRELOAD"] = await SlowWritesAsync(tool, seconds: 600) },
+        })!)
+        {
+            using var deadline = new CancellationTokenSource(ProgramRun.TimeMax);
+            using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+            while (partial is not { Exists: true, Length: >= 1 << 20 } && !deadline.IsCancellationRequested)
+            {
+                await timer.WaitForNextTickAsync();
+                partial.Refresh();
+            }
+
+            taking.Kill();
+            await taking.WaitForExitAsync();
+        }
+
+        Assert.InRange(partial.Length, 1 << 20, 2 << 20);
+        Assert.Empty((await tool.RunAsync("list", $"--in={Server.UrlOf(Folder)}")).MustSucceed().Output);
+        MustFail(await tool.RestoreAsync($"--from={url}"), "no such object");
+
+        tool.Variables["LD_PRELOAD"] = await SlowWritesAsync(tool, seconds: 2);
+        (await tool.TakeAsync(url)).MustSucceed();
+        tool.Variables.Remove("LD_PRELOAD");
+        (await tool.RestoreAsync($"--from={url}")).MustSucceed();
+        Assert.Equal(5, await tool.RestoredRevisionAsync());
+        Assert.False(File.Exists(partial.FullName));
+    }
+
+    [Fact]
+    public async Task A_name_that_promises_encryption_needs_a_recipient()
+    {
+        await using BackupTool tool = await StartAsync(Server);
+
+        MustFail(await tool.TakeAsync(Server.UrlOf(Key + ".age")), "needs --recipient");
+    }
+
+    [Fact]
     public async Task A_slow_writer_keeps_a_second_one_out()
     {
         using IObjectStore store = Server.Open();
@@ -39,5 +84,26 @@ public sealed class VolumeTests(VolumeServer server) : StoreTests<VolumeServer>(
             StringComparison.Ordinal)));
 
         Assert.Equal([1], await store.ReadAsync(Key));
+    }
+
+    /// <summary>A library that delays every write to a file, and the one after the first mebibyte much longer.
+    /// </summary>
+    private static async Task<string> SlowWritesAsync(BackupTool tool, int seconds)
+    {
+        const string Source = """
+            #define _GNU_SOURCE
+            #include <sys/syscall.h>
+            #include <unistd.h>
+            ssize_t pwrite64(int file, const void *bytes, size_t count, off64_t offset) {
+                static int has_stalled;
+                if (offset >= 1 << 20 && !has_stalled++) sleep(SECONDS);
+                usleep(20000);
+                return syscall(SYS_pwrite64, file, bytes, count, offset);
+            }
+            """;
+        string library = tool.Folder[$"slow{seconds}.so"];
+        string[] flags = ["-shared", "-fPIC", $"-DSECONDS={seconds}", "-o", library, "-x", "c", "-"];
+        (await ProgramRun.StartAsync("gcc", flags, Source)).MustSucceed();
+        return library;
     }
 }

@@ -14,7 +14,6 @@ volumePluginDir: /var/lib/kubelet/volume-plugins
 failSwapOn: false
 evictionHard: { memory.available: 100Mi }
 imageGCHighThresholdPercent: 100
-localStorageCapacityIsolation: false
 
 # Shorter than the defaults, so that tests do not wait minutes for a restart, a changed Secret or a lost node.
 featureGates: { KubeletCrashLoopBackOffMax: true }
