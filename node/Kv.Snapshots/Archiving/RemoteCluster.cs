@@ -135,7 +135,7 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
     {
         if (Decisive(answers) is not { } decisive)
             return;
-        bool HasTls(Uri url) => url.Scheme == Uri.UriSchemeHttps;
+        static bool HasTls(Uri url) => url.Scheme == Uri.UriSchemeHttps;
         _learned =
         [
             .. answers.Where(each => each.Held?.ClusterId == decisive.ClusterId)

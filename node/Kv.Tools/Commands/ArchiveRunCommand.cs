@@ -71,7 +71,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
             Encoder = options.Encoder,
             Recipients = _encoding.ReadRecipients(parsed),
         };
-        long held = TargetOptions.ReadNumber(parsed, _held, Replication.LogHolds.BytesMax) ?? 1L << 30;
+        long held = TargetOptions.ReadNumber(parsed, _held, Replication.LogHolds.BytesMax) ?? (1L << 30);
         TimeSpan? failing = parsed.GetValue(_failing) is { Length: > 0 } ? ReadDuration(parsed, _failing) : null;
         var location = StoreLocation.OfFolder(parsed.GetRequiredValue(_to));
         StoreSettings settings = _store.Read(parsed, location);

@@ -3,7 +3,6 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
-using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Archives;

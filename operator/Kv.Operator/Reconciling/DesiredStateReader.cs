@@ -1,5 +1,4 @@
 using System.Text.Json;
-using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;

@@ -5,7 +5,6 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using k8s.Models;
-using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Tests.Docs;
@@ -116,7 +115,9 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
             try
             {
                 await client.PutAsync(
-                    new PutRequest { Key = ByteString.CopyFromUtf8(key) }, deadline: DateTime.UtcNow.AddSeconds(5));
+                    new PutRequest { Key = ByteString.CopyFromUtf8(key) },
+                    deadline: DateTime.UtcNow.AddSeconds(5),
+                    cancellationToken: CancellationToken.None);
                 acknowledged[key] = Stopwatch.GetTimestamp();
             }
             catch (RpcException)

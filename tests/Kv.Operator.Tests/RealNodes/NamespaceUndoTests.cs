@@ -34,7 +34,7 @@ public sealed class NamespaceUndoTests : IDisposable
     public async Task A_deleted_namespace_comes_back_with_its_contents()
     {
         var status = new Uri($"http://127.0.0.1:{StoreNode.FreePort(IPAddress.Loopback)}/status");
-        using Process archiver = Process.Start(
+        using var archiver = Process.Start(
             StoreNode.Program,
             [
                 "archive", "run", $"--endpoints={Store}", $"--to={Archive}", "--interval=1s",
