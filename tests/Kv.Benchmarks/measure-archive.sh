@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures what the log archive costs a member, how much memory the archiver needs, and how fast a restore replays.
 # Two members run side by side, one with an archiver that compresses and encrypts, and get the load in alternating
-# turns. Takes about 3 minutes.
+# turns. Takes about 6 minutes.
 #
 #   tests/Kv.Benchmarks/measure-archive.sh
 #
