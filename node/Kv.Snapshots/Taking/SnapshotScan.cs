@@ -11,6 +11,7 @@ internal sealed class SnapshotScan : IDisposable
 {
     private const int HashBytes = 32;
     private const int SectorBytes = 512;
+    private const long MemoryBytesMax = 64 << 20;
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly byte[] _tail = new byte[SectorBytes]; // the bytes after the last whole sector
@@ -18,10 +19,10 @@ internal sealed class SnapshotScan : IDisposable
     private readonly PageScan _pages;
     private ScannedTree? _tree;
 
-    public SnapshotScan(string scratchFolder, long memoryBytesMax)
+    public SnapshotScan(string scratchFolder)
     {
         string scratch = Path.Combine(scratchFolder, $"kv-snapshot-{RandomNumberGenerator.GetHexString(16)}");
-        _log = new ScanLog(new RealDisk(), scratch, memoryBytesMax);
+        _log = new ScanLog(new RealDisk(), scratch, MemoryBytesMax);
         _pages = new PageScan("the snapshot", _log, ScannedHistory.Digest);
     }
 
@@ -61,10 +62,6 @@ internal sealed class SnapshotScan : IDisposable
 
     /// <param name="revision">0 for the latest.</param>
     public KeyValueHash HashAt(long revision) => ScannedHistory.Compute(_tree!, revision);
-
-    /// <summary>The last entry of the log that the snapshot contains. Its parts are 0 if they are not recorded.
-    /// </summary>
-    public (ulong Index, ulong Term) ReadLastEntry() => ScannedHistory.ReadLastEntry(_tree!);
 
     public void Dispose()
     {

@@ -173,11 +173,10 @@ public sealed class LogWriter : IDisposable
 
     /// <summary>Deletes the oldest released segments until <paramref name="keep"/> segments remain. Returns the number
     /// deleted.</summary>
-    /// <param name="hold">Keeps further segments.</param>
-    public int Purge(int keep, HeldLog? hold = null)
+    public int Purge(int keep)
     {
         RequireUsable();
-        return _segments.Purge(keep, hold);
+        return _segments.Purge(keep);
     }
 
     /// <summary>Syncs and closes the WAL. A final checksum record proves that everything was synced, so readers treat

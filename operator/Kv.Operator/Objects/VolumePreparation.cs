@@ -16,16 +16,15 @@ public static class VolumePreparation
     public static string UrlOf(StoreAccess access, string key) =>
         (access.Root ?? $"file://{SnapshotFolder}/") + Escape(key);
 
-    /// <summary>Restores the first member's data directory from a snapshot or an archive.</summary>
+    /// <summary>Restores the first member's data directory from a snapshot.</summary>
     public static void Restore(V1Pod pod, ClusterLayout layout, string member, RestoreSource source)
     {
         string peerUrl = layout.PeerUrlOf(member);
         List<string> arguments =
         [
-            source.Archive is null ? "snapshot" : "archive",
+            "snapshot",
             "restore",
-            source is { IsFolder: true, Archive: null } ? $"--newest-in={source.Url}" : $"--from={source.Url}",
-            .. source.Archive?.Flags() ?? [],
+            source.IsFolder ? $"--newest-in={source.Url}" : $"--from={source.Url}",
             $"--data-dir={MemberPod.DataDirectory}",
             $"--data-marker={MemberPod.MarkerFile}",
             $"--name={member}",

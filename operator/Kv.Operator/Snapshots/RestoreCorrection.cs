@@ -11,10 +11,7 @@ internal static class RestoreCorrection
     private const string Container = "restore";
 
     private static readonly string[] SourceFlags =
-    [
-        "--from=", "--newest-in=", "--cluster-id=", "--bump-revision=", "--s3-", "--gcs-", "--azure-", "--to-",
-        "--before-deletion-of=", "--timeline=",
-    ];
+        ["--from=", "--newest-in=", "--cluster-id=", "--bump-revision=", "--s3-", "--gcs-", "--azure-"];
 
     /// <param name="source">Null if the spec's snapshot cannot be read.</param>
     public static ObservedPod Apply(

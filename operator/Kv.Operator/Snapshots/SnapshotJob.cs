@@ -15,7 +15,7 @@ public static class SnapshotJob
     public static readonly TimeSpan DefaultDeadline = TimeSpan.FromHours(1);
 
     private const string MessageFile = "/dev/termination-log";
-    internal const string ScratchFolder = "/tmp";
+    private const string ScratchFolder = "/tmp";
     private const string SourceFolder = "/source";
     private const string TlsFolder = "/etc/kv/tls";
     private const string TlsVolume = "tls";
@@ -40,6 +40,7 @@ public static class SnapshotJob
     {
         var site = SnapshotStorage.Of(snapshot);
         string members = string.Join(',', ReadyMembers(layout.Cluster).Select(layout.ClientUrlOf));
+        string? tls = TlsSecretOf(layout);
         V1Job job = Make(snapshot, layout, site, SnapshotNames.TakeJobOf(snapshot));
         job.Spec.ActiveDeadlineSeconds = (long)DeadlineOf(snapshot).TotalSeconds;
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
@@ -53,29 +54,25 @@ public static class SnapshotJob
             $"--scratch={ScratchFolder}",
             .. Told(snapshot, site),
             .. EncodingFlags(snapshot.Spec.Destination),
+            .. tls is null
+                ? []
+                : new[]
+                {
+                    $"--cacert={TlsFolder}/ca.crt", $"--cert={TlsFolder}/tls.crt", $"--key={TlsFolder}/tls.key",
+                },
         ];
-        AddLogin(job.Spec.Template.Spec, layout);
-        return job;
-    }
-
-    /// <summary>Gives a pod's command the certificate and the user with which it reaches the members.</summary>
-    internal static void AddLogin(V1PodSpec pod, ClusterLayout layout)
-    {
-        V1Container container = pod.Containers![0];
         container.Env = [.. container.Env!, .. SnapshotLogin.Variables(layout)];
-        if (TlsSecretOf(layout) is not { } tls)
-            return;
-        container.Args =
-        [
-            .. container.Args!,
-            $"--cacert={TlsFolder}/ca.crt", $"--cert={TlsFolder}/tls.crt", $"--key={TlsFolder}/tls.key",
-        ];
-        container.VolumeMounts!.Add(new() { Name = TlsVolume, MountPath = TlsFolder, ReadOnlyProperty = true });
-        pod.Volumes!.Add(new V1Volume
+        if (tls is not null)
         {
-            Name = TlsVolume,
-            Secret = new V1SecretVolumeSource { SecretName = tls, DefaultMode = 0x1A0 /* 0640 */ },
-        });
+            container.VolumeMounts!.Add(new() { Name = TlsVolume, MountPath = TlsFolder, ReadOnlyProperty = true });
+            job.Spec.Template.Spec.Volumes!.Add(new V1Volume
+            {
+                Name = TlsVolume,
+                Secret = new V1SecretVolumeSource { SecretName = tls, DefaultMode = 0x1A0 /* 0640 */ },
+            });
+        }
+
+        return job;
     }
 
     /// <summary>The Job that takes the place of <see cref="Take"/> for a copy.</summary>
@@ -131,11 +128,7 @@ public static class SnapshotJob
 
     /// <summary>Runs a command on the snapshot's folder, once.</summary>
     public static V1Job InFolder(
-        V1KvSnapshot snapshot, ClusterLayout layout, string name, string command, params string[] flags) =>
-        Once(snapshot, layout, name, ["snapshot", command, $"--in={SnapshotStorage.FolderUrlOf(snapshot)}", .. flags]);
-
-    /// <summary>Runs any command that uses the snapshot's destination, once.</summary>
-    internal static V1Job Once(V1KvSnapshot snapshot, ClusterLayout layout, string name, string[] arguments)
+        V1KvSnapshot snapshot, ClusterLayout layout, string name, string command, params string[] flags)
     {
         var site = SnapshotStorage.Of(snapshot);
         V1Job job = Make(snapshot, layout, site, name);
@@ -143,7 +136,10 @@ public static class SnapshotJob
         job.Spec.ActiveDeadlineSeconds = ListingDeadlineSeconds;
         job.Spec.TtlSecondsAfterFinished = DeletedTtlSeconds;
         job.Spec.Template.Spec!.Containers![0].Args =
-            [.. arguments, $"--message-file={MessageFile}", .. site.Access.Flags()];
+        [
+            "snapshot", command, $"--in={SnapshotStorage.FolderUrlOf(snapshot)}", .. flags,
+            $"--message-file={MessageFile}", .. site.Access.Flags(),
+        ];
         return job;
     }
 
@@ -180,7 +176,7 @@ public static class SnapshotJob
     ];
 
     // An earlier image rejects these flags, so it cannot write a plain file by mistake.
-    internal static IEnumerable<string> EncodingFlags(SnapshotDestination destination)
+    private static IEnumerable<string> EncodingFlags(SnapshotDestination destination)
     {
         if (destination.Compression == SnapshotCompression.Zstd)
             yield return "--compress";

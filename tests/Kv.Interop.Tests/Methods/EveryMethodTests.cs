@@ -19,8 +19,7 @@ public sealed class EveryMethodTests
 {
     private static readonly MethodDescriptor[] Methods =
     [
-        .. KV.Descriptor.File.Services
-            .Concat([V3lockpb.Lock.Descriptor, Election.Descriptor, Health.Descriptor, Kvoperator.LogFeed.Descriptor])
+        .. KV.Descriptor.File.Services.Concat([V3lockpb.Lock.Descriptor, Election.Descriptor, Health.Descriptor])
             .SelectMany(service => service.Methods),
     ];
 
@@ -69,8 +68,6 @@ public sealed class EveryMethodTests
             $"Maintenance/MoveLeader 'targetID': '{first}'",
             $"Cluster/MemberUpdate 'ID': '{second}', 'peerURLs': ['{cluster.Nodes["m2"].Settings.PeerUrl}']",
             $"Cluster/MemberRemove 'ID': '{second}'",
-            "LogFeed/Hold 'bytes_max': 1",
-            $"LogFeed/Follow 'index': 1, 'cluster_id': '{(await cluster.StatusAsync("m1")).Header.ClusterId}'",
             .. Requests,
         ];
 
