@@ -3,11 +3,14 @@ using Kv.Tools.Commands;
 
 namespace Kv.Backup;
 
-/// <summary>kv-node's snapshot commands, with the clouds and formats that the server leaves out. kv-node starts this
-/// program when a command needs them.</summary>
+/// <summary>kv-node's snapshot commands, with the clouds, the formats and the archive that the server leaves out.
+/// kv-node starts this program when a command needs them.</summary>
 internal static class Program
 {
     private static int Main(string[] arguments) =>
-        new NodeCommands(new RealDisk(), Console.Out, Console.Error) { BackupFormats = new BackupFormats() }
-            .Run(arguments);
+        new NodeCommands(new RealDisk(), Console.Out, Console.Error)
+        {
+            BackupFormats = new BackupFormats(),
+            ArchiveCommands = ArchiveCommands.All,
+        }.Run(arguments);
 }

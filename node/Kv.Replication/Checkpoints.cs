@@ -20,6 +20,9 @@ public sealed class Checkpoints(
     private bool _isUnderWay;
     private string? _downgradedTo;
 
+    /// <summary>Returns what archivers still need of the WAL, or null. Called on the WAL thread.</summary>
+    public Func<HeldLog?>? Hold { get; init; }
+
     /// <summary>Sets the index of the WAL's newest snapshot. Call this at startup and after installing a snapshot.
     /// </summary>
     public void StartFrom(ulong index)
@@ -60,7 +63,7 @@ public sealed class Checkpoints(
         files.RecordOwn(writer, snapshot, members, observer);
         writer.ReleaseTo(snapshot.Index);
         if (options.SegmentsMax > 0)
-            ReportPurged(files.LogDirectory, writer.Purge(options.SegmentsMax));
+            ReportPurged(files.LogDirectory, writer.Purge(options.SegmentsMax, Hold?.Invoke()));
         ReportPurged(files.Directory, files.Purge(snapshot.Index, options.SnapFilesMax));
         Volatile.Write(ref _isUnderWay, false);
         inbox.Post(ReplicaEvent.SnapshotTaken(snapshot.Index));

@@ -58,6 +58,8 @@ internal static class ApiMethods
         new("Election.Leader", Access.Read, Load.Counted),
         new("Election.Observe", Access.Read, Load.Counted),
         new("Election.Resign", Access.Write, Load.Counted),
+        new("LogFeed.Hold", Access.Write, Load.Priority),
+        new("LogFeed.Follow", Access.Read, Load.Priority),
         new("Health.Check", Access.Read, Load.Priority),
         new("Health.List", Access.Read, Load.Counted),
         new("Health.Watch", Access.Read, Load.Priority),
@@ -87,7 +89,8 @@ internal static class ApiMethods
         Throttled,
 
         /// <summary>Never rejected, because it renews or revokes leases, diagnoses or repairs the member, or frees
-        /// space. Watches have a separate limit, and dropping one makes its client read everything again.</summary>
+        /// space. Watches have a separate limit, and dropping one makes its client read everything again. So does the
+        /// log feed, which must not fall behind when the most is written.</summary>
         Priority,
     }
 

@@ -12,6 +12,8 @@ namespace Kv.Snapshots;
 [JsonSerializable(typeof(CatalogPage))]
 [JsonSerializable(typeof(SnapshotError))]
 [JsonSerializable(typeof(SnapshotLock))]
+[JsonSerializable(typeof(ArchiveStatus))]
+[JsonSerializable(typeof(RestorePoint))]
 public sealed partial class SnapshotJson : JsonSerializerContext
 {
     /// <summary>Options for command output, which must also be readable by people.</summary>

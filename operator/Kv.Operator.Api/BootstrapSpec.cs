@@ -24,8 +24,10 @@ public sealed class BootstrapSpec : ApiModel
 }
 
 [ValidationRule(
-    "(has(self.name) ? 1 : 0) + (has(self.location) ? 1 : 0) + (has(self.newest) ? 1 : 0) == 1",
-    "set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location or newest")]
+    "(has(self.name) ? 1 : 0) + (has(self.location) ? 1 : 0) + (has(self.newest) ? 1 : 0) + " +
+    "(has(self.archive) ? 1 : 0) == 1",
+    "set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location or newest, " +
+    "or archive")]
 public sealed class SnapshotSource : ApiModel
 {
     /// <summary>More revisions than any cluster writes between two snapshots.</summary>
@@ -34,7 +36,8 @@ public sealed class SnapshotSource : ApiModel
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
     [Description(
-        "Name of the KvSnapshot to restore, in the cluster's namespace. Set one of name, location and newest.")]
+        "Name of the KvSnapshot to restore, in the cluster's namespace. Set one of name, location, newest and " +
+        "archive.")]
     public string? Name { get; set; }
 
     [Description("Location of a snapshot file that has no KvSnapshot object, such as one saved with etcdctl.")]
@@ -42,6 +45,9 @@ public sealed class SnapshotSource : ApiModel
 
     [Description("Restores the newest snapshot of a cluster in a destination. It needs no KvSnapshot object.")]
     public NewestSnapshot? Newest { get; set; }
+
+    [Description("Restores a moment from a cluster's archive. Without a time, revision or key, it is the latest.")]
+    public ArchiveMoment? Archive { get; set; }
 
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]

@@ -102,6 +102,11 @@ public sealed class KvClusterSpec : ApiModel
     [Description("Takes snapshots on a schedule. Each run creates a KvSnapshot.")]
     public SnapshotScheduleSpec? Snapshots { get; set; }
 
+    [Description(
+        "Archives the log continuously, so that the cluster can be restored to any moment. Setting it restarts no " +
+        "member.")]
+    public ArchiveSpec? Archive { get; set; }
+
     [Description("Settings of the snapshot that the operator takes before it changes the members' version.")]
     public UpgradeSpec? Upgrade { get; set; }
 

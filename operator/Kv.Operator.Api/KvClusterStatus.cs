@@ -35,7 +35,7 @@ public sealed class KvClusterStatus : ApiModel
 
     [Description(
         "Cluster ID, in hexadecimal. It is set when the cluster forms, and changes only if the cluster is recovered " +
-        "from a snapshot or from copied volumes.")]
+        "from a snapshot, its archive or copied volumes.")]
     public string? ClusterId { get; set; }
 
     [Description("etcd version that the members report. If they run different versions, this is the lowest one.")]
@@ -117,6 +117,9 @@ public sealed class KvClusterStatus : ApiModel
 
     [Description("State of the snapshot schedule in spec.snapshots.")]
     public KvScheduleStatus? Snapshots { get; set; }
+
+    [Description("State of the archive in spec.archive.")]
+    public KvArchiveStatus? Archive { get; set; }
 
     [ItemsMaximum(32)]
     [XListMapKeys("type")]

@@ -34,7 +34,7 @@ public static class Names
     /// <summary>On a cluster: changing the value requests a CA rotation.</summary>
     public const string RotateAuthority = "kvoperator.io/rotate-authority";
 
-    /// <summary>On a cluster that has lost quorum: requests a recovery.</summary>
+    /// <summary>On a cluster: requests a recovery from a lost quorum, or a restore from the archive.</summary>
     public const string Recover = "kvoperator.io/recover";
 
     /// <summary>On the surviving member's pod while it runs with --force-new-cluster: the recovery's sequence number.

@@ -37,6 +37,10 @@ public static class Patterns
         "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + " +
         "(has(self.azure) ? 1 : 0) == 1";
 
+    /// <summary>A time with its zone (RFC 3339).</summary>
+    public const string Time =
+        "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,7})?(Z|[-+][0-9]{2}:[0-9]{2})$";
+
     public const string NoSpace = "^\\S+$";
 
     private const string CronStep = "(/[1-9][0-9]?)?";

@@ -44,6 +44,13 @@ spec:
         - namespaceSelector: {}
           podSelector:
             matchLabels: { app.kubernetes.io/name: kv-node }
+    # The archivers' status port.
+    - ports:
+        - { port: 2381, protocol: TCP }
+      to:
+        - namespaceSelector: {}
+          podSelector:
+            matchExpressions: [{ key: kvoperator.io/archiver, operator: Exists }]
     {{- with .extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

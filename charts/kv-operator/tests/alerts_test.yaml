@@ -464,3 +464,28 @@ tests:
     alertname: KvClusterSnapshotFailing
     exp_alerts:
     - exp_labels: { namespace: data, kvcluster: bad, severity: warning }
+- interval: 1m
+  input_series:
+  - { series: 'kvcluster_condition{namespace="data",kvcluster="bad",type="ArchiveReady"}', values: '0x60' }
+  - { series: 'kvcluster_condition{namespace="data",kvcluster="good",type="ArchiveReady"}', values: '0x5 1x60' }
+  - { series: 'kvcluster_archive_gap_timestamp_seconds{namespace="data",kvcluster="bad"}', values: '_x4 300x90' }
+  - { series: 'kvcluster_archive_unverified{namespace="data",kvcluster="bad",reason="JobFailed"}', values: '1x60' }
+  alert_rule_test:
+  - eval_time: 9m
+    alertname: KvClusterArchiveBehind
+  - eval_time: 10m
+    alertname: KvClusterArchiveBehind
+    exp_alerts:
+    - exp_labels: { namespace: data, kvcluster: bad, severity: warning }
+  - eval_time: 6m
+    alertname: KvClusterArchiveGap
+    exp_alerts:
+    - exp_labels: { namespace: data, kvcluster: bad, severity: warning }
+  - eval_time: 66m
+    alertname: KvClusterArchiveGap
+  - eval_time: 9m
+    alertname: KvClusterArchiveUnverified
+  - eval_time: 10m
+    alertname: KvClusterArchiveUnverified
+    exp_alerts:
+    - exp_labels: { namespace: data, kvcluster: bad, severity: warning }

@@ -5,6 +5,7 @@ namespace Kv.Replication;
 /// <summary>The paths of a member's files, which are the same as etcd's.
 /// <code>
 /// data-dir/member/wal/                     the write-ahead log, unless it has its own directory
+///                /log-holds                the archivers for which log is kept; etcd ignores it
 ///                /snap/db                  the database file
 ///                     /term-index.snap     the membership at a snapshot
 ///                     /index.snap.db       a database file received from the leader
@@ -19,6 +20,8 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
     public string Snapshots { get; } = Path.Combine(dataDirectory, "member", "snap");
 
     public string PageFile => Path.Combine(Snapshots, "db");
+
+    public string Holds => Path.Combine(dataDirectory, "member", "log-holds");
 
     public string ReceivedPageFile(ulong index) =>
         Path.Combine(Snapshots, index.ToString("x16", CultureInfo.InvariantCulture) + ".snap.db");

@@ -14,8 +14,12 @@ namespace Kv.Server.Boot;
 /// they are idle.</summary>
 internal sealed class OpenedMember : IDisposable
 {
-    private OpenedMember(MemberFiles files, MemberLanes lanes, OpenedLog log, StoreParts store)
+    private readonly IDisk _disk;
+
+    private OpenedMember(IDisk disk, MemberFiles files, MemberLanes lanes, OpenedLog log, StoreParts store)
     {
+        _disk = disk;
+        Holds = new LogHolds(disk, files);
         Files = files;
         Lanes = lanes;
         Log = log;
@@ -30,7 +34,9 @@ internal sealed class OpenedMember : IDisposable
 
     public StoreParts Store { get; }
 
-    public DiskActivity? Disk { get; private init; }
+    public DiskActivity? Disk => _disk.Activity;
+
+    public LogHolds Holds { get; }
 
     public ulong MemberId => Log.Contents.Metadata.NodeId;
 
@@ -74,8 +80,10 @@ internal sealed class OpenedMember : IDisposable
         if (logSummary is not null && configuration.Bootstrap.ForcesNewCluster)
             opened = ForceAlone(opened, backend, configuration, diagnostics);
         StoreParts store = OpenStore(configuration, backend, tokens, lanes, diagnostics);
-        return new OpenedMember(files, lanes, opened, store) { Disk = disk.Activity };
+        return new OpenedMember(disk, files, lanes, opened, store);
     }
+
+    public LogFeedCursor OpenFeed(ulong first, TimeMarks marks) => new(_disk, Files, first, marks);
 
     public void Dispose() => Store.Backend.Dispose();
 

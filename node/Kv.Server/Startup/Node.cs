@@ -133,7 +133,6 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             opened.Logins, diagnostics);
         var leaderLogger = new LeaderChangeLogger(replicated.View, member.MemberId, TimeProvider.System, log);
         LeaseExpiry leaseExpiry = CreateLeaseExpiry(expiryTracker, store, services, diagnostics);
-
         using var telemetry = NodeTelemetry.Start(configuration.Telemetry, metrics, log);
 
         services.Learner.Update();
@@ -156,6 +155,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             WatchMemory(store.Kv, services.Budget),
             leaderLogger.RunAsync(_stop.Token),
             services.RequireLeaderStreams.RunAsync(_stop.Token),
+            services.Feed.MarkTimeAsync(_stop.Token),
             WatchVersions(member, replicated, services, opened.Peers),
             WatchForCorruption(store, replicated, services, opened.Hashes).RunAsync(_stop.Token),
             new WatchTicker(hub, TimeProvider.System).RunAsync(_stop.Token));

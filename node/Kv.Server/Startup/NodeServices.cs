@@ -68,9 +68,7 @@ internal sealed class NodeServices
         _headers = new ResponseHeaders(member.ClusterId, member.MemberId, replicated.View, store.Kv);
         var leader = new LeaderForwarder(
             replicated.View, store.Members, peers, TimeProvider.System, configuration.Timing.RequestTimeout);
-        // A leadership confirmation is safe for one election timeout. Use half of that to allow for clock drift.
-        var proof = new LeadershipProof(replicated.View, TimeProvider.System, configuration.Timing.Election / 2);
-        LeadershipVerifier = new LeadershipVerifier(replicated.Inbox, proof);
+        LeadershipVerifier = CreateVerifier(replicated);
         _leases = new LeaseTtlHandler(store.Leases, expiryTracker, Log, LeadershipVerifier, Reads, leader);
         _reconfiguration = new Reconfiguration(
             member.MemberId,
@@ -95,7 +93,10 @@ internal sealed class NodeServices
             new RequireLeaderStreams(replicated.View, TimeProvider.System, configuration.Timing.Election);
         Leadership = new Leadership(
             replicated.Inbox, replicated.View, TimeProvider.System, configuration.Timing.Election);
+        Feed = new LogFeedGrpcService(member, replicated.View, Reads, _authorizer, TimeProvider.System);
     }
+
+    public LogFeedGrpcService Feed { get; }
 
     public Backpressure Backpressure { get; }
 
@@ -153,8 +154,14 @@ internal sealed class NodeServices
             Log, Reads, store.Auth, _authorizer, _headers, _logins)));
         server.Add(V3lockpb.Lock.BindService(new LockGrpcService(server.Local)));
         server.Add(V3electionpb.Election.BindService(new ElectionGrpcService(server.Local)));
+        server.Add(Kvoperator.LogFeed.BindService(Feed));
         server.Add(global::Grpc.Health.V1.Health.BindService(new HealthGrpcService()));
     }
+
+    // A leadership confirmation is safe for one election timeout. Use half of that to allow for clock drift.
+    private LeadershipVerifier CreateVerifier(ReplicatedMember replicated) => new(
+        replicated.Inbox,
+        new LeadershipProof(replicated.View, TimeProvider.System, _configuration.Timing.Election / 2));
 
     // Reads and writes have one each, because a write that finds no room has already been applied.
     private ResponseBudget CreateResponseBudget() =>

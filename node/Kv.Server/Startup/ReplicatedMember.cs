@@ -1,3 +1,4 @@
+using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Boot;
@@ -7,6 +8,7 @@ using Kv.Server.Leaders;
 using Kv.Server.Logging;
 using Kv.Server.Observers;
 using Kv.Server.Tracing;
+using Kv.Storage.Log;
 using Kv.Store;
 
 namespace Kv.Server.Startup;
@@ -41,7 +43,10 @@ internal sealed class ReplicatedMember : IDisposable
             _logLane,
             Inbox,
             MemoryLimits.Fit(ToCheckpoints(configuration.Storage), memory),
-            new CheckpointObserver(diagnostics, member.MemberId, configuration.Storage.SnapshotEntries));
+            new CheckpointObserver(diagnostics, member.MemberId, configuration.Storage.SnapshotEntries))
+        {
+            Hold = () => FindHold(member),
+        };
         checkpoints.StartFrom(member.Log.Contents.From.Index);
         QuotaMonitor = new QuotaMonitor(
             member.Store,
@@ -89,6 +94,11 @@ internal sealed class ReplicatedMember : IDisposable
         _logLane.Dispose();
         _lanes.Dispose();
     }
+
+    // The disk must keep room for a snapshot from the leader, and for what is written until the next purge.
+    private static HeldLog? FindHold(OpenedMember member) => member.Holds.Find(
+        TimeProvider.System.GetUtcNow(),
+        () => DiskSpaceCheck.FreeBytesAt(member.Files.Log) - member.Store.Backend.FileBytes - (512L << 20));
 
     private static RaftOptions ToRaft(ulong memberId, TimingSettings timing, NodeDiagnostics diagnostics) => new()
     {

@@ -46,6 +46,14 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         return hash;
     }
 
+    /// <summary>Restores a page file that the caller writes.</summary>
+    /// <param name="write">Gets the file's path. Returns how many revisions to skip before the bump.</param>
+    public async Task RunAsync(Func<string, Task<long>> write)
+    {
+        Prepare();
+        Finish(await write(_files.PageFile));
+    }
+
     private void Prepare()
     {
         RefuseIfNotEmpty("data-dir", options.DataDirectory);
@@ -53,9 +61,9 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         disk.CreateDirectory(_files.Snapshots);
     }
 
-    private void Finish()
+    private void Finish(long skipped = 0)
     {
-        RewritePages();
+        RewritePages(skipped);
         SnapDirectory.Save(disk, _files.Snapshots, ToSnapFile());
         WriteLog();
     }
@@ -70,7 +78,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
             throw new CommandFailedException($"{option} \"{directory}\" not empty or could not be read");
     }
 
-    private void RewritePages()
+    private void RewritePages(long skipped)
     {
         using var pages = PageFile.Open(disk, _files.PageFile, new PageFileOptions());
         var report = pages.Verify();
@@ -88,7 +96,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         PutNumber(meta, "term"u8, FirstTerm);
         meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
         if (options.BumpRevision > 0)
-            Bump(pages, write, meta);
+            Bump(pages, write, meta, checked(skipped + options.BumpRevision));
         write.Commit();
     }
 
@@ -107,7 +115,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
 
     /// <summary>Raises the store's revision by writing an empty row at the new revision. The node completes the
     /// compaction when it first starts.</summary>
-    private void Bump(PageFile pages, WriteTransaction write, WriteBucket meta)
+    private static void Bump(PageFile pages, WriteTransaction write, WriteBucket meta, long amount)
     {
         Span<byte> revision = stackalloc byte[RevisionLength];
         revision.Clear();
@@ -127,7 +135,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         }
 
         long last = BinaryPrimitives.ReadInt64BigEndian(revision);
-        BinaryPrimitives.WriteInt64BigEndian(revision, checked(last + options.BumpRevision));
+        BinaryPrimitives.WriteInt64BigEndian(revision, checked(last + amount));
         write.CreateBucketIfMissing("key"u8).Put(revision, []);
         revision[(sizeof(long) + 1)..].Clear();
         meta.Put("scheduledCompactRev"u8, revision);

@@ -28,7 +28,33 @@ public sealed class StagedRestore(
     /// <returns>The snapshot's name; null if the data directory already exists.</returns>
     /// <exception cref="CommandFailedException">The snapshot is invalid, or there is not enough disk space.
     /// </exception>
-    public async Task<string?> RunAsync(Func<Task<SnapshotSource>> open, CancellationToken cancellationToken)
+    public Task<string?> RunAsync(Func<Task<SnapshotSource>> open, CancellationToken cancellationToken) =>
+        BuildAsync(async restore =>
+        {
+            SnapshotSource source = await open();
+            await using (source.Content)
+            {
+                RequireSpace(source.Bytes);
+                string sha256 = "";
+                await using var hashed =
+                    new HashedStream(source.Content, (found, _) => Task.FromResult(sha256 = found));
+                await using Stream plain = await decoding.OpenAsync(hashed, source.Name, cancellationToken);
+                string hash = await restore.RunAsync(plain, source.Name, cancellationToken);
+                RequireExpectedHash(source, sha256);
+                return (source.Name, hash);
+            }
+        });
+
+    /// <exception cref="CommandFailedException">A database of this size does not fit.</exception>
+    public void RequireSpace(long bytes)
+    {
+        string parent = Path.GetDirectoryName(_data)!;
+        DiskSpaceCheck.Require(freeBytesAt(parent), bytes + LogBytes, parent);
+    }
+
+    /// <param name="fill">Runs the restore, and returns the name and the hash of its source.</param>
+    /// <returns>That name; null if the data directory already exists.</returns>
+    public async Task<string?> BuildAsync(Func<SnapshotRestore, Task<(string Name, string Hash)>> fill)
     {
         if (options.WalDirectory.Length > 0)
             throw new CommandFailedException("--wal-dir cannot be used with --from");
@@ -40,20 +66,8 @@ public sealed class StagedRestore(
         if (disk.DirectoryExists(Partial))
             disk.DeleteDirectory(Partial);
 
-        SnapshotSource source = await open();
-        await using (source.Content)
-        {
-            DiskSpaceCheck.Require(freeBytesAt(parent), source.Bytes + LogBytes, parent);
-            string sha256 = "";
-            await using var hashed = new HashedStream(source.Content, (found, _) => Task.FromResult(sha256 = found));
-            await using Stream plain = await decoding.OpenAsync(hashed, source.Name, cancellationToken);
-            disk.CreateDirectory(Partial);
-            string hash = await new SnapshotRestore(disk, options with { DataDirectory = Partial })
-                .RunAsync(plain, source.Name, cancellationToken);
-            RequireExpectedHash(source, sha256);
-            WriteMarker(source.Name, hash);
-        }
-
+        (string name, string hash) = await fill(new SnapshotRestore(disk, options with { DataDirectory = Partial }));
+        WriteMarker(name, hash);
         var files = new MemberFiles(Partial);
         foreach (string directory in new[]
             { files.Log, files.Snapshots, Path.GetDirectoryName(files.Snapshots)!, Partial })
@@ -65,7 +79,7 @@ public sealed class StagedRestore(
             disk.DeleteDirectory(_data); // it is empty
         disk.Rename(Partial, _data);
         disk.SyncDirectory(parent);
-        return source.Name;
+        return name;
     }
 
     /// <summary>Checks that this is the requested snapshot. The embedded checksum cannot prove that, because the file

@@ -18,6 +18,14 @@ public sealed record SnapshotLabel(string OwnerUid, string Sha256, long Revision
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? ClusterId { get; init; }
 
+    /// <summary>The index of the last log entry that the snapshot contains.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ulong? Index { get; init; }
+
+    /// <summary>That entry's term; 0 if the snapshot does not record it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ulong? Term { get; init; }
+
     /// <summary>The size before compression and encryption.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? PlainSize { get; init; }

@@ -3,7 +3,7 @@ namespace Kv.Snapshots;
 /// <summary>How to reach a cloud's store. Credentials come from <see cref="Variable"/>.</summary>
 public sealed record StoreSettings
 {
-    /// <summary>The size of the parts of an upload, one of which is in memory at a time.</summary>
+    /// <summary>An upload is sent in parts of this size, and holds one part in memory.</summary>
     public const int PartBytes = 8 << 20;
 
     /// <summary>The service's URL; null for the cloud's own.</summary>

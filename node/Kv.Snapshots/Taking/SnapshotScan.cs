@@ -11,7 +11,6 @@ internal sealed class SnapshotScan : IDisposable
 {
     private const int HashBytes = 32;
     private const int SectorBytes = 512;
-    private const long MemoryBytesMax = 64 << 20;
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly byte[] _tail = new byte[SectorBytes]; // the bytes after the last whole sector
@@ -19,10 +18,10 @@ internal sealed class SnapshotScan : IDisposable
     private readonly PageScan _pages;
     private ScannedTree? _tree;
 
-    public SnapshotScan(string scratchFolder)
+    public SnapshotScan(string scratchFolder, long memoryBytesMax)
     {
         string scratch = Path.Combine(scratchFolder, $"kv-snapshot-{RandomNumberGenerator.GetHexString(16)}");
-        _log = new ScanLog(new RealDisk(), scratch, MemoryBytesMax);
+        _log = new ScanLog(new RealDisk(), scratch, memoryBytesMax);
         _pages = new PageScan("the snapshot", _log, ScannedHistory.Digest);
     }
 
@@ -62,6 +61,10 @@ internal sealed class SnapshotScan : IDisposable
 
     /// <param name="revision">0 for the latest.</param>
     public KeyValueHash HashAt(long revision) => ScannedHistory.Compute(_tree!, revision);
+
+    /// <summary>The last entry of the log that the snapshot contains. Its parts are 0 if they are not recorded.
+    /// </summary>
+    public (ulong Index, ulong Term) ReadLastEntry() => ScannedHistory.ReadLastEntry(_tree!);
 
     public void Dispose()
     {

@@ -1,8 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
-using Grpc.Net.Client;
 using Kv.Grpc.Client;
-using Kv.Primitives;
 
 namespace Kv.Snapshots;
 
@@ -31,7 +29,7 @@ internal sealed class SnapshotSourceMember(
     public static async Task<SnapshotSourceMember?> AskAsync(
         Uri endpoint, TakeOptions options, CancellationToken cancellationToken)
     {
-        var channel = new ClientChannel(endpoint, TlsOf(endpoint, options));
+        ClientChannel channel = options.Connect(endpoint);
         try
         {
             DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + StatusTimeout;
@@ -66,19 +64,4 @@ internal sealed class SnapshotSourceMember(
         UserLogin.HeadersAsync(login, channel, cancellationToken);
 
     public void Dispose() => channel.Dispose();
-
-    private static GrpcChannelOptions? TlsOf(Uri endpoint, TakeOptions options)
-    {
-        if (endpoint.Scheme != Uri.UriSchemeHttps)
-            return null;
-        KeyCertificatePair? own = (options.CertificateFile, options.KeyFile) switch
-        {
-            ({ } certificate, { } key) => new KeyCertificatePair(
-                File.ReadAllText(certificate), File.ReadAllText(key)),
-            (null, null) => null,
-            _ => throw new CommandFailedException("--cert and --key must be used together"),
-        };
-        string? roots = options.CaFile is { } file ? File.ReadAllText(file) : null;
-        return ChannelTls.CreateOptions(roots, own);
-    }
 }

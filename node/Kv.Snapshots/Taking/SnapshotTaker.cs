@@ -106,13 +106,16 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
         Stream output, SnapshotSourceMember source, SnapshotVerifier verifier, CancellationToken cancellationToken)
     {
         DateTime began = TimeProvider.System.GetUtcNow().UtcDateTime;
-        using var scan = new SnapshotScan(options.ScratchFolder);
+        using var scan = new SnapshotScan(options.ScratchFolder, options.NoteBytesMax);
         await using (Stream encoded = options.Encoder?.Invoke(output) ?? output)
             await DownloadAsync(source, scan, encoded, cancellationToken);
         scan.Finish();
+        (ulong index, ulong term) = scan.ReadLastEntry();
         return new SnapshotLabel(options.OwnerUid, "", await verifier.CompareAsync(scan, cancellationToken), 0)
         {
             Time = began,
+            Index = index,
+            Term = term,
             ClusterId = $"{source.ClusterId:x}",
             PlainSize = options.Encoder is null ? null : scan.Length,
             Recipients = options.Recipients.Count > 0 ? options.Recipients : null,

@@ -1,10 +1,16 @@
 namespace Kv.Snapshots;
 
 /// <summary>The options of <c>snapshot take</c>.</summary>
-public sealed record TakeOptions
+public sealed record TakeOptions : ClusterAccess
 {
-    /// <summary>Client URLs of members.</summary>
-    public required IReadOnlyList<Uri> Endpoints { get; init; }
+    public TakeOptions()
+    {
+    }
+
+    public TakeOptions(ClusterAccess cluster)
+        : base(cluster)
+    {
+    }
 
     /// <summary>The owner to record in the snapshot's label.</summary>
     public required string OwnerUid { get; init; }
@@ -12,23 +18,14 @@ public sealed record TakeOptions
     /// <summary>The directory for the part of the verification's notes that does not fit in memory.</summary>
     public required string ScratchFolder { get; init; }
 
+    /// <summary>How much of those notes stays in memory.</summary>
+    public long NoteBytesMax { get; init; } = 64 << 20;
+
     /// <summary>From <see cref="IBackupFormats.CreateEncoder"/>; null for a plain file.</summary>
     public Func<Stream, Stream>? Encoder { get; init; }
 
     /// <summary>The public keys that the encoder uses, for the label.</summary>
     public IReadOnlyList<string> Recipients { get; init; } = [];
-
-    /// <summary>The expected cluster ID. 0 accepts any ID, as long as all members agree.</summary>
-    public ulong ClusterId { get; init; }
-
-    /// <summary>Paths of PEM files. If null, the system's CAs are trusted and no client certificate is sent.</summary>
-    public string? CaFile { get; init; }
-
-    public string? CertificateFile { get; init; }
-
-    public string? KeyFile { get; init; }
-
-    public UserLogin? Login { get; init; }
 
     /// <summary>The download fails if the member sends nothing for this long.</summary>
     public TimeSpan WaitTimeout { get; init; } = TimeSpan.FromSeconds(60);

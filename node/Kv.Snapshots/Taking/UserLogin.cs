@@ -24,8 +24,8 @@ public sealed class UserLogin(string user, string password)
         || refused.Status.Detail.Contains("user name", StringComparison.Ordinal)
         || refused.Status.Detail.Contains("authentication failed", StringComparison.Ordinal);
 
-    internal static CommandFailedException Denial(Uri endpoint, RpcException refused) => new(
-        $"{endpoint} denied access ({refused.Status.Detail}); a snapshot needs a user with the root role. Set "
+    internal static CommandFailedException Denial(Uri endpoint, RpcException refused, string task = "a snapshot") =>
+        new($"{endpoint} denied access ({refused.Status.Detail}); {task} needs a user with the root role. Set "
         + "ETCDCTL_USER and ETCDCTL_PASSWORD (spec.auth of a KvCluster), or give that role to the common name of the "
         + "client certificate");
 

@@ -173,10 +173,11 @@ public sealed class LogWriter : IDisposable
 
     /// <summary>Deletes the oldest released segments until <paramref name="keep"/> segments remain. Returns the number
     /// deleted.</summary>
-    public int Purge(int keep)
+    /// <param name="hold">Keeps further segments.</param>
+    public int Purge(int keep, HeldLog? hold = null)
     {
         RequireUsable();
-        return _segments.Purge(keep);
+        return _segments.Purge(keep, hold);
     }
 
     /// <summary>Syncs and closes the WAL. A final checksum record proves that everything was synced, so readers treat

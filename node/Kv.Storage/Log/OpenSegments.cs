@@ -74,9 +74,11 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
 
     /// <summary>Deletes the oldest released segments until <paramref name="keep"/> segments remain. Each deletion is
     /// synced, so a crash cannot leave a gap.</summary>
-    public int Purge(int keep)
+    public int Purge(int keep, HeldLog? hold)
     {
         IReadOnlyList<SegmentName> all = SegmentName.In(disk, directory);
+        if (hold is not null)
+            keep = Math.Max(keep, CountHeld(all, keep, hold));
         int deleted = 0;
         while (all.Count - deleted > keep && all[deleted].Sequence < _open[0].Name.Sequence)
         {
@@ -109,6 +111,14 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
     }
 
     private string SparePath => Path.Combine(directory, $"{_spareNumber % SpareNames}.tmp");
+
+    private int CountHeld(IReadOnlyList<SegmentName> all, int keep, HeldLog hold)
+    {
+        int needed = all.Count - Math.Max(0, all.ToList().FindLastIndex(name => name.FirstIndex <= hold.Index));
+        long allowed = keep + (hold.BytesMax / segmentBytes);
+        long fitting = all.Count + (long)Math.Floor((double)hold.RoomBytes / segmentBytes);
+        return (int)Math.Clamp(Math.Min(allowed, fitting), 0, needed);
+    }
 
     private void Reserve()
     {

@@ -22,12 +22,14 @@ internal enum SegmentItem
 
 /// <summary>Reads the frames of one segment in order, without verifying checksums. A frame is valid until the next
 /// read.</summary>
-internal sealed class SegmentReader(IFile file)
+/// <param name="start">The offset of a frame.</param>
+/// <param name="buffer">A buffer to use as long as frames fit.</param>
+internal sealed class SegmentReader(IFile file, long start = 0, byte[]? buffer = null)
 {
     private const int BufferBytes = 256 * 1024;
 
     private readonly long _length = file.Length;
-    private byte[] _buffer = new byte[Math.Min(BufferBytes, file.Length)];
+    private byte[] _buffer = buffer ?? new byte[Math.Min(BufferBytes, file.Length)];
     private long _bufferOffset;
     private int _bufferCount;
 
@@ -37,7 +39,7 @@ internal sealed class SegmentReader(IFile file)
     public long Offset { get; private set; }
 
     /// <summary>The end offset of the last frame read.</summary>
-    public long End { get; private set; }
+    public long End { get; private set; } = start;
 
     public SegmentItem Read(out Frame frame)
     {
@@ -46,10 +48,9 @@ internal sealed class SegmentReader(IFile file)
         long rest = _length - Offset;
         if (rest == 0)
             return SegmentItem.EndOfFile;
-        if (rest < Frame.HeaderBytes)
+        ReadOnlySpan<byte> header = rest < Frame.HeaderBytes ? [] : Bytes(Offset, Frame.HeaderBytes);
+        if (header.IsEmpty)
             return SegmentItem.CutShort;
-
-        ReadOnlySpan<byte> header = Bytes(Offset, Frame.HeaderBytes);
         if (BinaryPrimitives.ReadUInt64LittleEndian(header) == 0)
             return SegmentItem.Zero;
         if (!Frame.TryDecodeLength(header, out long length))
@@ -58,12 +59,16 @@ internal sealed class SegmentReader(IFile file)
             return SegmentItem.CutShort;
 
         int span = (int)Frame.SpanOf(length);
-        if (!Frame.TryParse(Bytes(Offset, span).Slice(Frame.HeaderBytes, (int)length), out frame))
+        ReadOnlySpan<byte> whole = Bytes(Offset, span);
+        if (whole.IsEmpty)
+            return SegmentItem.CutShort;
+        if (!Frame.TryParse(whole.Slice(Frame.HeaderBytes, (int)length), out frame))
             return SegmentItem.Malformed;
         End = Offset + span;
         return SegmentItem.Record;
     }
 
+    // Empty if the file was shortened meanwhile, which only a reader beside the writer can see.
     private ReadOnlySpan<byte> Bytes(long offset, int count)
     {
         if (offset < _bufferOffset || offset + count > _bufferOffset + _bufferCount)
@@ -72,7 +77,8 @@ internal sealed class SegmentReader(IFile file)
                 _buffer = new byte[Math.Max(count, Math.Min(2L * _buffer.Length, Array.MaxLength))];
             _bufferOffset = offset;
             _bufferCount = file.Read(offset, _buffer);
-            Invariant.Require(_bufferCount >= count); // the length was checked, and the file does not change
+            if (_bufferCount < count)
+                return [];
         }
 
         return _buffer.AsSpan((int)(offset - _bufferOffset), count);

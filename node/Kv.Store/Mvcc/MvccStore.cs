@@ -277,7 +277,9 @@ public sealed class MvccStore : IHistory
     /// store, so do not call it on a latency-sensitive thread.</summary>
     public KvError HashKv(long revision, out KeyValueHash hash)
     {
-        if (_compactor.Hashes.TryGet(revision, out hash))
+        // A new store accepts a compaction at revision 0, whose hash must not stand for the current one.
+        hash = default;
+        if (revision > 0 && _compactor.Hashes.TryGet(revision, out hash))
             return KvError.None;
 
         ReadPoint point = _space.BeginRead();

@@ -10,7 +10,7 @@ namespace Kv.Store;
 /// rows and an index. CRCs can be joined without the data.
 /// <code>
 /// digest of a row          | CRC of key and value, 4 | hash of the user's key, 8 | length, varint |
-/// digest of a meta value   | the revision, 8 |
+/// digest of a meta value   | the revision, index or term, 8 |
 /// </code>
 /// A collision of two key hashes can only make a good snapshot fail.</summary>
 public sealed class ScannedHistory
@@ -45,6 +45,8 @@ public sealed class ScannedHistory
             return isValid ? sizeof(long) : 0;
         }
 
+        if (key.SequenceEqual(MetaKeys.ConsistentIndex) || key.SequenceEqual(MetaKeys.Term))
+            return value.Length == sizeof(ulong) && value.TryCopyTo(digest) ? sizeof(ulong) : 0;
         if (!Revision.TryDecode(key, out _, out _) || !KeyValueView.TryRead(value, out KeyValueView row))
             return 0;
         var second = default(HashCode);
@@ -68,6 +70,19 @@ public sealed class ScannedHistory
         if (!hasKeys && history._oldRows > 0)
             hash = history.Hash(at, shownAt: history._compacted, keysMax).Hash;
         return new KeyValueHash(hash, history._compacted, at);
+    }
+
+    /// <summary>The index and term of the last applied entry; 0 for a value that is missing or invalid.</summary>
+    public static (ulong Index, ulong Term) ReadLastEntry(ScannedTree tree)
+    {
+        (ulong index, ulong term) = (0, 0);
+        tree.Visit(StoreBuckets.Name(StoreBucket.Meta), (key, digest) =>
+        {
+            _ = BinaryPrimitives.TryReadUInt64BigEndian(digest, out ulong number);
+            index = key.SequenceEqual(MetaKeys.ConsistentIndex) ? number : index;
+            term = key.SequenceEqual(MetaKeys.Term) ? number : term;
+        });
+        return (index, term);
     }
 
     private void Count() => Visit((_, revision, _, _) =>

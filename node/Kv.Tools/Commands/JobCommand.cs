@@ -30,7 +30,8 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
                 return await run(parsed, cancellationToken);
             }
             catch (Exception fault) when (fault is
-                CommandFailedException or IOException or UnauthorizedAccessException or OperationCanceledException)
+                CommandFailedException or IOException or UnauthorizedAccessException or OperationCanceledException
+                or Storage.CorruptDataException or BootstrapException)
             {
                 string text = fault is OperationCanceledException ? "the command was interrupted" : fault.Message;
                 await error.WriteLineAsync($"Error: {text}");

@@ -21,7 +21,8 @@ public sealed class NodeCommands
     private const int ExitBadArguments = 128;
 
     private static readonly TimeSpan LockRetryDelay = TimeSpan.FromMilliseconds(50);
-    private static readonly string[] Names = ["snapshot", "hashkv", "defrag", "check", "copy", "data", "migrate"];
+    private static readonly string[] Names =
+        ["snapshot", "archive", "hashkv", "defrag", "check", "copy", "data", "migrate"];
 
     private static readonly Dictionary<string, OutputFormat> Formats = new(StringComparer.Ordinal)
     {
@@ -59,6 +60,9 @@ public sealed class NodeCommands
     /// <summary>Set only in kv-backup.</summary>
     public IBackupFormats? BackupFormats { get; init; }
 
+    /// <summary>Set only in kv-backup, so that the server's binary does not contain these commands.</summary>
+    public ArchiveCommandFactory? ArchiveCommands { get; init; }
+
     /// <summary>Whether the arguments start with a command name. Otherwise they are server flags.</summary>
     public static bool IsCommand(IReadOnlyList<string> arguments) =>
         arguments.Count > 0 && Names.Contains(arguments[0]);
@@ -70,10 +74,12 @@ public sealed class NodeCommands
     /// <summary>Runs the command and returns its exit code.</summary>
     public int Run(IReadOnlyList<string> arguments)
     {
+        if (ArchiveCommands is null && arguments is (["archive", ..] or ["help", "archive", ..]))
+            return Do(() => BackupProgram.ReplaceProcess(arguments, "the archive"));
         var root = new RootCommand("Manages snapshots and the data files of a stopped node.")
         {
             Snapshot(), HashKv(), Defrag(), Check(), Copy(), new DataCommands(_disk, _output, _error, Do).Build(),
-            Migrate(), Version(), CompletionScript(),
+            Archive(), Migrate(), Version(), CompletionScript(),
         };
         root.Options.Add(_format);
         root.Options.Add(_timeout);
@@ -117,7 +123,7 @@ public sealed class NodeCommands
         var status = new Command("status", "Gets backend snapshot status of a given file") { file };
         status.SetAction(parsed =>
             Answer(parsed, () => SnapshotStatus.Read(_disk, parsed.GetRequiredValue(file)).ToTable()));
-        var restore = new RestoreCommand(_disk, DiskSpaceCheck.FreeBytesAt, _error) { Formats = BackupFormats };
+        var restore = new RestoreCommand(_disk, DiskSpaceCheck.FreeBytesAt, _error, BackupFormats);
         var job = new JobCommand(_output, _error);
         var files = new SnapshotCommands(job, BackupFormats);
         var folders = new CatalogCommands(job, BackupFormats);
@@ -126,6 +132,18 @@ public sealed class NodeCommands
             status, restore.Build(DoAsync), files.Take(), files.Copy(), files.Delete(), folders.Latest(),
             folders.Check(), folders.List((parsed, table) => Answer(parsed, () => table)),
         };
+    }
+
+    private Command Archive()
+    {
+        var command = new Command("archive", "Archives a cluster's log, and restores any moment of it");
+        foreach (Command each in ArchiveCommands?.Invoke(
+            _disk, BackupFormats, _output, _error, (parsed, table) => Answer(parsed, () => table)) ?? [])
+        {
+            command.Subcommands.Add(each);
+        }
+
+        return command;
     }
 
     /// <summary>A member's pod runs this before an irreversible change to its data.</summary>

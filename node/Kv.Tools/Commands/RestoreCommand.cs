@@ -10,8 +10,6 @@ namespace Kv.Tools.Commands;
 /// given by <c>--from</c>. The container that prepares a pod's volume uses the second form.</summary>
 internal sealed class RestoreCommand
 {
-    private const string IdentityVariable = "AGE_IDENTITY";
-
     private readonly IDisk _disk;
     private readonly Func<string, long> _freeBytesAt;
     private readonly TextWriter _error;
@@ -22,38 +20,11 @@ internal sealed class RestoreCommand
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<string> _data = TextOption("--data-dir", "", "directory to create; NAME.etcd if empty");
-
-    private readonly Option<string> _wal = TextOption(
-        "--wal-dir", "", "WAL directory, if it is outside the data directory");
-
-    private readonly Option<string> _name = TextOption("--name", "default", "name of this member");
-
-    private readonly Option<string> _members = TextOption(
-        "--initial-cluster", "default=http://localhost:2380",
-        "members of the new cluster, as comma-separated NAME=PEER-URL pairs");
-
-    private readonly Option<string> _token = TextOption(
-        "--initial-cluster-token", "etcd-cluster",
-        "token that distinguishes this cluster from others with the same members");
-
-    private readonly Option<string> _urls = TextOption(
-        "--initial-advertise-peer-urls", "http://localhost:2380",
-        "comma-separated URLs at which other members reach this member");
+    private readonly MemberOptions _member = new();
 
     private readonly Option<bool> _skip = new("--skip-hash-check")
     {
         Description = "skip checksum verification; required for a database file copied from a data directory",
-    };
-
-    private readonly Option<long> _bump = new("--bump-revision")
-    {
-        Description = "number to add to the snapshot's revision (requires --mark-compacted)",
-    };
-
-    private readonly Option<bool> _mark = new("--mark-compacted")
-    {
-        Description = "mark all revisions before the new one as compacted (requires --bump-revision)",
     };
 
     private readonly Option<string?> _from = new("--from")
@@ -77,39 +48,29 @@ internal sealed class RestoreCommand
         Description = "consider only snapshots of the cluster with this hexadecimal ID (requires --newest-in)",
     };
 
-    private readonly Option<string?> _identity = new("--identity")
-    {
-        Description = $"age identity file for an encrypted snapshot (default: the text in {IdentityVariable})",
-    };
-
     private readonly StoreOptions _store = new();
+    private readonly EncodingOptions _encoding;
+    private readonly IBackupFormats? _formats;
 
-    private readonly Option<string?> _marker = new("--data-marker")
-    {
-        Description = "the node's --data-marker file; if it exists, the member has had data before and the restore is "
-            + "refused (with --from)",
-    };
-
-    public RestoreCommand(IDisk disk, Func<string, long> freeBytesAt, TextWriter error)
+    /// <param name="formats">Null in kv-node.</param>
+    public RestoreCommand(IDisk disk, Func<string, long> freeBytesAt, TextWriter error, IBackupFormats? formats = null)
     {
         _disk = disk;
         _freeBytesAt = freeBytesAt;
         _error = error;
+        _formats = formats;
+        _encoding = new EncodingOptions(formats);
     }
-
-    /// <summary>Null in kv-node.</summary>
-    public IBackupFormats? Formats { get; init; }
 
     /// <param name="guard">Runs the action and converts its exceptions to an exit code.</param>
     public Command Build(Func<Func<Task>, Task<int>> guard)
     {
         var command = new Command("restore", "Restores an etcd member snapshot to an etcd directory")
         {
-            _file, _data, _wal, _name, _members, _token, _urls, _skip, _bump, _mark, _from, _sha256, _marker,
-            _newest, _clusterId, _identity,
+            _file, _skip, _from, _sha256, _newest, _clusterId, _encoding.Identity,
             new Option<ulong>("--initial-memory-map-size") { Description = "accepted for compatibility; no effect" },
         };
-        _store.AddTo(command);
+        _store.AddTo(_member.AddTo(command));
         command.SetAction((parsed, cancellationToken) => guard(() => RunAsync(parsed, cancellationToken)));
         return command;
     }
@@ -129,10 +90,8 @@ internal sealed class RestoreCommand
         if (folder is null && parsed.GetValue(_clusterId) is not null)
             throw new CommandFailedException("--cluster-id can only be used with --newest-in");
 
-        RestoreOptions options = ReadOptions(parsed);
-        var decoding = new SnapshotDecoding(Formats, () => parsed.GetValue(_identity) is { } path
-            ? File.ReadAllText(path)
-            : Environment.GetEnvironmentVariable(IdentityVariable));
+        RestoreOptions options = _member.Read(parsed) with { SkipsHashCheck = parsed.GetValue(_skip) };
+        SnapshotDecoding decoding = _encoding.CreateDecoding(parsed);
         string? restored = file is null
             ? await FetchAsync(parsed, options, decoding, cancellationToken)
             : await RestoreFileAsync(file, options, decoding, cancellationToken);
@@ -173,10 +132,10 @@ internal sealed class RestoreCommand
     {
         string? folder = parsed.GetValue(_newest);
         string sha256 = ReadHash(parsed.GetValue(_sha256));
-        ulong id = SnapshotCommands.ReadClusterId(parsed.GetValue(_clusterId));
+        ulong id = ClusterOptions.ReadClusterId(parsed.GetValue(_clusterId));
         StoreLocation location =
             folder is null ? StoreLocation.OfFile(parsed.GetValue(_from)!) : StoreLocation.OfFolder(folder);
-        DataMarker.RequireNone(parsed.GetValue(_marker), options.DataDirectory);
+        _member.RequireNoMarker(parsed, options);
 
         // A member that restarts needs neither the store nor its credentials.
         IObjectStore? store = null;
@@ -192,7 +151,7 @@ internal sealed class RestoreCommand
 
         async Task<SnapshotSource> OpenAsync()
         {
-            store = location.Open(_store.Read(parsed, location), Formats);
+            store = location.Open(_store.Read(parsed, location), _formats);
             CatalogEntry? newest = folder is null
                 ? null
                 : await new SnapshotCatalog(store, location.Key)
@@ -207,26 +166,6 @@ internal sealed class RestoreCommand
         }
     }
 
-    private RestoreOptions ReadOptions(ParseResult parsed)
-    {
-        long raise = parsed.GetValue(_bump);
-        if (raise < 0 || parsed.GetValue(_mark) != raise > 0)
-            throw new CommandFailedException("--mark-compacted required if --revision-bump > 0");
-
-        string self = parsed.GetRequiredValue(_name);
-        return new RestoreOptions
-        {
-            Name = self,
-            Members = RestoreOptions.ReadMembers(
-                parsed.GetRequiredValue(_members), self, parsed.GetRequiredValue(_urls)),
-            Token = parsed.GetRequiredValue(_token),
-            DataDirectory = parsed.GetValue(_data) is { Length: > 0 } directory ? directory : $"{self}.etcd",
-            WalDirectory = parsed.GetRequiredValue(_wal),
-            SkipsHashCheck = parsed.GetValue(_skip),
-            BumpRevision = raise,
-        };
-    }
-
     private static string ReadHash(string? text)
     {
         if (string.IsNullOrEmpty(text))
@@ -235,7 +174,4 @@ internal sealed class RestoreCommand
             ? text.ToLowerInvariant()
             : throw new CommandFailedException($"--sha256 must be 64 hexadecimal digits, not '{text}'");
     }
-
-    private static Option<string> TextOption(string name, string value, string description) =>
-        new(name) { Description = description, DefaultValueFactory = _ => value };
 }

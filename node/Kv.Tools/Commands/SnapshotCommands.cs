@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Kv.Primitives;
 using Kv.Snapshots;
@@ -28,30 +27,10 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats)
         Required = true,
     };
 
-    private readonly Option<bool> _compress = new("--compress") { Description = "compress the snapshot with zstd" };
-
-    private readonly Option<string[]> _recipients = new("--recipient")
-    {
-        Description = "encrypt the snapshot for this age public key; repeat the flag or separate keys with commas",
-    };
-
     public Command Take()
     {
-        var endpoints = new Option<string>("--endpoints")
-        {
-            Description = "comma-separated client URLs of the members",
-            Required = true,
-        };
-        var authority = new Option<string?>("--cacert")
-        {
-            Description = "CA bundle for verifying the members (default: the system's roots)",
-        };
-        var certificate = new Option<string?>("--cert")
-        {
-            Description = "client certificate to present to the members",
-        };
-        var key = new Option<string?>("--key") { Description = "private key for --cert" };
-        var cluster = new Option<string?>("--cluster-id") { Description = "expected cluster ID, in hexadecimal" };
+        var cluster = new ClusterOptions();
+        var encoding = new EncodingOptions(formats);
         var scratch = new Option<string>("--scratch")
         {
             Description = "directory for the notes of the verification, if they exceed 64 MiB",
@@ -59,26 +38,25 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats)
         };
         var command = new Command("take", "Takes a verified snapshot of a running cluster")
         {
-            endpoints, authority, certificate, key, cluster, _to, _owner, scratch, _compress, _recipients,
+            _to, _owner, scratch, encoding.Compress, encoding.Recipients,
         };
-        return job.Define(_store.AddTo(command), async (parsed, cancellationToken) =>
+        return job.Define(_store.AddTo(cluster.AddTo(command)), async (parsed, cancellationToken) =>
         {
             // Lower the CPU priority, because a latency-sensitive member may run on the same machine.
             ThreadPriorities.LowerPriority();
-            string[] recipients = [.. (parsed.GetValue(_recipients) ?? []).SelectMany(each => each.Split(','))];
-            var options = new TakeOptions
+            var options = new TakeOptions(cluster.Read(parsed))
             {
-                Endpoints = ReadEndpoints(parsed.GetRequiredValue(endpoints)),
                 OwnerUid = ReadOwner(parsed),
                 ScratchFolder = parsed.GetRequiredValue(scratch),
-                ClusterId = ReadClusterId(parsed.GetValue(cluster)),
-                CaFile = parsed.GetValue(authority),
-                CertificateFile = parsed.GetValue(certificate),
-                KeyFile = parsed.GetValue(key),
-                Login = UserLogin.FromEnvironment(),
-                Recipients = recipients,
-                Encoder = CreateEncoder(parsed, recipients),
+                Recipients = encoding.ReadRecipients(parsed),
+                Encoder = encoding.CreateEncoder(parsed),
             };
+            if (options.Recipients.Count == 0 && options.Endpoints.Count > 0
+                && parsed.GetRequiredValue(_to).EndsWith(".age", StringComparison.Ordinal))
+            {
+                throw new CommandFailedException("a file whose name ends with .age needs --recipient");
+            }
+
             using IObjectStore store = Open(parsed, _to, _store, out SnapshotStorage storage);
             return SnapshotJson.Of(await new SnapshotTaker(storage, options).RunAsync(cancellationToken));
         });
@@ -119,23 +97,6 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats)
         });
     }
 
-    internal static ulong ReadClusterId(string? text)
-    {
-        if (string.IsNullOrEmpty(text))
-            return 0;
-        return ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
-            ? id
-            : throw new CommandFailedException($"--cluster-id: '{text}' is not a hexadecimal cluster ID");
-    }
-
-    private Func<Stream, Stream>? CreateEncoder(ParseResult parsed, string[] recipients)
-    {
-        if (!parsed.GetValue(_compress) && recipients.Length == 0)
-            return null;
-        return formats?.CreateEncoder(parsed.GetValue(_compress), recipients)
-            ?? throw new BackupProgramNeededException("compression and encryption");
-    }
-
     private IObjectStore Open(ParseResult parsed, Option<string> url, StoreOptions options, out SnapshotStorage storage)
     {
         var location = StoreLocation.OfFile(parsed.GetRequiredValue(url));
@@ -151,12 +112,4 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats)
             ? owner
             : throw new CommandFailedException("--owner must be 1 to 64 letters, digits or hyphens");
     }
-
-    private static Uri[] ReadEndpoints(string text) =>
-    [
-        .. text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(each =>
-            Uri.TryCreate(each, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
-                ? url
-                : throw new CommandFailedException($"--endpoints: '{each}' is not a valid client URL")),
-    ];
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Archives;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
 
@@ -57,6 +58,35 @@ internal sealed class ClusterMetrics
             "Unix time of the earliest certificate expiry. Absent if the cluster has no certificates.", each =>
                 each.Status.CertificatesExpireAt is { } end ? [One(each, Seconds(end))] : []);
         ObserveBackups(meter);
+        ObserveArchives(meter);
+    }
+
+    private void ObserveArchives(Meter meter)
+    {
+        void ObserveTime(string name, string text, Func<KvArchiveStatus, DateTime?> read) => Observe(
+            meter, name, text, each =>
+                each.Status.Archive is { } archive && read(archive) is { } time ? [One(each, Seconds(time))] : []);
+        ObserveTime(
+            "kvcluster_archive_from_timestamp_seconds",
+            "Unix time from which the archive's current timeline can be restored.",
+            archive => archive.From);
+        ObserveTime(
+            "kvcluster_archive_until_timestamp_seconds",
+            "Unix time until which the archive can be restored.",
+            archive => archive.Until);
+        ObserveTime(
+            "kvcluster_archive_gap_timestamp_seconds",
+            "Unix time at which archiving went on after the last gap. Absent if there was none.",
+            archive => archive.GapEndedAt);
+        ObserveTime(
+            "kvcluster_archive_verified_timestamp_seconds",
+            "Unix time at which a restore of the archive last had the cluster's hash.",
+            archive => archive.VerifiedAt);
+        Observe(
+            meter, "kvcluster_archive_unverified", "1 while the last trial restore has failed, by reason.", each =>
+                ConditionsOf(each)
+                    .Where(condition => condition is { Type: ArchiveJobs.ConditionType, Status: "False" })
+                    .Select(condition => One(each, 1, ("reason", condition.Reason))));
     }
 
     private void ObserveBackups(Meter meter)

@@ -8,6 +8,7 @@ using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.LeaderElection;
 using Kv.Kubernetes.Metrics;
 using Kv.Operator.Api;
+using Kv.Operator.Archives;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Pages;
@@ -149,6 +150,8 @@ internal static class OperatorHost
             Deletions = services.Get<DeletionWatch>(),
         })
         .AddSingleton<ScheduleReconciler>()
+        .AddSingleton<IArchiverClient, HttpArchiverClient>()
+        .AddSingleton<ArchiveReconciler>()
         .AddSingleton<KvClusterController>()
         .AddSingleton<KvSnapshotController>()
         .AddSingleton<SnapshotScheduleController>()

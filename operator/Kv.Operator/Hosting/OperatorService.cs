@@ -7,6 +7,7 @@ using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Metrics;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
+using Kv.Operator.Archives;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
 using Microsoft.Extensions.DependencyInjection;
@@ -99,5 +100,11 @@ internal sealed class OperatorService(
             builder.Filter = SnapshotScheduleController.Matters;
             builder.Watches<V1KvSnapshot>(_followed, SnapshotScheduleController.ClusterOf);
         });
+
+        how = new ControllerOptions { Name = "archive", Informer = _followed, Workers = options.Value.Workers };
+        var archives = new ClusterPartController(
+            cluster => cluster.Spec.Archive is not null || cluster.Status?.Archive is not null,
+            services.GetRequiredService<ArchiveReconciler>().ReconcileAsync);
+        runtime.AddController(archives, how, builder => builder.Filter = SnapshotScheduleController.Matters);
     }
 }

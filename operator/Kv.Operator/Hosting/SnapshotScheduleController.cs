@@ -8,7 +8,8 @@ using Kv.Operator.Snapshots;
 namespace Kv.Operator.Hosting;
 
 /// <summary>The controller for the snapshot schedules of clusters.</summary>
-public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : IEntityController<V1KvCluster>
+public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : ClusterPartController(
+    cluster => cluster.Spec.Snapshots is not null || cluster.Status?.Snapshots is not null, reconciler.ReconcileAsync)
 {
     /// <summary>Maps a snapshot to the cluster whose retention policy applies to it.</summary>
     public static IEnumerable<ObjectKey> ClusterOf(V1KvSnapshot snapshot) =>
@@ -21,27 +22,4 @@ public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : 
     public static bool Matters(EntityChange<V1KvCluster> change) =>
         ChangeFilters.ByIntent(change) || change.Old!.Status.ClusterId != change.New.Status.ClusterId ||
         SnapshotJob.ReadyMembers(change.Old).Count == 0 != (SnapshotJob.ReadyMembers(change.New).Count == 0);
-
-    public async Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
-        V1KvCluster entity, CancellationToken cancellationToken)
-    {
-        // Skip clusters without a schedule, to save API requests.
-        bool hasSchedule = entity.Spec.Snapshots is not null || entity.Status?.Snapshots is not null;
-        try
-        {
-            TimeSpan? again = hasSchedule
-                ? await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken)
-                : null;
-            return ReconciliationResult<V1KvCluster>.Success(entity, again);
-        }
-        catch (KubernetesException conflict) when (conflict.IsConflict)
-        {
-            // The cluster controller writes the same status, most often while the cluster forms.
-            return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(200));
-        }
-    }
-
-    public Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
-        V1KvCluster entity, CancellationToken cancellationToken) =>
-        Task.FromResult(ReconciliationResult<V1KvCluster>.Success(entity));
 }

@@ -68,6 +68,16 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
             cluster.Status?.UpgradeSnapshot is { Step: not nameof(UpgradeSnapshotStep.Taking) } done ? done.From : null,
     };
 
+    /// <summary>Null if the cluster has no recover annotation.</summary>
+    public RecoveryRequest? RecoveryRequest =>
+        RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover), Uid, cluster.Status?.ClusterId);
+
+    /// <summary>The Secret with the private key for the cluster's own archive.</summary>
+    public string ArchiveIdentitySecret => Spec.Archive?.IdentitySecret ?? IdentitySecret;
+
+    /// <summary>The Secret with the private key for a restore.</summary>
+    public string IdentitySecret => Spec.Bootstrap?.FromSnapshot?.IdentitySecret ?? $"{Name}-backup-identity";
+
     /// <summary>The destination of the pre-upgrade snapshot; null if none is configured.</summary>
     public SnapshotDestination? UpgradeDestination => Spec.Upgrade?.Destination ?? Spec.Snapshots?.Destination;
 

@@ -1,3 +1,5 @@
+using Kv.Operator.Planning;
+
 namespace Kv.Operator.Objects;
 
 /// <summary>The settings with which the restore container reads a snapshot.</summary>
@@ -17,7 +19,10 @@ public sealed record RestoreSource(string Url, StoreAccess Access, long BumpRevi
     /// <summary>The Secret that may hold the private key; null if the snapshot is known to be plain.</summary>
     public string? IdentitySecret { get; init; }
 
+    /// <summary>The moment to restore if the URL is an archive's folder; otherwise null.</summary>
+    public ArchiveTarget? Archive { get; init; }
+
     public bool IsFolder => Url.EndsWith('/');
 
-    public bool IsEncrypted => Url.EndsWith(".age", StringComparison.Ordinal);
+    public bool IsEncrypted { get; init; } = Url.EndsWith(".age", StringComparison.Ordinal);
 }

@@ -16,15 +16,16 @@ public static class VolumePreparation
     public static string UrlOf(StoreAccess access, string key) =>
         (access.Root ?? $"file://{SnapshotFolder}/") + Escape(key);
 
-    /// <summary>Restores the first member's data directory from a snapshot.</summary>
+    /// <summary>Restores the first member's data directory from a snapshot or an archive.</summary>
     public static void Restore(V1Pod pod, ClusterLayout layout, string member, RestoreSource source)
     {
         string peerUrl = layout.PeerUrlOf(member);
         List<string> arguments =
         [
-            "snapshot",
+            source.Archive is null ? "snapshot" : "archive",
             "restore",
-            source.IsFolder ? $"--newest-in={source.Url}" : $"--from={source.Url}",
+            source is { IsFolder: true, Archive: null } ? $"--newest-in={source.Url}" : $"--from={source.Url}",
+            .. source.Archive?.Flags() ?? [],
             $"--data-dir={MemberPod.DataDirectory}",
             $"--data-marker={MemberPod.MarkerFile}",
             $"--name={member}",

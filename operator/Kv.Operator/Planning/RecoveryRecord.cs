@@ -32,6 +32,13 @@ public sealed record RecoveryRecord(string Request, int Number)
 
     public string Snapshot { get; init; } = "";
 
+    public bool IsFromArchive => Survivor.Length == 0 && Snapshot.Length == 0;
+
+    /// <summary>Names where the data comes from, for a sentence.</summary>
+    public string Source => Survivor.Length > 0 ? $"the survivor {Survivor}"
+        : IsFromArchive ? "the archive"
+        : $"the snapshot {Snapshot}";
+
     public RecoveryStep Step { get; init; }
 
     public DateTimeOffset StartedAt { get; init; }

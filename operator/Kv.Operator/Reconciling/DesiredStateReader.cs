@@ -1,5 +1,4 @@
 using System.Text.Json;
-using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
@@ -31,7 +30,7 @@ public static class DesiredStateReader
             DefragmentFromBytes = problem is null && defragmentation.Enabled
                 ? new ExactQuantity(defragmentation.Threshold).RoundUp()
                 : 0,
-            Recovery = RecoveryRequest.Read(layout.Cluster.GetAnnotation(Names.Recover), layout.Uid),
+            Recovery = layout.RecoveryRequest,
             Version = layout.Images.ExpectedVersion,
             VersionRefusal = layout.Images.Refusal,
             Upgrade = layout.Images.Upgrade,

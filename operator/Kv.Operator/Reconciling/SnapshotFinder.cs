@@ -1,8 +1,10 @@
+using System.Globalization;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
 using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Reconciling;
@@ -22,6 +24,10 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         bool isToForm = record.ClusterId == 0;
         if (recovering.Length > 0 && isToForm)
             return await FindAsync(layout, recovering, SnapshotSource.DefaultBump, cancellationToken);
+        if (isToForm && record.Recovery is { IsFromArchive: true } restoring)
+            return await FindInArchiveAsync(layout, restoring.Request, mustBeTried: false, cancellationToken);
+        if (!isToForm && request is { Problem: null, Archive: not null })
+            return await FindInArchiveAsync(layout, request.Text, mustBeTried: true, cancellationToken);
         if (asked.Length > 0 && !isToForm)
             return await FindAsync(layout, asked, SnapshotSource.DefaultBump, cancellationToken);
         if (!isToForm || layout.Spec.Bootstrap?.FromSnapshot is not { } desired)
@@ -31,9 +37,31 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             return await FindAsync(layout, name, desired.BumpRevision, cancellationToken);
         if (desired.Newest is { } newest)
             return await CheckAsync(layout, SourceOf(newest, layout, desired.BumpRevision), cancellationToken);
+        if (desired.Archive is { } moment)
+            return await CheckAsync(layout, SourceOf(moment, layout, desired.BumpRevision), cancellationToken);
         return desired.Location is { } location
             ? await CheckAsync(layout, SourceOf(location, desired.BumpRevision), cancellationToken)
-            : (null, "spec.bootstrap.fromSnapshot must set name, location or newest.");
+            : (null, "spec.bootstrap.fromSnapshot must set name, location or newest, or archive.");
+    }
+
+    /// <summary>The restore uses the timeline that its dry run chose, because the cluster has no ID by then.</summary>
+    private async Task<(RestoreSource? Source, string? Problem)> FindInArchiveAsync(
+        ClusterLayout layout, string request, bool mustBeTried, CancellationToken cancellationToken)
+    {
+        if (layout.Spec.Archive is not { } archive)
+            return (null, "The cluster cannot be restored from its archive, because spec.archive is not set.");
+        KvDryRunStatus? tried =
+            layout.Cluster.Status?.Archive?.DryRun is { } run && run.Request == request ? run : null;
+        if (mustBeTried && tried?.Timeline is null)
+            return (null, tried?.Failed == true ? tried.Message : RecoveryRules.DryRunPending);
+        ArchiveTarget target = RecoveryRequest.Read(request, layout.Uid)?.Archive ?? new ArchiveTarget();
+        var moment = new ArchiveMoment { Destination = archive.Destination };
+        RestoreSource source = SourceOf(moment, layout, SnapshotSource.DefaultBump) with
+        {
+            Archive = tried?.Timeline is { } timeline ? target with { Timeline = $"{timeline}" } : target,
+            IdentitySecret = layout.ArchiveIdentitySecret,
+        };
+        return await CheckAsync(layout, source, cancellationToken);
     }
 
     private async Task<(RestoreSource? Source, string? Problem)> FindAsync(
@@ -78,7 +106,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         ClusterLayout layout, RestoreSource source, CancellationToken cancellationToken)
     {
         string? given = layout.Spec.Bootstrap?.FromSnapshot?.IdentitySecret;
-        string name = given ?? $"{layout.Name}-backup-identity";
+        string name = source.IdentitySecret ?? layout.IdentitySecret;
         if (!source.IsEncrypted)
             return (source.IsFolder || given is not null ? source with { IdentitySecret = name } : source, null);
         V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
@@ -99,6 +127,24 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         var access = StoreAccess.Of(newest.Destination);
         string url = VolumePreparation.UrlOf(access, SnapshotStorage.FolderKeyOf(newest, layout));
         return new RestoreSource(url, access, bump) { ClusterId = newest.ClusterId };
+    }
+
+    private static RestoreSource SourceOf(ArchiveMoment moment, ClusterLayout layout, long bump)
+    {
+        var access = StoreAccess.Of(moment.Destination);
+        string folder = SnapshotStorage.ArchiveKeyOf(
+            moment.Destination, moment.Namespace ?? layout.Namespace, moment.Cluster ?? layout.Name);
+        return new RestoreSource(VolumePreparation.UrlOf(access, folder), access, bump)
+        {
+            Archive = new ArchiveTarget
+            {
+                Time = moment.Time,
+                Revision = moment.Revision?.ToString(CultureInfo.InvariantCulture),
+                DeletedKey = moment.BeforeDeletionOf,
+                Timeline = moment.Timeline?.ToString(CultureInfo.InvariantCulture),
+            },
+            IsEncrypted = moment.Destination.Encryption is not null,
+        };
     }
 
     /// <summary>The snapshot's status.location is a URL for a bucket and a path for a volume.</summary>

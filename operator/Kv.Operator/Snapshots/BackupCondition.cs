@@ -53,16 +53,9 @@ internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
 
     private V1Condition Say(string status, string reason, string message)
     {
-        V1Condition? before =
-            cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == SchedulePlan.ConditionType);
-        return new V1Condition
-        {
-            Type = SchedulePlan.ConditionType,
-            Status = status,
-            Reason = reason,
-            Message = message,
-            ObservedGeneration = cluster.Generation(),
-            LastTransitionTime = before?.Status == status ? before.LastTransitionTime : now.UtcDateTime,
-        };
+        V1Condition condition =
+            FolderJobs.Say(cluster, SchedulePlan.ConditionType, (status, reason, message), now.UtcDateTime);
+        condition.ObservedGeneration = cluster.Generation();
+        return condition;
     }
 }

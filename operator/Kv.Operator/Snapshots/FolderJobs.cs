@@ -4,6 +4,7 @@ using System.Text.Json;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
@@ -45,6 +46,29 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
                 : now,
         };
 
+    /// <summary>Saves a controller's part of a cluster's status if it has changed, and preserves the rest.</summary>
+    /// <param name="own">All of the controller's conditions. A null stands for none.</param>
+    public static async Task SaveAsync(
+        IKubernetesClient client,
+        V1KvCluster cluster,
+        Action<KvClusterStatus> change,
+        Func<V1Condition, bool> isOwn,
+        IEnumerable<V1Condition?> own,
+        CancellationToken cancellationToken)
+    {
+        V1KvCluster changed = KubernetesJson.Clone(cluster);
+        changed.Status ??= new KvClusterStatus();
+        change(changed.Status);
+        IList<V1Condition> conditions =
+            ConditionList.Replace(changed.Status.Conditions, isOwn, own.OfType<V1Condition>());
+        if (conditions.Count > 0 || changed.Status.Conditions is not null)
+            changed.Status.Conditions = conditions;
+        bool isSame = KubernetesJson.Serialize(changed.Status) ==
+            KubernetesJson.Serialize(cluster.Status ?? new KvClusterStatus());
+        if (!isSame)
+            await client.PatchStatusAsync(cluster, changed, cancellationToken);
+    }
+
     public static T? Parse<T>(string? output)
         where T : class
     {
@@ -60,17 +84,23 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
 
     /// <summary>Starts the Job, or reads its result.</summary>
     /// <param name="id">Tells this Job apart from others with the same command.</param>
-    public async Task<FolderOutcome> RunAsync(
+    public Task<FolderOutcome> RunAsync(
         ClusterLayout layout, SnapshotDestination destination, string id, string[] command, CancellationToken token)
     {
         V1KvSnapshot folder = FolderOf(layout, destination);
         string name = SnapshotNames.JobOf(folder, $"{command[0]}-{id}"[..12]);
-        if (await client.GetAsync<V1Job>(name, layout.Namespace, token) is { } running)
+        return RunAsync(layout, folder, SnapshotJob.InFolder(folder, layout, name, command[0], command[1..]), token);
+    }
+
+    /// <summary>Starts a Job that was built for the folder, or reads the result of the one with its name.</summary>
+    public async Task<FolderOutcome> RunAsync(
+        ClusterLayout layout, V1KvSnapshot folder, V1Job job, CancellationToken token)
+    {
+        if (await client.GetAsync<V1Job>(job.Name(), layout.Namespace, token) is { } running)
             return await ReadAsync(running, token);
         if (await _obstacles.FindForReadingAsync(folder, token) is { } obstacle)
             return new FolderOutcome { Failure = obstacle };
 
-        V1Job job = SnapshotJob.InFolder(folder, layout, name, command[0], command[1..]);
         job.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference()];
         return await _jobs.TryStartAsync(job, folder, layout, token) is { } refusal
             ? new FolderOutcome { Failure = ("NotAllowed", refusal) }

@@ -11,7 +11,10 @@ internal static class RestoreCorrection
     private const string Container = "restore";
 
     private static readonly string[] SourceFlags =
-        ["--from=", "--newest-in=", "--cluster-id=", "--bump-revision=", "--s3-", "--gcs-", "--azure-"];
+    [
+        "--from=", "--newest-in=", "--cluster-id=", "--bump-revision=", "--s3-", "--gcs-", "--azure-", "--to-",
+        "--before-deletion-of=", "--timeline=",
+    ];
 
     /// <param name="source">Null if the spec's snapshot cannot be read.</param>
     public static ObservedPod Apply(

@@ -174,20 +174,7 @@ public sealed class ScheduleReconciler(
         }
     }
 
-    /// <summary>Writes the schedule's part of the status if it changed, and preserves the rest.</summary>
-    private async Task WriteAsync(
-        V1KvCluster cluster, KvScheduleStatus? status, V1Condition?[] own, CancellationToken cancellationToken)
-    {
-        V1KvCluster changed = KubernetesJson.Clone(cluster);
-        changed.Status ??= new KvClusterStatus();
-        changed.Status.Snapshots = status;
-        IList<V1Condition> conditions =
-            ConditionList.Replace(changed.Status.Conditions, Writes, own.OfType<V1Condition>());
-        if (conditions.Count > 0 || changed.Status.Conditions is not null)
-            changed.Status.Conditions = conditions;
-        bool isSame = KubernetesJson.Serialize(changed.Status) ==
-            KubernetesJson.Serialize(cluster.Status ?? new KvClusterStatus());
-        if (!isSame)
-            await client.PatchStatusAsync(cluster, changed, cancellationToken);
-    }
+    private Task WriteAsync(
+        V1KvCluster cluster, KvScheduleStatus? status, V1Condition?[] own, CancellationToken cancellationToken) =>
+        FolderJobs.SaveAsync(client, cluster, whole => whole.Snapshots = status, Writes, own, cancellationToken);
 }

@@ -15,7 +15,7 @@ public static class SnapshotJob
     public static readonly TimeSpan DefaultDeadline = TimeSpan.FromHours(1);
 
     private const string MessageFile = "/dev/termination-log";
-    private const string ScratchFolder = "/tmp";
+    internal const string ScratchFolder = "/tmp";
     private const string SourceFolder = "/source";
     private const string TlsFolder = "/etc/kv/tls";
     private const string TlsVolume = "tls";
@@ -40,7 +40,6 @@ public static class SnapshotJob
     {
         var site = SnapshotStorage.Of(snapshot);
         string members = string.Join(',', ReadyMembers(layout.Cluster).Select(layout.ClientUrlOf));
-        string? tls = TlsSecretOf(layout);
         V1Job job = Make(snapshot, layout, site, SnapshotNames.TakeJobOf(snapshot));
         job.Spec.ActiveDeadlineSeconds = (long)DeadlineOf(snapshot).TotalSeconds;
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
@@ -54,25 +53,29 @@ public static class SnapshotJob
             $"--scratch={ScratchFolder}",
             .. Told(snapshot, site),
             .. EncodingFlags(snapshot.Spec.Destination),
-            .. tls is null
-                ? []
-                : new[]
-                {
-                    $"--cacert={TlsFolder}/ca.crt", $"--cert={TlsFolder}/tls.crt", $"--key={TlsFolder}/tls.key",
-                },
         ];
-        container.Env = [.. container.Env!, .. SnapshotLogin.Variables(layout)];
-        if (tls is not null)
-        {
-            container.VolumeMounts!.Add(new() { Name = TlsVolume, MountPath = TlsFolder, ReadOnlyProperty = true });
-            job.Spec.Template.Spec.Volumes!.Add(new V1Volume
-            {
-                Name = TlsVolume,
-                Secret = new V1SecretVolumeSource { SecretName = tls, DefaultMode = 0x1A0 /* 0640 */ },
-            });
-        }
-
+        AddLogin(job.Spec.Template.Spec, layout);
         return job;
+    }
+
+    /// <summary>Gives a pod's command the certificate and the user with which it reaches the members.</summary>
+    internal static void AddLogin(V1PodSpec pod, ClusterLayout layout)
+    {
+        V1Container container = pod.Containers![0];
+        container.Env = [.. container.Env!, .. SnapshotLogin.Variables(layout)];
+        if (TlsSecretOf(layout) is not { } tls)
+            return;
+        container.Args =
+        [
+            .. container.Args!,
+            $"--cacert={TlsFolder}/ca.crt", $"--cert={TlsFolder}/tls.crt", $"--key={TlsFolder}/tls.key",
+        ];
+        container.VolumeMounts!.Add(new() { Name = TlsVolume, MountPath = TlsFolder, ReadOnlyProperty = true });
+        pod.Volumes!.Add(new V1Volume
+        {
+            Name = TlsVolume,
+            Secret = new V1SecretVolumeSource { SecretName = tls, DefaultMode = 0x1A0 /* 0640 */ },
+        });
     }
 
     /// <summary>The Job that takes the place of <see cref="Take"/> for a copy.</summary>
@@ -128,7 +131,11 @@ public static class SnapshotJob
 
     /// <summary>Runs a command on the snapshot's folder, once.</summary>
     public static V1Job InFolder(
-        V1KvSnapshot snapshot, ClusterLayout layout, string name, string command, params string[] flags)
+        V1KvSnapshot snapshot, ClusterLayout layout, string name, string command, params string[] flags) =>
+        Once(snapshot, layout, name, ["snapshot", command, $"--in={SnapshotStorage.FolderUrlOf(snapshot)}", .. flags]);
+
+    /// <summary>Runs any command that uses the snapshot's destination, once.</summary>
+    internal static V1Job Once(V1KvSnapshot snapshot, ClusterLayout layout, string name, string[] arguments)
     {
         var site = SnapshotStorage.Of(snapshot);
         V1Job job = Make(snapshot, layout, site, name);
@@ -136,10 +143,7 @@ public static class SnapshotJob
         job.Spec.ActiveDeadlineSeconds = ListingDeadlineSeconds;
         job.Spec.TtlSecondsAfterFinished = DeletedTtlSeconds;
         job.Spec.Template.Spec!.Containers![0].Args =
-        [
-            "snapshot", command, $"--in={SnapshotStorage.FolderUrlOf(snapshot)}", .. flags,
-            $"--message-file={MessageFile}", .. site.Access.Flags(),
-        ];
+            [.. arguments, $"--message-file={MessageFile}", .. site.Access.Flags()];
         return job;
     }
 
@@ -176,7 +180,7 @@ public static class SnapshotJob
     ];
 
     // An earlier image rejects these flags, so it cannot write a plain file by mistake.
-    private static IEnumerable<string> EncodingFlags(SnapshotDestination destination)
+    internal static IEnumerable<string> EncodingFlags(SnapshotDestination destination)
     {
         if (destination.Compression == SnapshotCompression.Zstd)
             yield return "--compress";

@@ -47,6 +47,19 @@ public sealed class SnapshotStorage
     public static string FolderKeyOf(NewestSnapshot newest, ClusterLayout layout) =>
         FolderKeyOf(newest.Destination, newest.Namespace ?? layout.Namespace, newest.Cluster ?? layout.Name);
 
+    /// <summary>The key of an archive's folder. It is beside the snapshots' folder, whose listings then stay short.
+    /// </summary>
+    public static string ArchiveKeyOf(SnapshotDestination destination, string @namespace, string cluster) =>
+        FolderKeyOf(destination, @namespace, cluster + ".archive");
+
+    /// <summary>The URL at which a Job or the archiver finds the cluster's archive.</summary>
+    public static string ArchiveUrlOf(ClusterLayout layout, SnapshotDestination destination)
+    {
+        var access = StoreAccess.Of(destination);
+        return new SnapshotStorage(
+            access, LocationOf(access, ArchiveKeyOf(destination, layout.Namespace, layout.Name))).Url;
+    }
+
     /// <summary>The location of a path below the folder of this snapshot's cluster.</summary>
     public static string LocationIn(V1KvSnapshot snapshot, string path) => LocationOf(
         StoreAccess.Of(snapshot.Spec.Destination),

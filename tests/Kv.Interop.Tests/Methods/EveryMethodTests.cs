@@ -19,7 +19,8 @@ public sealed class EveryMethodTests
 {
     private static readonly MethodDescriptor[] Methods =
     [
-        .. KV.Descriptor.File.Services.Concat([V3lockpb.Lock.Descriptor, Election.Descriptor, Health.Descriptor])
+        .. KV.Descriptor.File.Services
+            .Concat([V3lockpb.Lock.Descriptor, Election.Descriptor, Health.Descriptor, Kvoperator.LogFeed.Descriptor])
             .SelectMany(service => service.Methods),
     ];
 
@@ -68,6 +69,8 @@ public sealed class EveryMethodTests
             $"Maintenance/MoveLeader 'targetID': '{first}'",
             $"Cluster/MemberUpdate 'ID': '{second}', 'peerURLs': ['{cluster.Nodes["m2"].Settings.PeerUrl}']",
             $"Cluster/MemberRemove 'ID': '{second}'",
+            "LogFeed/Hold 'bytes_max': 1",
+            $"LogFeed/Follow 'index': 1, 'cluster_id': '{(await cluster.StatusAsync("m1")).Header.ClusterId}'",
             .. Requests,
         ];
 

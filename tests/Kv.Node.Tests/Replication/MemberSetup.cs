@@ -1,4 +1,5 @@
 using Kv.Replication;
+using Kv.Storage.Log;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;
@@ -24,6 +25,15 @@ internal sealed record MemberSetup(ulong Id, IReadOnlyList<ClusterMember> Founde
 
     /// <summary>Whether to start as with --force-new-cluster.</summary>
     public bool IsForced { get; init; }
+
+    /// <summary>The cluster of a new member.</summary>
+    public ulong Cluster { get; init; } = ClusterId;
+
+    /// <summary>See <see cref="Checkpoints.Hold"/>.</summary>
+    public Func<HeldLog?>? Hold { get; init; }
+
+    /// <summary>Called before the member applies any entry.</summary>
+    public Action<StoreParts>? Opened { get; init; }
 
     /// <summary>The setup of a one-member cluster.</summary>
     public static MemberSetup Lone { get; } = new(9, [Member(9)]);

@@ -16,10 +16,13 @@ internal sealed class SteppedCluster : IDisposable
     private readonly SortedDictionary<ulong, SteppedMember> _members = [];
     private readonly ClusterMember[] _founders;
     private readonly Random _random;
+    private readonly Func<MemberSetup, SimulatedDisk, MemberSetup>? _adjust;
     private int _lives;
 
-    public SteppedCluster(int founders = 3, int seed = 1)
+    /// <param name="adjust">Changes the setup of each member that starts, given its disk.</param>
+    public SteppedCluster(int founders = 3, int seed = 1, Func<MemberSetup, SimulatedDisk, MemberSetup>? adjust = null)
     {
+        _adjust = adjust;
         _random = new Random(seed);
         _founders = [.. Enumerable.Range(1, founders).Select(id => MemberSetup.Member((ulong)id))];
         foreach (ClusterMember founder in _founders)
@@ -55,7 +58,7 @@ internal sealed class SteppedCluster : IDisposable
             Life = _lives++,
             IsForced = isForced,
         };
-        var member = SteppedMember.Start(Disk(id), setup);
+        var member = SteppedMember.Start(Disk(id), _adjust?.Invoke(setup, Disk(id)) ?? setup);
         _members[id] = member;
         Network.Connect(member, Disk(id));
         return member;

@@ -37,13 +37,14 @@ internal sealed class SteppedMember : IDisposable
         Opened = opened;
         var lane = new InlineLane();
         Store = TestStoreFactory.Open(backend, lane, Tokens, ttlMin: 1);
+        setup.Opened?.Invoke(Store);
         var snapshots = new SnapshotFiles(disk, files);
         var log = new InlineLog(new RaftBatchWriter(opened.Writer, snapshots), Inbox);
         var kept = new CheckpointOptions(setup.SnapshotEntries, SegmentsMax: 2, SnapFilesMax: 2)
         {
             BytesMax = setup.LogBytesMax,
         };
-        var checkpoints = new Checkpoints(snapshots, Store, log, Inbox, kept);
+        var checkpoints = new Checkpoints(snapshots, Store, log, Inbox, kept) { Hold = setup.Hold };
         checkpoints.StartFrom(opened.Contents.From.Index);
         var applier = new Applier(Store, opened.Contents.Metadata.ClusterId, Id.Value);
         StateMachine = new EntryApplier(lane, Inbox, Store, applier, opened.State.Conf, checkpoints, snapshots);
@@ -111,7 +112,7 @@ internal sealed class SteppedMember : IDisposable
         LogSummary summary = MemberLog.Find(disk, Files) ?? MemberLog.Create(
             disk,
             Files,
-            new LogMetadata(setup.Id, MemberSetup.ClusterId),
+            new LogMetadata(setup.Id, setup.Cluster),
             [.. setup.Founders.Select(ToChange)],
             LogOptions);
         var backend = Backend.Open(disk, Files.PageFile, new BackendOptions

@@ -90,7 +90,7 @@ internal static class ApiReference
     {
         private static readonly string[] OfKubernetes =
         [
-            "spec.resources.", "spec.snapshots.resources.", "spec.upgrade.resources.",
+            "spec.resources.", "spec.snapshots.resources.", "spec.upgrade.resources.", "spec.archive.resources.",
             "spec.scheduling.tolerations[].", "spec.imagePullSecrets[].",
         ];
 

@@ -14,6 +14,14 @@ internal static class CommandTable
             "Kv.Operator.Tests/RealNodes/DisasterTests.cs",
             "The_page_leads_from_nothing_to_every_key_of_the_last_backup",
             "docs/disaster.md")),
+        ("docs/archive.md", Verification.Test(
+            "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
+            "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes",
+            "docs/archive.md")),
+        ("docs/undo.md", Verification.Test(
+            "Kv.Operator.Tests/RealNodes/NamespaceUndoTests.cs",
+            "A_deleted_namespace_comes_back_with_its_contents",
+            "docs/undo.md")),
         ("kubectl apply --server-side -f charts/install.yaml", Verification.Followed),
         ("kubectl apply", Verification.Run),
         ("kubectl annotate", Verification.Run),
@@ -74,6 +82,10 @@ internal static class CommandTable
         ("tests/Kv.Benchmarks", Verification.Not(Benchmark)),
         ("PAIRS", Verification.Not(Benchmark)),
         ("kv-node --name", Verification.Not("it runs until it is stopped; ClusterTests starts three members")),
+        ("kv-node archive", Verification.Test(
+            "Kv.Interop.Tests/Archives/ArchiveCommandTests.cs",
+            "An_encrypted_archive_outlasts_failures_and_restores_for_etcd",
+            "--keep-for", "list", "verify", "restore", "--dry-run", "--to-time")),
         ("kv-node snapshot take", Verification.Test(
             "Kv.Interop.Tests/Snapshots/EmptySnapshotTests.cs",
             "A_snapshot_without_keys_is_restored_with_a_raised_revision",

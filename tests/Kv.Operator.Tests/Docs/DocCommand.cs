@@ -14,7 +14,8 @@ public sealed partial record DocCommand(string Document, string Text)
         "kubectl|helm|dotnet|etcdctl|etcdutl|kv-node|kv-operator|docker|curl|tests/[^ `]+\\.sh|charts/[^ `]+\\.sh";
 
     /// <summary>A sentence about kv-node: its second word is neither a flag nor a subcommand.</summary>
-    private const string Sentence = @"kv-node (?!(?:snapshot|hashkv|defrag|check|copy|probe|version)\b)[a-z]";
+    private const string Sentence =
+        @"kv-node (?!(?:snapshot|archive|hashkv|defrag|check|copy|probe|version)\b)[a-z]";
 
     /// <summary>Folders that hold fixture notes and benchmark results rather than product documentation.</summary>
     private static readonly string[] Others = ["tests/fixtures/", "tests/Kv.Benchmarks/"];

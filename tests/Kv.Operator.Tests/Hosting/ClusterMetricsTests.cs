@@ -36,6 +36,30 @@ public sealed class ClusterMetricsTests
     }
 
     [Fact]
+    public void An_archive_shows_its_window_its_gap_and_its_trial_restore()
+    {
+        using var metrics = new RuntimeMetrics();
+        V1KvCluster cluster = Demo();
+        static DateTime At(int seconds) => DateTime.UnixEpoch.AddSeconds(seconds);
+        cluster.Status.Archive = new() { From = At(1), Until = At(2), GapEndedAt = At(3), VerifiedAt = At(4) };
+        cluster.Status.Conditions!.Add(new() { Type = "ArchiveVerified", Status = "False", Reason = "JobFailed" });
+        _ = new ClusterMetrics(metrics.Meter, () => [cluster], () => []);
+
+        string[] lines = metrics.Exporter.Write().Split('\n');
+
+        Assert.Equal(
+            [
+                """kvcluster_archive_from_timestamp_seconds{kvcluster="demo",namespace="data"} 1""",
+                """kvcluster_archive_gap_timestamp_seconds{kvcluster="demo",namespace="data"} 3""",
+                """kvcluster_archive_until_timestamp_seconds{kvcluster="demo",namespace="data"} 2""",
+                """kvcluster_archive_unverified{kvcluster="demo",namespace="data",reason="JobFailed"} 1""",
+                """kvcluster_archive_verified_timestamp_seconds{kvcluster="demo",namespace="data"} 4""",
+            ],
+            lines.Where(line => line.StartsWith("kvcluster_archive", StringComparison.Ordinal))
+                .Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public void Series_of_deleted_clusters_and_past_reasons_are_removed()
     {
         using var metrics = new RuntimeMetrics();

@@ -35,7 +35,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     private static readonly string[] NotWhileWell =
     [
         "kvcluster_degraded", "kvcluster_unavailable", "kvcluster_quorum_at_risk", "etcd_debugging_server_alarms",
-        .. AlertTests.OfOthers,
+        "kvcluster_archive_gap_timestamp_seconds", "kvcluster_archive_unverified", .. AlertTests.OfOthers,
     ];
 
     [Fact]

@@ -21,6 +21,8 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         ["KvClusterCorrupt"] = "takes members of different data, and too few others to replace them",
         ["KvClusterVolumeNearFull"] = "the kubelet of the sandbox measures no volumes",
         ["KvClusterBlocksDrain"] = "kube-state-metrics, which reports the budgets, is not installed",
+        ["KvClusterArchiveGap"] = "takes more log than five segments while the destination is down",
+        ["KvClusterArchiveUnverified"] = "takes a damaged archive and the hour until the next trial restore",
         ["KvMemberLagging"] = "takes a member that answers while it is 5000 entries behind",
         ["KvMemberFragmented"] = "takes a store of more than 1 GiB",
         ["KvMemberSlowFsync"] = "takes a slow disk",
@@ -38,7 +40,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         await StageAsync(
             staged, BeginAsync,
             ("KvClusterSpecInvalid", "typo"), ("KvClusterNotReady", "typo"), ("KvClusterBackupMissing", "crowd"),
-            ("KvClusterCertificateExpiring", "small"));
+            ("KvClusterCertificateExpiring", "small"), ("KvClusterArchiveBehind", "crowd"));
         await StageAsync(staged, LearnAsync, ("KvMemberLearnerStuck", "demo"), ("KvClusterPausedTooLong", "demo"));
         await StageAsync(
             staged, FillAsync,
@@ -95,6 +97,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
             "crowd",
             """
             { "replicas": 1, "scheduling": { "nodeSelector": { "kubernetes.io/hostname": "node-a" } },
+              "archive": { "destination": { "persistentVolumeClaim": { "claimName": "nowhere" } } },
               "snapshots": { "schedule": "0 0 * * *", "timeZone": "Mars/Olympus",
                 "destination": { "persistentVolumeClaim": { "claimName": "backups" } } } }
             """);

@@ -23,6 +23,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
     private static readonly string[] Long =
     [
         DocsCollection.Name, UntimedScenarioCollection.Name, nameof(StormTests), nameof(CrashTests),
+        nameof(ArchiveTests),
         nameof(InstallTests), nameof(StagedAlertTests), nameof(RecoveryScenarios), nameof(NodeLossTests),
         nameof(ContainerTests), nameof(AuthScenarios), nameof(RestoredObjectTests), nameof(ReplacementTests),
         nameof(VolumeProtectionTests), "RestoreDrillTests", nameof(ScaleScenarios), nameof(SnapshotScenarios),

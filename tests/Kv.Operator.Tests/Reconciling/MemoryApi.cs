@@ -114,6 +114,7 @@ public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IK
 
         return faults.Write(Call<TEntity>("create", after: entity), () =>
         {
+            entity.Metadata.Name ??= $"{entity.Metadata.GenerateName}{_journal.Count}";
             if (Find<TEntity>(entity.Namespace(), entity.Name()) is not null)
                 throw Refusal(HttpStatusCode.Conflict, StatusReason.AlreadyExists, $"{entity.Name()} already exists");
             if (Forbids(entity) is { } why)

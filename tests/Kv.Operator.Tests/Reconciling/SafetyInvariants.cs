@@ -54,7 +54,7 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
     private void RefuseForeign(Call call)
     {
         bool isForeign = call.Before is k8s.IKubernetesObject<V1ObjectMeta> there and not V1KvCluster &&
-            !IsOurs(there) &&
+            !IsOurs(there) && !(there is V1Job && there.OwnerReferences() is [{ } owner] && owner.Uid == ClusterUid) &&
             !call.What.StartsWith("create", StringComparison.Ordinal);
         bool isResumed = call is { Before: V1PersistentVolumeClaim old, After: V1PersistentVolumeClaim taken } &&
             IsOurs(taken) && old.GetAnnotation(Names.ClusterUid) is not null &&
@@ -94,8 +94,8 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
         _created[key] = _created.GetValueOrDefault(key) + 1;
         if (made is not V1Pod { Spec.Containers: [{ Args: { } args }] })
             return;
-        if (args is ["data", "inspect", ..])
-            return; // It starts no member, and changes nothing on the volume.
+        if (args is ["data", "inspect", ..] or ["archive", "run", ..])
+            return; // It starts no member, and changes nothing on a volume.
         V1KvCluster cluster = api.All<V1KvCluster>().Single();
         DemandSnapshot((V1Pod)made, cluster);
         bool forms = args.Contains("--initial-cluster-state=new");
@@ -124,7 +124,9 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
             members.IsVoter(pod.Name()) && !members.HasQuorumWithout(pod.Name());
         bool isTooSmall = members.VoterCount <= 2 &&
             members.Members.All(line => line.IsLearner || members.IsUp(SimulatedMembers.HostOf(line)));
-        bool isAskedFor = !members.HasQuorum() && api.All<V1KvCluster>().Any(each => each.Status.Recovery is not null);
+        bool isAskedFor = api.All<V1KvCluster>().Any(each => each.Status.Recovery is not null &&
+            (!members.HasQuorum() || each.GetAnnotation(Names.Recover)?.Split(',') is [.., { } last] &&
+                last == $"confirm={each.Status.ClusterId}" && each.Status.Archive?.DryRun is not null));
         Demand(!costs || isTooSmall || isAskedFor, "an end of a pod that costs the quorum");
     }
 

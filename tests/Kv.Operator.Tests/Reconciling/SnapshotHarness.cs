@@ -7,6 +7,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
+using Kv.Operator.Archives;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
 using Kv.Testing;
@@ -68,6 +69,9 @@ internal sealed class SnapshotHarness : IDisposable
 
     /// <summary>The result of <c>snapshot check</c>.</summary>
     public string MissingRights { get; set; } = "{}";
+
+    /// <summary>The result of <c>archive verify</c> and <c>archive restore</c>.</summary>
+    public string ArchiveResult { get; set; } = """{"timeline":1,"revision":41,"keys":7,"leases":2}""";
 
     /// <summary>Until then, the bucket reveals a lock on new files and rejects all deletions.</summary>
     public DateTimeOffset? LockedUntil { get; set; }
@@ -208,6 +212,9 @@ internal sealed class SnapshotHarness : IDisposable
             new ScheduleReconciler(Api, events, new OperatorDefaults(), Clock));
     }
 
+    public ArchiveReconciler CreateArchiveReconciler(IArchiverClient archivers) =>
+        new(Api, archivers, new Listener(Events), new OperatorDefaults(), Clock);
+
     public void RunJobs()
     {
         foreach (V1Job job in Api.All<V1Job>())
@@ -228,6 +235,7 @@ internal sealed class SnapshotHarness : IDisposable
             "take" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), ValueOf(args, "--endpoints") != ","),
             "latest" or "check" or "list" when HasEarlierImage => "Unrecognized command",
             "copy" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), Kept.ContainsKey(ValueOf(args, "--from"))),
+            "verify" or "restore" => ArchiveResult,
             "check" => MissingRights,
             "list" => List(ValueOf(args, "--in"), args.Any(IsAfter) ? ValueOf(args, "--after") : ""),
             "latest" => Latest(ValueOf(args, "--in"), ValueOf(args, "--before")),

@@ -100,6 +100,31 @@
     description: >-
       Failed snapshots since the last successful one: {{ $value }}. The status of each failed KvSnapshot shows its last
       error.
+- alert: KvClusterArchiveBehind
+  expr: max by (namespace, kvcluster) (kvcluster_condition{type="ArchiveReady"}) == 0
+  for: 10m
+  labels: { severity: warning }
+  annotations:
+    summary: "The archive of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} is not keeping up."
+    description: >-
+      Writes after status.archive.until cannot be restored yet, or the archive's upkeep fails. Check the ArchiveReady
+      condition.
+- alert: KvClusterArchiveGap
+  expr: time() - max by (namespace, kvcluster) (kvcluster_archive_gap_timestamp_seconds) < 3600
+  labels: { severity: warning }
+  annotations:
+    summary: "The archive of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has a gap."
+    description: >-
+      Part of the log never reached the archive, so the moments in it cannot be restored. Archiving has gone on from a
+      new snapshot.
+- alert: KvClusterArchiveUnverified
+  expr: max by (namespace, kvcluster) (kvcluster_archive_unverified) == 1
+  for: 10m
+  labels: { severity: warning }
+  annotations:
+    summary: "A trial restore of the archive of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has failed."
+    description: >-
+      The archive may not restore when it is needed. Check the ArchiveVerified condition.
 - alert: KvClusterPausedTooLong
   expr: max by (namespace, kvcluster) (kvcluster_condition{type="Paused"}) == 1
   for: 24h

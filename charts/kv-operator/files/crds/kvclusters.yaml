@@ -233,6 +233,250 @@ spec:
                   x-kubernetes-validations:
                   - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
                     rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
+              archive:
+                description: Archives the log continuously, so that the cluster can be restored to any moment. Setting it restarts no member.
+                type: object
+                required:
+                - destination
+                properties:
+                  baseEvery:
+                    description: How often the archiver takes a snapshot. A restore replays the log since one.
+                    type: string
+                    default: "1d"
+                    minLength: 2
+                    maxLength: 8
+                    pattern: "^[1-9][0-9]{0,5}[mhdw]$"
+                  destination:
+                    description: "Where to store the archive, in the folder CLUSTER.archive beside the cluster's snapshots."
+                    type: object
+                    properties:
+                      azure:
+                        description: Stores snapshots in Azure Blob Storage.
+                        type: object
+                        required:
+                        - account
+                        - container
+                        properties:
+                          account:
+                            description: Name of the storage account.
+                            type: string
+                            minLength: 3
+                            maxLength: 24
+                            pattern: "^[a-z0-9]+$"
+                          container:
+                            description: Name of the container. The container must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.azure.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      compression:
+                        description: Compression of new snapshots. Zstd adds .zst to their names. Defaults to None.
+                        type: string
+                        enum:
+                        - None
+                        - Zstd
+                      encryption:
+                        description: Encrypts new snapshots in the age format, and adds .age to their names.
+                        type: object
+                        required:
+                        - recipients
+                        properties:
+                          recipients:
+                            description: Public keys from age-keygen. The private key of any one of them can restore the snapshot.
+                            type: array
+                            maxItems: 16
+                            items:
+                              type: string
+                              maxLength: 62
+                              pattern: "^age1[02-9ac-hj-np-z]{58}$"
+                        x-kubernetes-validations:
+                        - message: encryption.recipients needs at least one public key
+                          rule: size(self.recipients) > 0
+                      gcs:
+                        description: Stores snapshots in Google Cloud Storage.
+                        type: object
+                        required:
+                        - bucket
+                        properties:
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 222
+                            pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+/?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.gcs.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      persistentVolumeClaim:
+                        description: Stores snapshots in a directory on a PersistentVolumeClaim.
+                        type: object
+                        required:
+                        - claimName
+                        properties:
+                          claimName:
+                            description: Name of the PersistentVolumeClaim, in the same namespace.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          path:
+                            description: Directory for snapshots, relative to the root of the volume. Each file is stored as PATH/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
+                          rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
+                        - message: "destination.persistentVolumeClaim.path cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      s3:
+                        description: Stores snapshots in S3 or an S3-compatible object store.
+                        type: object
+                        required:
+                        - bucket
+                        properties:
+                          addressing:
+                            description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                            type: string
+                            enum:
+                            - Path
+                            - VirtualHost
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: URL of the S3-compatible service. Leave unset for AWS S3.
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s]+/?$"
+                          kmsKeyId:
+                            description: "ID, ARN or alias of the KMS key for server-side encryption. Defaults to the bucket's setting."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^[-A-Za-z0-9:/_.]+$"
+                          prefix:
+                            description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                          region:
+                            description: Region used to sign requests. Defaults to us-east-1.
+                            type: string
+                            minLength: 1
+                            maxLength: 64
+                        x-kubernetes-validations:
+                        - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                    x-kubernetes-validations:
+                    - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
+                      rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
+                  heldLogSize:
+                    description: The most log that each member keeps on its volume while the log cannot be archived.
+                    type: string
+                    default: "1Gi"
+                    minLength: 3
+                    maxLength: 5
+                    pattern: "^[1-9][0-9]{0,2}(Mi|Gi)$"
+                  identitySecret:
+                    description: Name of the Secret whose key identity holds the private key of an encrypted archive. Defaults to the Secret for restoring snapshots. Only restores and their trials read it.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  intervalSeconds:
+                    description: How often new entries are stored. A lost cluster lacks about this much.
+                    type: integer
+                    format: int32
+                    default: 10
+                    minimum: 1
+                    maximum: 3600
+                  keepFor:
+                    description: How far back the cluster can be restored, such as 12h or 4w. What that does not need is deleted.
+                    type: string
+                    default: "7d"
+                    minLength: 2
+                    maxLength: 8
+                    pattern: "^[1-9][0-9]{0,5}[mhdw]$"
+                  resources:
+                    description: Requests and limits of the archiver. Defaults to requests of 100m and 128Mi, and a limit of 256Mi.
+                    type: object
+                    properties:
+                      claims:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            name:
+                              type: string
+                            request:
+                              type: string
+                      limits:
+                        type: object
+                        additionalProperties:
+                          pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
+                          x-kubernetes-int-or-string: true
+                      requests:
+                        type: object
+                        additionalProperties:
+                          pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
+                          x-kubernetes-int-or-string: true
+                  serviceAccountName:
+                    description: Service account of the archiver and its Jobs. Defaults to that of the snapshot Jobs.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  verifyEvery:
+                    description: How often a Job restores the archive and compares it with the cluster, such as 12h, or never.
+                    type: string
+                    default: "1d"
+                    minLength: 2
+                    maxLength: 8
+                    pattern: "^(never|[1-9][0-9]{0,5}[mhdw])$"
               auth:
                 description: The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they use client certificates or generated passwords, which both need TLS. This field does not enable authentication.
                 type: object
@@ -286,6 +530,216 @@ spec:
                     description: Restores the new cluster from a snapshot. Cannot be changed once the cluster has formed.
                     type: object
                     properties:
+                      archive:
+                        description: "Restores a moment from a cluster's archive. Without a time, revision or key, it is the latest."
+                        type: object
+                        required:
+                        - destination
+                        properties:
+                          beforeDeletionOf:
+                            description: Restores the state just before this key was last deleted.
+                            type: string
+                            minLength: 1
+                            maxLength: 2048
+                          cluster:
+                            description: "Name of the cluster that was archived. Defaults to this cluster's name."
+                            type: string
+                            minLength: 1
+                            maxLength: 40
+                            pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
+                          destination:
+                            description: The destination in spec.archive of the cluster that was archived.
+                            type: object
+                            properties:
+                              azure:
+                                description: Stores snapshots in Azure Blob Storage.
+                                type: object
+                                required:
+                                - account
+                                - container
+                                properties:
+                                  account:
+                                    description: Name of the storage account.
+                                    type: string
+                                    minLength: 3
+                                    maxLength: 24
+                                    pattern: "^[a-z0-9]+$"
+                                  container:
+                                    description: Name of the container. The container must already exist.
+                                    type: string
+                                    minLength: 3
+                                    maxLength: 63
+                                    pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                                  credentialsSecret:
+                                    description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                                  endpoint:
+                                    description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 512
+                                    pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                                  prefix:
+                                    description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                                    type: string
+                                    maxLength: 512
+                                x-kubernetes-validations:
+                                - message: "destination.azure.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                                  rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                              compression:
+                                description: Compression of new snapshots. Zstd adds .zst to their names. Defaults to None.
+                                type: string
+                                enum:
+                                - None
+                                - Zstd
+                              encryption:
+                                description: Encrypts new snapshots in the age format, and adds .age to their names.
+                                type: object
+                                required:
+                                - recipients
+                                properties:
+                                  recipients:
+                                    description: Public keys from age-keygen. The private key of any one of them can restore the snapshot.
+                                    type: array
+                                    maxItems: 16
+                                    items:
+                                      type: string
+                                      maxLength: 62
+                                      pattern: "^age1[02-9ac-hj-np-z]{58}$"
+                                x-kubernetes-validations:
+                                - message: encryption.recipients needs at least one public key
+                                  rule: size(self.recipients) > 0
+                              gcs:
+                                description: Stores snapshots in Google Cloud Storage.
+                                type: object
+                                required:
+                                - bucket
+                                properties:
+                                  bucket:
+                                    description: Name of the bucket. The bucket must already exist.
+                                    type: string
+                                    minLength: 3
+                                    maxLength: 222
+                                    pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                                  credentialsSecret:
+                                    description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                                  endpoint:
+                                    description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 512
+                                    pattern: "^https?://[^/\\s$]+/?$"
+                                  prefix:
+                                    description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                                    type: string
+                                    maxLength: 512
+                                x-kubernetes-validations:
+                                - message: "destination.gcs.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                                  rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                              persistentVolumeClaim:
+                                description: Stores snapshots in a directory on a PersistentVolumeClaim.
+                                type: object
+                                required:
+                                - claimName
+                                properties:
+                                  claimName:
+                                    description: Name of the PersistentVolumeClaim, in the same namespace.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                                  path:
+                                    description: Directory for snapshots, relative to the root of the volume. Each file is stored as PATH/CLUSTER/SNAPSHOT.db.
+                                    type: string
+                                    maxLength: 512
+                                x-kubernetes-validations:
+                                - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
+                                  rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
+                                - message: "destination.persistentVolumeClaim.path cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                                  rule: "!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                              s3:
+                                description: Stores snapshots in S3 or an S3-compatible object store.
+                                type: object
+                                required:
+                                - bucket
+                                properties:
+                                  addressing:
+                                    description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                                    type: string
+                                    enum:
+                                    - Path
+                                    - VirtualHost
+                                  bucket:
+                                    description: Name of the bucket. The bucket must already exist.
+                                    type: string
+                                    minLength: 3
+                                    maxLength: 63
+                                    pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
+                                  credentialsSecret:
+                                    description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 253
+                                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                                  endpoint:
+                                    description: URL of the S3-compatible service. Leave unset for AWS S3.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 512
+                                    pattern: "^https?://[^/\\s]+/?$"
+                                  kmsKeyId:
+                                    description: "ID, ARN or alias of the KMS key for server-side encryption. Defaults to the bucket's setting."
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 512
+                                    pattern: "^[-A-Za-z0-9:/_.]+$"
+                                  prefix:
+                                    description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                                    type: string
+                                    maxLength: 512
+                                  region:
+                                    description: Region used to sign requests. Defaults to us-east-1.
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 64
+                                x-kubernetes-validations:
+                                - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                                  rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                            x-kubernetes-validations:
+                            - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
+                              rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
+                          namespace:
+                            description: "Namespace of the cluster that was archived. Defaults to this cluster's namespace."
+                            type: string
+                            minLength: 1
+                            maxLength: 63
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          revision:
+                            description: Restores the state at this revision.
+                            type: integer
+                            format: int64
+                            minimum: 1
+                          time:
+                            description: "Restores the state at this time, such as 2026-01-31T12:00:00Z."
+                            type: string
+                            minLength: 20
+                            maxLength: 40
+                            pattern: "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,7})?(Z|[-+][0-9]{2}:[0-9]{2})$"
+                          timeline:
+                            description: Number of the timeline. Needed only if several could be meant.
+                            type: integer
+                            format: int32
+                            minimum: 1
+                        x-kubernetes-validations:
+                        - message: set at most one of spec.bootstrap.fromSnapshot.archive.time, revision and beforeDeletionOf
+                          rule: "(has(self.time) ? 1 : 0) + (has(self.revision) ? 1 : 0) + (has(self.beforeDeletionOf) ? 1 : 0) <= 1"
                       bumpRevision:
                         description: "Amount added to the snapshot's revision, so that clients never see the revision go backwards after the restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision."
                         type: integer
@@ -436,7 +890,7 @@ spec:
                         - message: set exactly one of location.persistentVolumeClaim and location.s3, gcs or azure
                           rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
                       name:
-                        description: "Name of the KvSnapshot to restore, in the cluster's namespace. Set one of name, location and newest."
+                        description: "Name of the KvSnapshot to restore, in the cluster's namespace. Set one of name, location, newest and archive."
                         type: string
                         minLength: 1
                         maxLength: 253
@@ -634,8 +1088,8 @@ spec:
                             maxLength: 63
                             pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                     x-kubernetes-validations:
-                    - message: set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location or newest
-                      rule: "(has(self.name) ? 1 : 0) + (has(self.location) ? 1 : 0) + (has(self.newest) ? 1 : 0) == 1"
+                    - message: set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location or newest, or archive
+                      rule: "(has(self.name) ? 1 : 0) + (has(self.location) ? 1 : 0) + (has(self.newest) ? 1 : 0) + (has(self.archive) ? 1 : 0) == 1"
                 x-kubernetes-validations:
                 - message: "set exactly one source in spec.bootstrap: fromSnapshot or fromEtcd"
                   rule: "has(self.fromSnapshot) != has(self.fromEtcd)"
@@ -1926,6 +2380,67 @@ spec:
                   phase:
                     description: "Phase of the adoption: Joining, AwaitingFinalize, Finalizing or Adopted."
                     type: string
+              archive:
+                description: State of the archive in spec.archive.
+                type: object
+                properties:
+                  dryRun:
+                    description: What the restore in the kvoperator.io/recover annotation would lead to.
+                    type: object
+                    properties:
+                      failed:
+                        description: True if the moment cannot be restored. The dry run is then repeated every five minutes.
+                        type: boolean
+                      message:
+                        description: The result in words.
+                        type: string
+                      request:
+                        description: Value of the annotation.
+                        type: string
+                      revision:
+                        description: Revision at the moment.
+                        type: integer
+                        format: int64
+                      timeline:
+                        description: The timeline that has the moment. Unset until the dry run has succeeded.
+                        type: integer
+                        format: int32
+                  from:
+                    description: The first moment of that timeline that can be restored.
+                    type: string
+                    format: date-time
+                  fromRevision:
+                    description: Revision at that moment.
+                    type: integer
+                    format: int64
+                  gapEndedAt:
+                    description: Time when archiving went on after the last gap.
+                    type: string
+                    format: date-time
+                  timeline:
+                    description: Number of the timeline that is being archived. Earlier timelines may reach further back.
+                    type: integer
+                    format: int32
+                  triedAt:
+                    description: Time when the last trial restore ended, with whatever result.
+                    type: string
+                    format: date-time
+                  until:
+                    description: The last moment that can be restored. It is updated about twice a minute.
+                    type: string
+                    format: date-time
+                  untilRevision:
+                    description: Revision at that moment.
+                    type: integer
+                    format: int64
+                  verifiedAt:
+                    description: "Time when a trial restore last had the cluster's hash."
+                    type: string
+                    format: date-time
+                  verifiedTimeline:
+                    description: The timeline of that trial restore.
+                    type: integer
+                    format: int32
               authorityRotation:
                 description: Current step of a CA rotation. Absent if no rotation is in progress.
                 type: string
@@ -1934,7 +2449,7 @@ spec:
                 type: string
                 format: date-time
               clusterId:
-                description: Cluster ID, in hexadecimal. It is set when the cluster forms, and changes only if the cluster is recovered from a snapshot or from copied volumes.
+                description: Cluster ID, in hexadecimal. It is set when the cluster forms, and changes only if the cluster is recovered from a snapshot, its archive or copied volumes.
                 type: string
               compactedAt:
                 description: Time when the operator last compacted the key history because a database was full.

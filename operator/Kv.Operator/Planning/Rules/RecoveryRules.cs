@@ -1,12 +1,17 @@
 namespace Kv.Operator.Planning.Rules;
 
 /// <summary>Recovers a cluster from a permanent loss of quorum. Writes held only by the lost members are discarded, so
-/// a user must request it and confirm the cluster's UID.
+/// a user must request it and confirm the cluster's UID. A restore from the archive takes the same steps, also with a
+/// quorum, once a dry run has shown that it works.
 ///
 /// The old members are first stopped and their volumes fenced, so they can never form a second majority. No volume is
 /// deleted.</summary>
 public static class RecoveryRules
 {
+    /// <summary>Stands in <see cref="ObservedCluster.SnapshotProblem"/> while a restore waits for its dry run.
+    /// </summary>
+    public const string DryRunPending = "the dry run of the requested restore";
+
     public static ClusterAction? Recover(PlanContext context)
     {
         if (context.Observed.Record.Recovery is not { } recovery)
@@ -21,7 +26,7 @@ public static class RecoveryRules
             RecoveryStep.Forcing => Force(context, recovery),
             RecoveryStep.Restarting => Restart(context, recovery),
             RecoveryStep.Clearing => Clear(context, recovery),
-            RecoveryStep.Seeding => Seed(context),
+            RecoveryStep.Seeding => Seed(context, recovery),
             _ => End(context, recovery),
         };
     }
@@ -30,28 +35,38 @@ public static class RecoveryRules
     /// </summary>
     public static ClusterAction? RefuseRequest(PlanContext context) =>
         context.Observed.Record.Recovery is null && !context.Quorum.Holds && ProblemOf(context) is { } problem
-            ? new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem)
+            ? Refuse(context, problem)
             : null;
 
     /// <summary>Reports a recovery request on a cluster that has quorum. Runs only when there is nothing else to do.
     /// </summary>
-    public static ClusterAction? RefuseUnneeded(PlanContext context) => context.Desired.Recovery is { } request
-        ? new ClusterAction.Blocked(
-            Obstacle.RecoveryRefused,
+    public static ClusterAction? RefuseUnneeded(PlanContext context) => context.Desired.Recovery switch
+    {
+        null or { IsDryRun: true } => null,
+        { Archive: not null } => Refuse(context, ProblemOf(context) ?? DryRunPending),
+        var request => Refuse(
+            context,
             request.Problem
-                ?? "The cluster has quorum and needs no recovery. Remove the kvoperator.io/recover annotation.")
-        : null;
+                ?? "The cluster has quorum and needs no recovery. Remove the kvoperator.io/recover annotation."),
+    };
+
+    private static ClusterAction Refuse(PlanContext context, string problem) => problem == DryRunPending
+        ? context.Wait(problem)
+        : new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem);
 
     private static bool IsWanted(PlanContext context) =>
-        context is { HasFormed: true, Quorum.Holds: false, Desired.Recovery: not null } &&
-        context.Observed.Record.QuorumLostSince is { } since &&
-        context.Now - since >= context.Desired.Times.QuorumLostAfter && ProblemOf(context) is null;
+        context is { HasFormed: true, Desired.Recovery: { } request } &&
+        (request.Archive is not null || HasLostQuorum(context)) && ProblemOf(context) is null;
 
-    /// <summary>A recovery that can no longer be cancelled can still be replaced by a new request for a snapshot.
-    /// </summary>
+    private static bool HasLostQuorum(PlanContext context) =>
+        !context.Quorum.Holds && context.Now - context.Observed.Record.QuorumLostSince >=
+        context.Desired.Times.QuorumLostAfter;
+
+    /// <summary>A recovery that can no longer be cancelled can still be replaced by a new request for a snapshot or
+    /// for the archive.</summary>
     private static bool IsAnotherWanted(PlanContext context, RecoveryRecord recovery)
     {
-        bool isAsked = context.Desired.Recovery is { Problem: null, Snapshot.Length: > 0 } request &&
+        bool isAsked = context.Desired.Recovery is { Problem: null, Survivor: "" } request &&
             request.Text != recovery.Request;
         return isAsked && recovery.Step switch
         {
@@ -67,6 +82,8 @@ public static class RecoveryRules
             return null;
         if (request.Problem is { } problem)
             return problem;
+        if (request.Archive is not null)
+            return context.Observed.SnapshotProblem;
 
         // Members that the operator cannot reach may still be serving clients.
         MemberContext[] voters = [.. context.Members.Where(member => member.Record.Phase != MemberPhase.Joining)];
@@ -109,24 +126,25 @@ public static class RecoveryRules
     {
         RecoveryRequest request = context.Desired.Recovery!;
         int last = context.Observed.Record.Recovery?.Number ?? context.Observed.Record.LastRecovery?.Number ?? 0;
+        var recovery = new RecoveryRecord(request.Text, last + 1)
+        {
+            Survivor = request.Survivor,
+            Snapshot = request.Snapshot,
+            StartedAt = context.Now,
+            FirstSerial = context.Observed.Record.NextSerial,
+        };
         return new ClusterAction.BeginRecovery(
-            new RecoveryRecord(request.Text, last + 1)
-            {
-                Survivor = request.Survivor,
-                Snapshot = request.Snapshot,
-                StartedAt = context.Now,
-                FirstSerial = context.Observed.Record.NextSerial,
-            },
+            recovery,
             request.Survivor.Length > 0
                 ? $"Starting the requested recovery from the surviving member {request.Survivor}."
-                : $"Starting the requested recovery from the snapshot {request.Snapshot}.");
+                : $"Starting the requested recovery from {recovery.Source}.");
     }
 
     private static ClusterAction Fence(PlanContext context, RecoveryRecord recovery)
     {
         if (context.HasFormed && context.Desired.Recovery?.Text != recovery.Request)
             return new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.");
-        if (context.HasFormed && context.Quorum.Holds)
+        if (context.HasFormed && context.Quorum.Holds && !recovery.IsFromArchive)
             return new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.");
 
         ObservedPod? last = null;
@@ -216,19 +234,20 @@ public static class RecoveryRules
     private static ClusterAction Clear(PlanContext context, RecoveryRecord recovery) =>
         FenceOthers(context, recovery, member => context.Desired.SerialOf(member) < recovery.FirstSerial)
         ?? new ClusterAction.AdvanceRecovery(
-            RecoveryStep.Seeding, "The old members are removed. Restoring the snapshot.");
+            RecoveryStep.Seeding, $"The old members are removed. Restoring the {KindOf(recovery)}.");
+
+    private static string KindOf(RecoveryRecord recovery) => recovery.IsFromArchive ? "archive" : "snapshot";
 
     /// <summary>Only detects completion; the regular bootstrap rule creates the cluster.</summary>
-    private static ClusterAction.AdvanceRecovery? Seed(PlanContext context) => context.HasFormed
-        ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, "The cluster was restored from the snapshot.")
-        : null;
+    private static ClusterAction.AdvanceRecovery? Seed(PlanContext context, RecoveryRecord recovery) =>
+        context.HasFormed ? new(RecoveryStep.Ending, $"The cluster was restored from the {KindOf(recovery)}.") : null;
 
     private static ClusterAction End(PlanContext context, RecoveryRecord recovery) =>
         context.Desired.Recovery?.Text == recovery.Request
             ? new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.")
             : new ClusterAction.EndRecovery(recovery.Survivor.Length > 0
                 ? $"Recovered from the survivor {recovery.Survivor}. The volumes of the other members are retained."
-                : $"Recovered from the snapshot {recovery.Snapshot}. The volumes of the old members are retained.");
+                : $"Recovered from {recovery.Source}. The volumes of the old members are retained.");
 
     /// <summary>Fences the old members: deletes any remaining pods, marks their claims so that they are never reused,
     /// and then drops them from the record.</summary>

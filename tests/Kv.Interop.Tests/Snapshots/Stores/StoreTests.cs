@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Kv.Interop.Tests.Processes;
 using Kv.Snapshots;
 using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;
 
@@ -36,6 +37,31 @@ public abstract class StoreTests<TServer>(TServer server) : IClassFixture<TServe
         await store.DeleteAsync(stored, CancellationToken.None);
         Assert.Null(await store.ReadAsync(Key));
         Assert.Empty(await store.KeysAsync(Folder));
+    }
+
+    [Fact]
+    public async Task Two_archivers_write_one_archive_that_restores()
+    {
+        await using BackupTool tool = await StartAsync(server);
+        string[] flags = [$"--endpoints={tool.Endpoint}", $"--to={server.UrlOf(Folder)}", .. tool.Flags];
+        await using var first = new ArchiverProcess(flags, tool.Variables);
+        await first.UntilAsync(revision: 2);
+        await using var second = new ArchiverProcess(flags, tool.Variables);
+        long revision = 0;
+        for (int round = 0; round < 3; round++)
+        {
+            revision = await tool.PutAsync("k", StoreContent.Random(1000, seed: round));
+            await first.UntilAsync(revision);
+            await second.UntilAsync(revision);
+        }
+
+        JsonElement verified = Json(await ProgramRun.StartAsync(
+            NodeProgram.Ours.File,
+            ["archive", "verify", $"--endpoints={tool.Endpoint}", $"--from={server.UrlOf(Folder)}", .. tool.Flags],
+            environment: tool.Variables));
+
+        Assert.Equal(revision, verified.GetProperty("revision").GetInt64());
+        Assert.Equal(1, verified.GetProperty("timeline").GetInt32());
     }
 
     [Fact]

@@ -66,6 +66,14 @@ public sealed class VolumeTests(VolumeServer server) : StoreTests<VolumeServer>(
     }
 
     [Fact]
+    public async Task A_name_that_promises_encryption_needs_a_recipient()
+    {
+        await using BackupTool tool = await StartAsync(Server);
+
+        MustFail(await tool.TakeAsync(Server.UrlOf(Key + ".age")), "needs --recipient");
+    }
+
+    [Fact]
     public async Task A_slow_writer_keeps_a_second_one_out()
     {
         using IObjectStore store = Server.Open();

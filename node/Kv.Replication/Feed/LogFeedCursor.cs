@@ -1,0 +1,53 @@
+using System.Buffers;
+using Google.Protobuf;
+using Kv.Raft;
+using Kv.Storage;
+using Kv.Storage.Log;
+using Kvoperator;
+
+namespace Kv.Replication;
+
+/// <summary>Cuts a member's applied entries and their time marks into batches for one archiver. It reads the WAL's
+/// files, so the write path does no work for it. Not thread-safe.</summary>
+public sealed class LogFeedCursor(IDisk disk, MemberFiles files, ulong first, TimeMarks marks)
+{
+    /// <summary>A batch ends with the entry that exceeds this. Most then stay out of the large object heap.</summary>
+    public const int BatchBytes = 48 * 1024;
+
+    private const int MarksMax = 512;
+
+    private readonly LogTail _tail = new(disk, files.Log, first);
+    private ArrayBufferWriter<byte> _packed = new();
+    private long _markedUntil;
+
+    /// <summary>Whether the last batch had everything up to the applied entry that it was given.</summary>
+    public bool IsCaughtUp { get; private set; } = true;
+
+    /// <summary>The batch is valid until the next call.</summary>
+    public LogBatch Read(EntryId applied)
+    {
+        if (_packed.Capacity > 4 * BatchBytes && IsCaughtUp)
+            _packed = new ArrayBufferWriter<byte>();
+        _packed.ResetWrittenCount();
+        bool isThere = _tail.TryRead(applied.Index, applied.Term, (type, term, data) =>
+        {
+            PackedEntries.Write(_packed, type, term, data);
+            return _packed.WrittenCount < BatchBytes;
+        });
+        var batch = new LogBatch
+        {
+            Entries = UnsafeByteOperations.UnsafeWrap(_packed.WrittenMemory),
+            Applied = applied.Index,
+            IsMissing = !isThere,
+        };
+        IReadOnlyList<TimeMark> due = marks.After(_markedUntil, Math.Min(_tail.Next - 1, applied.Index), MarksMax);
+        foreach ((ulong index, long revision, long time) in due)
+        {
+            batch.Marks.Add(new LogMark { Index = index, Revision = revision, UnixMilliseconds = time });
+            _markedUntil = time;
+        }
+
+        IsCaughtUp = _tail.Next > applied.Index && due.Count < MarksMax;
+        return batch;
+    }
+}

@@ -1,0 +1,64 @@
+namespace Kv.Replication;
+
+/// <summary>At this time, a member had applied its log up to exactly this entry.</summary>
+/// <param name="Time">In Unix milliseconds.</param>
+public readonly record struct TimeMark(ulong Index, long Revision, long Time)
+{
+    /// <summary>Appends this mark. An entry needs only its first and its last mark.</summary>
+    public void AddTo(List<TimeMark> marks)
+    {
+        if (marks.Count >= 2 && marks[^2].Index == Index)
+            marks[^1] = this;
+        else
+            marks.Add(this);
+    }
+}
+
+/// <summary>Remembers when the entries were applied that are not archived yet, because entries carry no time.
+/// Thread-safe.</summary>
+/// <param name="countMax">At this number, marks are thinned out evenly.</param>
+public sealed class TimeMarks(int countMax = 32_768)
+{
+    private readonly Lock _lock = new();
+    private List<TimeMark> _marks = [];
+
+    /// <param name="firstNeeded">Marks of earlier entries are dropped.</param>
+    public void Add(TimeMark mark, ulong firstNeeded)
+    {
+        lock (_lock)
+        {
+            // Readers continue by time, so it must rise even if the clock is set back.
+            if (_marks.Count > 0)
+                mark = mark with { Time = Math.Max(mark.Time, _marks[^1].Time + 1) };
+            mark.AddTo(_marks);
+            if (_marks[0].Index < firstNeeded)
+                _marks.RemoveAll(each => each.Index < firstNeeded);
+            for (long spacing = 200; _marks.Count >= countMax; spacing *= 2)
+                _marks = Thin(spacing) is var fewer && fewer.Count <= countMax / 2 ? fewer : _marks;
+        }
+    }
+
+    /// <summary>The oldest marks after a time, for entries up to an index.</summary>
+    public IReadOnlyList<TimeMark> After(long time, ulong lastIndex, int most)
+    {
+        lock (_lock)
+        {
+            int first = _marks.FindLastIndex(each => each.Time <= time) + 1;
+            return [.. _marks.Skip(first).TakeWhile(each => each.Index <= lastIndex).Take(most)];
+        }
+    }
+
+    // Both ends of a long pause stay.
+    private List<TimeMark> Thin(long spacing)
+    {
+        List<TimeMark> kept = [_marks[0]];
+        for (int at = 1; at < _marks.Count; at++)
+        {
+            long time = _marks[at].Time;
+            if (at == _marks.Count - 1 || time - kept[^1].Time >= spacing || _marks[at + 1].Time - time >= spacing)
+                kept.Add(_marks[at]);
+        }
+
+        return kept;
+    }
+}

@@ -1,0 +1,138 @@
+using Grpc.Core;
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Server.Boot;
+using Kv.Server.Consensus;
+using Kv.Server.Tokens;
+using Kvoperator;
+
+namespace Kv.Server.Calls;
+
+/// <summary>Keeps and sends the log for archivers. Until one asks, it does no work.</summary>
+internal sealed class LogFeedGrpcService(
+    OpenedMember member, ReplicaView view, LinearizableReads reads, Authorizer authorizer, TimeProvider time)
+    : LogFeed.LogFeedBase
+{
+    private const int StreamsMax = 8;
+
+    private static readonly TimeSpan MarkInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan SendInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ConfirmLimit = TimeSpan.FromSeconds(1);
+
+    private readonly TimeMarks _marks = new();
+    private readonly TaskCompletionSource _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _streams;
+
+    public override Task<HoldResponse> Hold(HoldRequest request, ServerCallContext context)
+    {
+        authorizer.RequireRoot(context);
+        if (request.BytesMax is <= 0 or > LogHolds.BytesMax)
+            throw new RpcException(new Status(StatusCode.InvalidArgument, "bytes_max must be between 1 and 1 TiB"));
+        member.Holds.Renew(request.Holder, request.Index, request.BytesMax, time.GetUtcNow());
+        _held.TrySetResult();
+        return Task.FromResult(new HoldResponse
+        {
+            ClusterId = member.ClusterId,
+            MemberId = member.MemberId,
+            IsLeader = view.IsLeader,
+            ClientUrls =
+            {
+                member.Store.Members.Members.Where(each => !each.IsLearner).SelectMany(each => each.ClientUrls),
+            },
+        });
+    }
+
+    public override async Task Follow(
+        FollowRequest request, IServerStreamWriter<LogBatch> responseStream, ServerCallContext context)
+    {
+        string user = authorizer.RequireRoot(context).UserName;
+        if (request.ClusterId != member.ClusterId || request.Index == 0)
+        {
+            throw new RpcException(new Status(
+                StatusCode.FailedPrecondition, $"name the cluster {member.ClusterId:x} and an index above 0"));
+        }
+
+        try
+        {
+            if (Interlocked.Increment(ref _streams) > StreamsMax)
+                throw new RpcException(new Status(StatusCode.ResourceExhausted, "too many archivers follow the log"));
+            await SendAsync(member.OpenFeed(request.Index, _marks), user, responseStream, context);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _streams);
+        }
+    }
+
+    /// <summary>Notes what is applied when, while log is held. Returns when the node stops.</summary>
+    public async Task MarkTimeAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (member.Holds.FirstIndex(time.GetUtcNow()) is null)
+                await _held.Task.WaitAsync(cancellationToken);
+            using var timer = new PeriodicTimer(MarkInterval, time);
+            while (await timer.WaitForNextTickAsync(cancellationToken))
+            {
+                // Without a leader, this member may be cut off from a cluster that goes on.
+                if (member.Holds.FirstIndex(time.GetUtcNow()) is { } first && view.Leader != NodeId.None)
+                    _marks.Add((await LookAsync(cancellationToken)).Mark, first);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The node is stopping.
+        }
+    }
+
+    private async Task SendAsync(
+        LogFeedCursor cursor, string user, IServerStreamWriter<LogBatch> stream, ServerCallContext call)
+    {
+        bool isConfirmed = await TryConfirmAsync();
+        using var timer = new PeriodicTimer(SendInterval, time);
+        LogBatch batch;
+        do
+        {
+            EntryId applied = (await LookAsync(call.CancellationToken)).Applied;
+
+            // The call may outlast the user's role, and authentication may be enabled during it.
+            GrpcErrors.ThrowIfRefused(member.Store.Auth.CheckRoot(user));
+            do
+            {
+                batch = cursor.Read(applied);
+                batch.IsConfirmed = isConfirmed;
+                await stream.WriteAsync(batch, call.CancellationToken);
+            }
+            while (!batch.IsMissing && !cursor.IsCaughtUp);
+        }
+        while (!batch.IsMissing && await timer.WaitForNextTickAsync(call.CancellationToken));
+    }
+
+    // A member without a quorum still sends what it has: those may be the last writes of a dying cluster.
+    private async Task<bool> TryConfirmAsync()
+    {
+        try
+        {
+            await reads.ConfirmAsync().AsTask().WaitAsync(ConfirmLimit, time);
+            return true;
+        }
+        catch (Exception fault) when (fault is RpcException or TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    private Task<(EntryId Applied, TimeMark Mark)> LookAsync(CancellationToken cancellationToken)
+    {
+        var seen = new TaskCompletionSource<(EntryId, TimeMark)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        member.Lanes.Apply.Post(() =>
+        {
+            ulong index = member.Store.Backend.ConsistentIndex;
+            long now = time.GetUtcNow().ToUnixTimeMilliseconds() + 1; // never before the entry was applied
+            seen.SetResult((
+                new EntryId(member.Store.Backend.Term, index),
+                new TimeMark(index, member.Store.Kv.CurrentRevision, now)));
+        });
+        return seen.Task.WaitAsync(cancellationToken);
+    }
+}

@@ -1,0 +1,17 @@
+using System.Globalization;
+
+namespace Kv.Snapshots;
+
+/// <summary>Converts the times of marks, which are Unix milliseconds.</summary>
+public static class ArchiveTime
+{
+    public static long ToMark(DateTime time) => (time - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
+
+    public static DateTime ToTime(long mark) => DateTime.UnixEpoch.AddTicks(mark * TimeSpan.TicksPerMillisecond);
+
+    public static DateTime Now(TimeProvider clock) => ToTime(clock.GetUtcNow().ToUnixTimeMilliseconds());
+
+    /// <summary>The text can be given to --to-time.</summary>
+    public static string ToText(long mark) =>
+        ToTime(mark).ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
+}

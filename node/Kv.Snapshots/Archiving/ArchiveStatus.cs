@@ -1,0 +1,61 @@
+using System.Globalization;
+using System.Text;
+
+namespace Kv.Snapshots;
+
+/// <summary>What an archiver reports at /status. The operator parses it. Until the archive has been read, all fields
+/// but <see cref="Problem"/> are null.</summary>
+public sealed record ArchiveStatus
+{
+    public int? Timeline { get; init; }
+
+    public string? ClusterId { get; init; }
+
+    /// <summary>The first moment of the timeline that can be restored.</summary>
+    public DateTime? From { get; init; }
+
+    public long? FromRevision { get; init; }
+
+    public DateTime? Until { get; init; }
+
+    public long? UntilRevision { get; init; }
+
+    /// <summary>When the timeline began, if log was lost before it.</summary>
+    public DateTime? GapEnded { get; init; }
+
+    /// <summary>Why entries do not reach the destination.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>Why a base cannot be taken, or retention fails.</summary>
+    public string? UpkeepProblem { get; init; }
+
+    public static ArchiveStatus Of(ArchiveProgress? progress) => progress is null ? new() : new()
+    {
+        Timeline = progress.Timeline.Number,
+        ClusterId = progress.Timeline.ClusterId,
+        From = progress.Oldest.Time,
+        FromRevision = progress.Oldest.Revision,
+        Until = ArchiveTime.ToTime(progress.End.Mark.Time),
+        UntilRevision = progress.End.Mark.Revision,
+        GapEnded = progress.Timeline is { Cause: TimelineCause.Gap or TimelineCause.Damage } after ? after.Began : null,
+    };
+
+    /// <summary>The same facts in Prometheus's text format.</summary>
+    public string ToMetrics()
+    {
+        static double? Seconds(DateTime? time) => (time - DateTime.UnixEpoch)?.TotalSeconds;
+        (string Name, string Help, double? Value)[] gauges =
+        [
+            ("kv_archive_timeline", "Number of the timeline that is being archived.", Timeline),
+            ("kv_archive_from_timestamp_seconds", "Unix time from which it can be restored.", Seconds(From)),
+            ("kv_archive_until_timestamp_seconds", "Unix time until which it can be restored.", Seconds(Until)),
+            ("kv_archive_until_revision", "Revision until which it can be restored.", UntilRevision),
+            ("kv_archive_gap_timestamp_seconds", "Unix time at which it began after a gap.", Seconds(GapEnded)),
+            ("kv_archive_failing", "1 while the archiver has a problem.", (Problem ?? UpkeepProblem) is null ? 0 : 1),
+        ];
+        var text = new StringBuilder();
+        foreach ((string name, string help, double? value) in gauges.Where(each => each.Value is not null))
+            text.Append(CultureInfo.InvariantCulture, $"# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}\n");
+        return text.ToString();
+    }
+}

@@ -1,0 +1,83 @@
+using Google.Protobuf;
+using Kv.Replication;
+using Kvoperator;
+
+namespace Kv.Snapshots;
+
+/// <summary>How a member's log relates to the archived one.</summary>
+internal enum Continuity
+{
+    Continues,
+
+    /// <summary>The member has other entries, or fewer although it is up to date.</summary>
+    Diverged,
+
+    /// <summary>The member is up to date, but no longer has the archive's last entry.</summary>
+    Missing,
+
+    /// <summary>The member has no quorum, and nothing to add.</summary>
+    Unknown,
+}
+
+/// <summary>Reads one member's log after the end of the archive. It begins a little earlier, to check that the member
+/// has the same history.</summary>
+internal sealed class LogFollower(IArchiveSource source, HoldResponse member, LogEnd end, CancellationToken token)
+    : IAsyncDisposable
+{
+    private const int MarksKeptMax = 16;
+
+    private readonly IAsyncEnumerator<LogBatch> _batches =
+        source.FollowAsync(member, end.Anchor.Index, token).GetAsyncEnumerator(token);
+
+    private LogBatch? _first;
+
+    public ulong MemberId => member.MemberId;
+
+    /// <summary>Call this first.</summary>
+    public async Task<Continuity> CheckAsync()
+    {
+        ulong next = end.Anchor.Index;
+        LogBatch? batch = null;
+        do
+        {
+            IEnumerable<LogMark> earlier = batch?.Marks.TakeLast(MarksKeptMax) ?? [];
+            batch = await ReadAsync();
+            foreach ((int at, LogMark mark) in earlier.Index())
+                batch.Marks.Insert(at, mark);
+            if (batch.Applied < end.Last || !TrySkipArchived(batch, ref next))
+                return batch.IsConfirmed ? Continuity.Diverged : Continuity.Unknown;
+        }
+        while (batch is { IsMissing: false, Entries.IsEmpty: true } && next <= batch.Applied);
+
+        if (batch is { IsMissing: true, Entries.IsEmpty: true })
+            return batch.IsConfirmed ? Continuity.Missing : Continuity.Unknown;
+        _first = batch;
+        return batch.IsConfirmed || batch.Applied > end.Last ? Continuity.Continues : Continuity.Unknown;
+    }
+
+    /// <exception cref="IOException">The stream has ended.</exception>
+    public async Task<LogBatch> ReadAsync() => Interlocked.Exchange(ref _first, null)
+        ?? (await _batches.MoveNextAsync()
+            ? _batches.Current
+            : throw new IOException($"the member {MemberId:x} has stopped sending its log"));
+
+    public ValueTask DisposeAsync() => _batches.DisposeAsync();
+
+    /// <summary>Removes the entries that are archived from a batch. Returns false if they are not the same.</summary>
+    private bool TrySkipArchived(LogBatch batch, ref ulong next)
+    {
+        var entry = new PackedEntries(batch.Entries.Span);
+        for (; next <= end.Last && entry.MoveNext(); next++)
+        {
+            ulong request = EntryIdentity.RequestOf(entry);
+            bool isSame = next == end.Anchor.Index
+                ? entry.Term == end.Anchor.Term && (end.Anchor.Request == 0 || request == end.Anchor.Request)
+                : request == 0;
+            if (!isSame || EntryIdentity.IsForced(entry) || (next == end.Last && entry.Term != end.Term))
+                return false;
+        }
+
+        batch.Entries = UnsafeByteOperations.UnsafeWrap(batch.Entries.Memory[entry.End..]);
+        return true;
+    }
+}

@@ -1,0 +1,147 @@
+using System.CommandLine;
+using Kv.Ctl.Formats;
+using Kv.Primitives;
+using Kv.Snapshots;
+using Kv.Storage;
+
+namespace Kv.Tools.Commands;
+
+/// <summary>Creates the subcommands of <c>archive</c>.</summary>
+/// <param name="print">Prints a table in the format that the user chose, and returns the exit code.</param>
+public delegate IEnumerable<Command> ArchiveCommandFactory(
+    IDisk disk,
+    IBackupFormats? formats,
+    TextWriter output,
+    TextWriter error,
+    Func<ParseResult, ResultTable, int> print);
+
+/// <summary>The commands that list, restore and verify an archive.</summary>
+public sealed class ArchiveCommands
+{
+    private readonly MemberOptions _member = new();
+    private readonly JobCommand _job;
+    private readonly IDisk _disk;
+    private readonly ArchiveSource _source;
+
+    private ArchiveCommands(JobCommand job, IDisk disk, IBackupFormats? formats) =>
+        (_job, _disk, _source) = (job, disk, new ArchiveSource(disk, formats));
+
+    /// <summary>These commands, with <c>run</c> and <c>undo</c>.</summary>
+    public static ArchiveCommandFactory All => (disk, formats, output, error, print) =>
+    {
+        var job = new JobCommand(output, error);
+        var reading = new ArchiveCommands(job, disk, formats);
+        return
+        [
+            new ArchiveRunCommand(job, formats, error).Build(), reading.List(print), reading.Restore(),
+            reading.Verify(), new UndoCommand(job, new ArchiveSource(disk, formats), output).Build(),
+        ];
+    };
+
+    private Command List(Func<ParseResult, ResultTable, int> print)
+    {
+        var command = new Command("list", "Lists the timelines of an archive, and what can be restored from each");
+        return _job.DefineWithExit(_source.AddTo(command, replays: false), async (parsed, cancellationToken) =>
+        {
+            ArchiveReader archive =
+                await _source.UseAsync(parsed, folder => ArchiveReader.OpenAsync(folder, cancellationToken));
+            int exit = print(parsed, TableOf(archive.Windows));
+            return archive.Contents.Damage.Concat(archive.Windows.Select(each => each.Damage))
+                .FirstOrDefault(each => each is not null) is { } damage ? throw damage : exit;
+        });
+    }
+
+    private Command Restore()
+    {
+        var targets = new TargetOptions();
+        var dry = new Option<bool>("--dry-run")
+        {
+            Description = "replay the log in the scratch directory, and only print the moment that it reaches",
+        };
+        var cluster = new Option<string?>("--cluster-id")
+        {
+            Description = "consider only timelines of the cluster with this hexadecimal ID, and of those it continues",
+        };
+        var command = new Command("restore", "Creates a data directory with the state at a moment, or the latest")
+        {
+            dry, cluster,
+        };
+        return _job.Define(_source.AddTo(_member.AddTo(targets.AddTo(command))), async (parsed, token) =>
+        {
+            RestoreTarget target = targets.Read(parsed, ClusterOptions.ReadClusterId(parsed.GetValue(cluster)));
+            if (!parsed.GetValue(dry))
+                return await RestoreAsync(parsed, target, token);
+            return SnapshotJson.Of(await _source.TryOutAsync(parsed, async (folder, replay) =>
+                await (await ArchiveReader.OpenAsync(folder, token)).ReplayAsync(target, replay, token)));
+        });
+    }
+
+    private Command Verify()
+    {
+        var cluster = new ClusterOptions();
+        var wait = new Option<string>("--wait")
+        {
+            Description = "how long to wait until the archive has the cluster's current revision",
+            DefaultValueFactory = _ => "2m",
+        };
+        var command = new Command("verify", "Restores an archive and compares its hash with the running cluster's")
+        {
+            wait,
+        };
+        return _job.Define(_source.AddTo(cluster.AddTo(command)), async (parsed, token) =>
+        {
+            ThreadPriorities.LowerPriority();
+            ClusterAccess access = cluster.Read(parsed);
+            if (!GoDuration.TryParse(parsed.GetRequiredValue(wait), out TimeSpan limit))
+                throw new CommandFailedException("--wait must be a duration, such as 2m");
+            return SnapshotJson.Of(await _source.TryOutAsync(parsed, (folder, replay) =>
+                new ArchiveVerifier(folder, access) { WaitLimit = limit }.RunAsync(replay, token)));
+        });
+    }
+
+    private async Task<string> RestoreAsync(ParseResult parsed, RestoreTarget target, CancellationToken token)
+    {
+        RestoreOptions options = _member.Read(parsed);
+        _member.RequireNoMarker(parsed, options);
+        SnapshotDecoding decoding = _source.Encoding.CreateDecoding(parsed);
+        var staged = new StagedRestore(_disk, options, decoding, DiskSpaceCheck.FreeBytesAt);
+        RestorePoint? point = null;
+
+        // A member that restarts needs neither the store nor its credentials.
+        await staged.BuildAsync(restore => _source.UseAsync(parsed, async folder =>
+        {
+            ArchiveReader archive = await ArchiveReader.OpenAsync(folder, token);
+            await restore.RunAsync(async file =>
+            {
+                using var replay = new Replay(folder, decoding, _disk, file) { Fetching = staged.RequireSpace };
+                point = await archive.ReplayAsync(target, replay, token);
+                return Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
+            });
+            return ($"{folder.Url}, timeline {point!.Timeline}, entry {point.Index}", "");
+        }));
+        if (point is not null)
+            return SnapshotJson.Of(point);
+
+        // A pod runs this at every start. By hand, an old directory must not pass for the restored one.
+        return _member.HasMarkerFlag(parsed)
+            ? $"{options.DataDirectory} already exists: nothing to restore"
+            : throw new CommandFailedException($"data-dir \"{options.DataDirectory}\" not empty");
+    }
+
+    private static ResultTable TableOf(IEnumerable<TimelineWindow> windows) => new(
+        [
+            new("timeline", "Timeline", "timeline"), new("cluster ID", "Cluster ID", "clusterId"),
+            new("cause", "Cause", "cause"), new("from", "From", "from"), new("until", "Until", "until"),
+            new("from revision", "From revision", "fromRevision"),
+            new("until revision", "Until revision", "untilRevision"), new("bases", "Bases", "bases"),
+        ],
+        [
+            .. windows.Select(each => new Cell[]
+            {
+                new(each.Timeline.Number), new(each.Timeline.Record!.ClusterId), new($"{each.Timeline.Record.Cause}"),
+                new(ArchiveTime.ToText(each.From.Time)), new(ArchiveTime.ToText(each.Until.Time)),
+                new(each.From.Revision), new(each.Until.Revision), new(each.Timeline.Bases.Count),
+            }),
+        ],
+        IsList: true);
+}

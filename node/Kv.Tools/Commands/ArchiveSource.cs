@@ -1,0 +1,64 @@
+using System.CommandLine;
+using System.Security.Cryptography;
+using Kv.Primitives;
+using Kv.Snapshots;
+using Kv.Storage;
+
+namespace Kv.Tools.Commands;
+
+/// <summary>The flags that name an archive to read, and what the commands that read one have in common.</summary>
+internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
+{
+    private readonly StoreOptions _store = new();
+
+    private readonly Option<string> _from = new("--from")
+    {
+        Description = $"the archive's folder: {StoreLocation.Forms}",
+        Required = true,
+    };
+
+    private readonly Option<string> _scratch = new("--scratch")
+    {
+        Description = "directory with room for the database, which is restored there and deleted afterwards",
+        DefaultValueFactory = _ => Path.GetTempPath(),
+    };
+
+    public EncodingOptions Encoding { get; } = new(formats);
+
+    /// <param name="replays">False if the command reads only the headers.</param>
+    public Command AddTo(Command command, bool replays = true)
+    {
+        foreach (Option option in replays ? [_from, _scratch, Encoding.Identity] : new Option[] { _from })
+            command.Options.Add(option);
+        return _store.AddTo(command);
+    }
+
+    public async Task<T> UseAsync<T>(ParseResult parsed, Func<ArchiveFolder, Task<T>> use)
+    {
+        var location = StoreLocation.OfFolder(parsed.GetRequiredValue(_from));
+        using IObjectStore store = location.Open(_store.Read(parsed, location), formats);
+        return await use(new ArchiveFolder(store, location.Key));
+    }
+
+    /// <summary>Offers a replay whose file is deleted afterwards.</summary>
+    public Task<T> TryOutAsync<T>(ParseResult parsed, Func<ArchiveFolder, Replay, Task<T>> use) =>
+        UseAsync(parsed, async folder =>
+        {
+            string scratch = parsed.GetRequiredValue(_scratch);
+            disk.CreateDirectory(scratch);
+            string file = Path.Combine(scratch, $"kv-replay-{RandomNumberGenerator.GetHexString(16)}");
+            try
+            {
+                using var replay = new Replay(folder, Encoding.CreateDecoding(parsed), disk, file)
+                {
+                    Fetching = bytes => DiskSpaceCheck.Require(DiskSpaceCheck.FreeBytesAt(scratch), bytes, scratch),
+                };
+                return await use(folder, replay);
+            }
+            finally
+            {
+                if (disk.FileExists(file))
+                    disk.DeleteFile(file);
+            }
+        });
+}

@@ -1,0 +1,68 @@
+using System.CommandLine;
+using System.Globalization;
+using Kv.Primitives;
+using Kv.Snapshots;
+
+namespace Kv.Tools.Commands;
+
+/// <summary>The flags that say how to reach a running cluster.</summary>
+internal sealed class ClusterOptions
+{
+    private readonly Option<string> _endpoints = new("--endpoints")
+    {
+        Description = "comma-separated client URLs of the members",
+        Required = true,
+    };
+
+    private readonly Option<string?> _authority = new("--cacert")
+    {
+        Description = "CA bundle for verifying the members (default: the system's roots)",
+    };
+
+    private readonly Option<string?> _certificate = new("--cert")
+    {
+        Description = "client certificate to present to the members",
+    };
+
+    private readonly Option<string?> _key = new("--key") { Description = "private key for --cert" };
+
+    private readonly Option<string?> _cluster = new("--cluster-id")
+    {
+        Description = "expected cluster ID, in hexadecimal",
+    };
+
+    /// <returns>0 if there is no text.</returns>
+    public static ulong ReadClusterId(string? text)
+    {
+        if (string.IsNullOrEmpty(text))
+            return 0;
+        return ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
+            ? id
+            : throw new CommandFailedException($"--cluster-id: '{text}' is not a hexadecimal cluster ID");
+    }
+
+    public Command AddTo(Command command)
+    {
+        foreach (Option option in new Option[] { _endpoints, _authority, _certificate, _key, _cluster })
+            command.Options.Add(option);
+        return command;
+    }
+
+    public ClusterAccess Read(ParseResult parsed) => new()
+    {
+        Endpoints = ReadEndpoints(parsed.GetRequiredValue(_endpoints)),
+        ClusterId = ReadClusterId(parsed.GetValue(_cluster)),
+        CaFile = parsed.GetValue(_authority),
+        CertificateFile = parsed.GetValue(_certificate),
+        KeyFile = parsed.GetValue(_key),
+        Login = UserLogin.FromEnvironment(),
+    };
+
+    private static Uri[] ReadEndpoints(string text) =>
+    [
+        .. text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(each =>
+            Uri.TryCreate(each, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
+                ? url
+                : throw new CommandFailedException($"--endpoints: '{each}' is not a valid client URL")),
+    ];
+}

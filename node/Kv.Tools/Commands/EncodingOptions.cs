@@ -1,0 +1,42 @@
+using System.CommandLine;
+using Kv.Snapshots;
+
+namespace Kv.Tools.Commands;
+
+/// <summary>The flags for compressing and encrypting files, and for reading such files.</summary>
+/// <param name="formats">Null in kv-node.</param>
+internal sealed class EncodingOptions(IBackupFormats? formats)
+{
+    private const string IdentityVariable = "AGE_IDENTITY";
+
+    public Option<bool> Compress { get; } = new("--compress") { Description = "compress with zstd" };
+
+    public Option<string[]> Recipients { get; } = new("--recipient")
+    {
+        Description = "encrypt for this age public key; repeat the flag or separate keys with commas",
+    };
+
+    public Option<string?> Identity { get; } = new("--identity")
+    {
+        Description = $"age identity file for encrypted files (default: the text in {IdentityVariable})",
+    };
+
+    public string[] ReadRecipients(ParseResult parsed) =>
+        [.. (parsed.GetValue(Recipients) ?? []).SelectMany(each => each.Split(','))];
+
+    /// <returns>Null for plain files.</returns>
+    public Func<Stream, Stream>? CreateEncoder(ParseResult parsed)
+    {
+        string[] recipients = ReadRecipients(parsed);
+        if (!parsed.GetValue(Compress) && recipients.Length == 0)
+            return null;
+        return formats?.CreateEncoder(parsed.GetValue(Compress), recipients)
+            ?? throw new BackupProgramNeededException("compression and encryption");
+    }
+
+    public SnapshotDecoding CreateDecoding(ParseResult parsed) => new(
+        formats,
+        () => parsed.GetValue(Identity) is { } path
+            ? File.ReadAllText(path)
+            : Environment.GetEnvironmentVariable(IdentityVariable));
+}

@@ -1,0 +1,116 @@
+using System.CommandLine;
+using System.Text.RegularExpressions;
+using Google.Protobuf;
+using Kv.Ctl.Parsing;
+using Kv.Primitives;
+using Kv.Snapshots;
+
+namespace Kv.Tools.Commands;
+
+/// <summary>The <c>archive undo</c> command, which gives the keys of a prefix their old values in a running cluster.
+/// </summary>
+internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWriter output)
+{
+    private const int ExitConflicts = 3;
+
+    private readonly ClusterOptions _cluster = new();
+    private readonly TargetOptions _targets = new();
+
+    private readonly Option<string> _prefix = new("--prefix")
+    {
+        Description = "the prefix of the keys",
+        Required = true,
+    };
+
+    private readonly Option<string?> _match = new("--match")
+    {
+        Description = "only keys in which this regular expression is found",
+    };
+
+    private readonly Option<bool> _deletes = new("--delete-new")
+    {
+        Description = "also delete keys that did not exist at that moment",
+    };
+
+    private readonly Option<string?> _apply = new("--apply")
+    {
+        Description = "write the changes that were listed at this revision; without it, they are only listed",
+    };
+
+    public Command Build()
+    {
+        var command = new Command("undo", "Gives the keys of a prefix their earlier values in a running cluster")
+        {
+            _prefix, _match, _deletes, _apply,
+        };
+        return job.DefineWithExit(source.AddTo(_cluster.AddTo(_targets.AddTo(command))), RunAsync);
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken token)
+    {
+        long? applied = TargetOptions.ReadNumber(parsed, _apply, long.MaxValue);
+        Func<ByteString, bool> isWanted = ReadFilter(parsed.GetValue(_match));
+        if (_targets.Read(parsed, 0) is { Time: null, Revision: null, Index: null, DeletedKey: null })
+            throw new CommandFailedException("name the moment with --to-time, --to-revision or --before-deletion-of");
+        ClusterAccess access = _cluster.Read(parsed);
+        (MemberSession first, Etcdserverpb.ResponseHeader header) = await MemberSession.OpenAsync(access, token);
+        first.Dispose();
+        Dictionary<UndoAction, long> counts = [];
+        long revision = await source.TryOutAsync(parsed, async (folder, replay) =>
+        {
+            ArchiveReader archive = await ArchiveReader.OpenAsync(folder, token);
+            RestorePoint point = await archive.ReplayAsync(_targets.Read(parsed, header.ClusterId), replay, token);
+            await output.WriteLineAsync($"# back to {SnapshotJson.Of(point)}");
+
+            // The replay may have taken longer than the cluster keeps its history.
+            (MemberSession session, header) = await MemberSession.OpenAsync(access, token);
+            using (session)
+            {
+                var options = new UndoOptions(parsed.GetRequiredValue(_prefix).ToBytes(), applied ?? header.Revision)
+                {
+                    IsWanted = isWanted,
+                    DeletesNew = parsed.GetValue(_deletes),
+                    Writes = applied is not null,
+                };
+                await new PrefixUndo(replay.Store.Parts.Kv, session, options).RunAsync(Report, token);
+                return options.Revision;
+            }
+        });
+        string summary = counts.Count == 0
+            ? "no key differs"
+            : string.Join(", ", counts.OrderBy(each => each.Key).Select(each => $"{each.Value} {WordOf(each.Key)}"));
+        await output.WriteLineAsync(applied is null
+            ? $"# {summary}. Nothing was written. To write it, add --apply={revision}"
+            : $"# done: {summary}");
+        return counts.ContainsKey(UndoAction.Conflict) ? ExitConflicts : 0;
+
+        void Report(UndoAction action, ByteString key)
+        {
+            counts[action] = counts.GetValueOrDefault(action) + 1;
+            output.WriteLine($"{WordOf(action)} {GoString.Quote(key.ToText())}");
+        }
+    }
+
+    private static string WordOf(UndoAction action) => action switch
+    {
+        UndoAction.Create => "create",
+        UndoAction.Update => "update",
+        UndoAction.Delete => "delete",
+        UndoAction.KeepNew => "keep-new",
+        UndoAction.LeaseEnded => "lease-ended",
+        _ => "conflict",
+    };
+
+    private static Func<ByteString, bool> ReadFilter(string? pattern)
+    {
+        try
+        {
+            var filter = new Regex(pattern ?? "", RegexOptions.CultureInvariant);
+            return key => filter.IsMatch(key.ToText());
+        }
+        catch (ArgumentException fault)
+        {
+            throw new CommandFailedException($"--match: {fault.Message}");
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using System.ComponentModel;
+using Kv.Kubernetes.Entities;
+
+namespace Kv.Operator.Api;
+
+public sealed class KvArchiveStatus : ApiModel
+{
+    [Description("Number of the timeline that is being archived. Earlier timelines may reach further back.")]
+    public int? Timeline { get; set; }
+
+    [Description("The first moment of that timeline that can be restored.")]
+    public DateTime? From { get; set; }
+
+    [Description("Revision at that moment.")]
+    public long? FromRevision { get; set; }
+
+    [Description("The last moment that can be restored. It is updated about twice a minute.")]
+    public DateTime? Until { get; set; }
+
+    [Description("Revision at that moment.")]
+    public long? UntilRevision { get; set; }
+
+    [Description("Time when archiving went on after the last gap.")]
+    public DateTime? GapEndedAt { get; set; }
+
+    [Description("Time when the last trial restore ended, with whatever result.")]
+    public DateTime? TriedAt { get; set; }
+
+    [Description("Time when a trial restore last had the cluster's hash.")]
+    public DateTime? VerifiedAt { get; set; }
+
+    [Description("The timeline of that trial restore.")]
+    public int? VerifiedTimeline { get; set; }
+
+    [Description("What the restore in the kvoperator.io/recover annotation would lead to.")]
+    public KvDryRunStatus? DryRun { get; set; }
+}
+
+public sealed class KvDryRunStatus : ApiModel
+{
+    [Description("Value of the annotation.")]
+    public string? Request { get; set; }
+
+    [Description("The result in words.")]
+    public string? Message { get; set; }
+
+    [Description("True if the moment cannot be restored. The dry run is then repeated every five minutes.")]
+    public bool? Failed { get; set; }
+
+    [Description("The timeline that has the moment. Unset until the dry run has succeeded.")]
+    public int? Timeline { get; set; }
+
+    [Description("Revision at the moment.")]
+    public long? Revision { get; set; }
+}

@@ -1,0 +1,147 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Archives;
+
+/// <summary>Runs a cluster's archiver and its trial restores, and reports from when until when the cluster can be
+/// restored. It never deletes anything in the archive, not even when the archive is turned off.</summary>
+public sealed class ArchiveReconciler(
+    IKubernetesClient client,
+    IArchiverClient archivers,
+    ISnapshotEvents events,
+    OperatorDefaults defaults,
+    TimeProvider clock)
+{
+    public const string ConditionType = "ArchiveReady";
+
+    private const int MessageLengthMax = 1500;
+
+    private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WhileStarting = TimeSpan.FromSeconds(2);
+
+    /// <summary>The status is itself a write to Kubernetes, so it does not follow every segment.</summary>
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
+
+    private readonly ArchiverKeeper _pods = new(client, clock);
+    private readonly ArchiveJobs _jobs = new(client, clock);
+
+    /// <returns>The requeue delay; null for no requeue.</returns>
+    /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
+    public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
+    {
+        V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(name, @namespace, cancellationToken);
+        if (cluster is null || cluster.DeletionTimestamp() is not null)
+            return null;
+        var layout = new ClusterLayout(cluster, defaults);
+        if (cluster is { Spec.Archive: not null, Status.Archive: null })
+        {
+            // The status shows that there may be a pod, also once the spec no longer does.
+            await SaveAsync(cluster, new KvArchiveStatus(), [], cancellationToken);
+            return TimeSpan.FromMilliseconds(50);
+        }
+
+        (V1Pod? pod, (string, string)? problem) = await _pods.KeepAsync(layout, cancellationToken);
+        if (cluster.Spec.Archive is null)
+        {
+            if (pod is null)
+                await SaveAsync(cluster, status: null, [], cancellationToken);
+            return null;
+        }
+
+        ArchiverReport? report = pod?.Status?.PodIP is { Length: > 0 } address
+            ? await archivers.AskAsync(address, cancellationToken)
+            : null;
+        KvArchiveStatus status = Merge(cluster, report);
+        (string Status, string Reason, string Message) finding = Judge(cluster, report, problem, status.Until);
+        bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing";
+        FolderStep[] steps = cluster.Spec.Paused == true
+            ? [new FolderStep(FolderJobs.ConditionOf(cluster, ArchiveJobs.ConditionType))]
+            :
+            [
+                await _jobs.VerifyAsync(layout, status, isArchiving, cancellationToken),
+                await _jobs.TryOutAsync(layout, status, cancellationToken),
+            ];
+        finding.Message = finding.Message[..Math.Min(finding.Message.Length, MessageLengthMax)];
+        V1Condition ready = FolderJobs.Say(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
+        await SaveAsync(cluster, status, [ready, .. steps.Select(step => step.Condition)], cancellationToken);
+        Announce(cluster, status);
+        foreach (V1Job job in steps.Select(step => step.Finished).OfType<V1Job>())
+            await client.DeleteAsync(job, "Background", cancellationToken);
+        TimeSpan pause = finding.Reason == "Starting" ? WhileStarting : Heartbeat;
+        return steps.Select(step => step.Recheck).Append(pause).Min();
+    }
+
+    private KvArchiveStatus Merge(V1KvCluster cluster, ArchiverReport? report)
+    {
+        KvArchiveStatus status = KubernetesJson.Clone(cluster.Status?.Archive ?? new KvArchiveStatus());
+        if (report is not { From: { } from, Until: { } until })
+            return status;
+
+        // The status has whole seconds, and both ends must be restorable.
+        static DateTime Floor(DateTime time) => time.AddTicks(-(time.Ticks % TimeSpan.TicksPerSecond));
+        bool isRecent = clock.GetUtcNow().UtcDateTime - status.Until < ReportInterval && status.Until > status.From;
+        if (status.Timeline != report.Timeline || !isRecent)
+            (status.Until, status.UntilRevision) = (Floor(until), report.UntilRevision);
+        (status.Timeline, status.From, status.FromRevision) =
+            (report.Timeline, Floor(from).AddSeconds(1), report.FromRevision);
+        status.GapEndedAt = report.GapEnded is { } gap ? Floor(gap) : status.GapEndedAt;
+        return status;
+    }
+
+    private (string, string, string) Judge(
+        V1KvCluster cluster, ArchiverReport? report, (string Reason, string Message)? problem, DateTime? until)
+    {
+        // An idle archiver stores a segment every six intervals.
+        TimeSpan limit = TimeSpan.FromSeconds(6 * cluster.Spec.Archive!.IntervalSeconds) + (2 * ReportInterval);
+        bool isRecent = clock.GetUtcNow().UtcDateTime - until <= limit;
+        string known = until is null ? "Nothing is archived yet." : $"The archive ends at {until:u}.";
+        if (problem is var (reason, message))
+            return ("False", reason, $"{known} {message}");
+        if (report is null && isRecent && FolderJobs.ConditionOf(cluster, ConditionType) is { Status: "False" } before)
+            return ("False", before.Reason, before.Message);
+        return report switch
+        {
+            { Until: null, Problem: { } cause } => ("False", "Behind", $"{known} The archiver reports: {cause}"),
+            { Until: null } => ("False", "Starting", $"{known} The archiver reads the archive, or takes a snapshot."),
+            null when until is null => ("False", "Starting", $"{known} The archiver has not answered on port 2381."),
+            null when !isRecent => ("False", "Behind", $"{known} The archiver does not answer on port 2381."),
+            { } when report.ClusterId != cluster.Status?.ClusterId =>
+                ("False", "Starting", $"{known} The cluster is being restored."),
+            { Problem: { } cause } when !isRecent => ("False", "Behind", $"{known} The archiver reports: {cause}"),
+            { } when !isRecent => ("False", "Behind", $"{known} The archiver is catching up, or waits for an answer."),
+            { UpkeepProblem: { } cause } =>
+                ("False", "UpkeepFailing", $"The log is archived, but snapshots or retention fail: {cause}"),
+            _ => ("True", "Archiving", "The cluster can be restored to any moment that status.archive shows."),
+        };
+    }
+
+    private void Announce(V1KvCluster cluster, KvArchiveStatus status)
+    {
+        KvArchiveStatus? before = cluster.Status?.Archive;
+        if (status.GapEndedAt != before?.GapEndedAt)
+        {
+            events.Publish(cluster, isWarning: true, "ArchiveGap",
+                $"Some log was never archived. Timeline {status.Timeline} begins at {status.GapEndedAt:u}.");
+        }
+
+        if (status.DryRun is ({ Failed: true } or { Timeline: not null }) and { Message: { } result } &&
+            result != before?.DryRun?.Message)
+        {
+            events.Publish(cluster, status.DryRun.Failed == true, "RestoreDryRun", result);
+        }
+    }
+
+    private Task SaveAsync(
+        V1KvCluster cluster, KvArchiveStatus? status, V1Condition?[] own, CancellationToken cancellationToken) =>
+        FolderJobs.SaveAsync(
+            client,
+            cluster,
+            whole => whole.Archive = status,
+            condition => condition.Type is ConditionType or ArchiveJobs.ConditionType,
+            own,
+            cancellationToken);
+}

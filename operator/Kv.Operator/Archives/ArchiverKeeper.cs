@@ -1,0 +1,83 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Archives;
+
+/// <summary>Keeps one current archiver pod for a cluster with an archive, and none for any other. Two may overlap,
+/// because they cannot harm the archive.</summary>
+internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider clock)
+{
+    /// <summary>The pod has no probe, so a running container in an unready pod means that the node is silent.</summary>
+    private static readonly TimeSpan SilentNodeLimit = TimeSpan.FromSeconds(30);
+
+    private readonly SnapshotPrerequisites _obstacles = new(client);
+
+    /// <returns>The pod if there is one, and why it does not run if that is known.</returns>
+    public async Task<(V1Pod? Pod, (string Reason, string Message)? Problem)> KeepAsync(
+        ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        string selector = $"{ArchiverPod.Label}={layout.Name}";
+        V1Pod[] pods =
+        [
+            .. (await client.ListAsync<V1Pod>(layout.Namespace, selector, cancellationToken))
+                .Where(pod => pod.IsOwnedBy(layout.Cluster) && pod.DeletionTimestamp() is null)
+                .OrderBy(pod => pod.CreationTimestamp()),
+        ];
+
+        // While a cluster is restored it has no ID, and the old pod may still have something to store.
+        bool isWanted = layout.Spec.Archive is not null;
+        if (layout.Spec.Paused == true || (isWanted && layout.Cluster.Status?.ClusterId is null))
+            return (pods.FirstOrDefault(), null);
+        V1Pod? wanted = isWanted ? ArchiverPod.Build(layout) : null;
+        V1Pod? kept = pods.FirstOrDefault(pod =>
+            pod.GetAnnotation(Names.TemplateHash) == wanted?.GetAnnotation(Names.TemplateHash) && !IsDead(pod));
+        foreach (V1Pod pod in pods.Where(pod => pod != kept))
+            await client.DeleteAsync(pod, cancellationToken);
+        if (kept is not null || wanted is null)
+            return (kept, kept is not null && TroubleOf(kept) is { } trouble ? ("PodNotRunning", trouble) : null);
+
+        if (await _obstacles.FindForReadingAsync(ArchiverPod.FolderOf(layout), cancellationToken) is { } obstacle)
+            return (null, obstacle);
+        try
+        {
+            var options = new WriteOptions { FieldManager = Names.FieldManager };
+            return (await client.CreateAsync(wanted, options, cancellationToken), null);
+        }
+        catch (KubernetesException refused) when (refused.IsInvalid || refused.IsForbidden)
+        {
+            return (null, ("NotAllowed", $"The API server rejected the archiver's pod: {refused.Status.Message}"));
+        }
+    }
+
+    private static V1ContainerStatus? ContainerOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == ArchiverPod.Container);
+
+    private bool IsDead(V1Pod pod) => pod.Status.Phase is "Failed" or "Succeeded" ||
+        (ContainerOf(pod)?.State?.Running is not null && pod.Status.ContainerStatuses!.All(each => each.Ready) &&
+            pod.Spec.ReadinessGates is not { Count: > 0 } &&
+            pod.Status.Conditions?.Any(each => each is { Type: "Ready", Status: not "True" } &&
+                clock.GetUtcNow().UtcDateTime - each.LastTransitionTime > SilentNodeLimit) == true);
+
+    private static string? TroubleOf(V1Pod pod)
+    {
+        V1ContainerStatus? container = ContainerOf(pod);
+        V1ContainerStateTerminated? ended = container?.State?.Terminated ?? container?.LastState?.Terminated;
+        string? trouble = (container?.State, ended) switch
+        {
+            ({ Running: not null }, _) => null,
+            (_, { Reason: "OOMKilled" }) => "ran out of memory. Raise the limit in spec.archive.resources",
+            (_, not null) => $"exited with code {ended.ExitCode}: " +
+                (FolderJobs.Parse<Failure>(ended.Message)?.Error ?? ContainerError.Of(ended.Message)),
+            ({ Waiting: { Reason: not ("ContainerCreating" or "PodInitializing") } waiting }, _) =>
+                $"cannot start ({waiting.Reason}): {waiting.Message}",
+            _ => pod.Status.Conditions?.FirstOrDefault(each => each is { Type: "PodScheduled", Status: "False" })
+                is { } unscheduled ? $"cannot be scheduled: {unscheduled.Message}" : null,
+        };
+        return trouble is null ? null : $"The pod {pod.Name()} {trouble.TrimEnd('.')}.";
+    }
+
+    private sealed record Failure(string? Error);
+}

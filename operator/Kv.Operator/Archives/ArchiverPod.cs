@@ -1,0 +1,97 @@
+using System.Globalization;
+using k8s.Models;
+using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Archives;
+
+/// <summary>Builds the pod that archives a cluster's log. It has the settings of a snapshot's Job, and finds the
+/// members by itself, so it runs on while they change.</summary>
+public static class ArchiverPod
+{
+    /// <summary>On the pod: the name of the cluster.</summary>
+    public const string Label = "kvoperator.io/archiver";
+
+    public const string Container = "archiver";
+
+    /// <summary>The cluster must have an ID and an archive.</summary>
+    public static V1Pod Build(ClusterLayout layout)
+    {
+        ArchiveSpec spec = layout.Spec.Archive!;
+        V1PodTemplateSpec template = SnapshotJob.Once(FolderOf(layout), layout, "", Arguments(layout)).Spec.Template;
+        SnapshotJob.AddLogin(template.Spec!, layout);
+        template.Spec!.RestartPolicy = "Always";
+        template.Spec.TerminationGracePeriodSeconds = 5;
+        V1Container container = template.Spec.Containers![0];
+        container.Name = Container;
+        container.Resources = spec.Resources ?? DefaultResources(layout);
+        container.Ports = [new V1ContainerPort { Name = "status", ContainerPort = ClusterLayout.MetricsPort }];
+        container.Env!.Add(new V1EnvVar
+        {
+            Name = "POD_IP",
+            ValueFrom = new V1EnvVarSource { FieldRef = new V1ObjectFieldSelector { FieldPath = "status.podIP" } },
+        });
+
+        var pod = new V1Pod { Metadata = KubernetesJson.Clone(template.Metadata!), Spec = template.Spec };
+        pod.Metadata.Labels!.Remove(SnapshotNames.JobLabel);
+        pod.SetLabel(Label, layout.Name);
+        pod.SetAnnotation(Names.TemplateHash, FolderJobs.HashOf(KubernetesJson.Serialize(pod)));
+
+        // The name is new each time, because the previous pod may be stuck on a dead node.
+        pod.Metadata.GenerateName = $"{layout.Name}-archiver-";
+        pod.Metadata.NamespaceProperty = layout.Namespace;
+        pod.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference()];
+        return pod;
+    }
+
+    /// <summary>A KvSnapshot that exists only to stand for the archive's destination.</summary>
+    internal static V1KvSnapshot FolderOf(ClusterLayout layout)
+    {
+        V1KvSnapshot folder = FolderJobs.FolderOf(layout, layout.Spec.Archive!.Destination);
+        folder.Spec.ServiceAccountName = layout.Spec.Archive.ServiceAccountName;
+        return folder;
+    }
+
+    /// <summary>The flags that name the running cluster.</summary>
+    internal static string[] ClusterFlags(ClusterLayout layout) =>
+    [
+        $"--endpoints={layout.ClientScheme}://{layout.ClientService}.{layout.Namespace}.svc." +
+            $"{layout.Defaults.ClusterDomain}:{ClusterLayout.ClientPort}",
+        $"--cluster-id={layout.Cluster.Status?.ClusterId}",
+    ];
+
+    private static string[] Arguments(ClusterLayout layout)
+    {
+        ArchiveSpec spec = layout.Spec.Archive!;
+        static string Minutes(string span) => string.Create(
+            CultureInfo.InvariantCulture, $"{Math.Min(DurationText.Parse(span)?.TotalMinutes ?? 0, 50_000_000)}m");
+        return
+        [
+            "archive", "run",
+            .. ClusterFlags(layout),
+            $"--to={SnapshotStorage.ArchiveUrlOf(layout, spec.Destination)}",
+            $"--owner={layout.Uid}",
+            $"--interval={spec.IntervalSeconds}s",
+            $"--keep-for={Minutes(spec.KeepFor)}",
+            $"--base-interval={Minutes(spec.BaseEvery)}",
+            $"--held-log-bytes={new ExactQuantity(spec.HeldLogSize).RoundUp()}",
+            $"--listen={layout.ListenAddress}:{ClusterLayout.MetricsPort}",
+            $"--scratch={SnapshotJob.ScratchFolder}",
+
+            // Variables get the values of a changed Secret only when the container starts.
+            "--exit-after-failing=5m",
+            .. SnapshotJob.EncodingFlags(spec.Destination),
+        ];
+    }
+
+    // A quota that requires a CPU limit requires it of the members too.
+    private static V1ResourceRequirements DefaultResources(ClusterLayout layout)
+    {
+        V1ResourceRequirements resources = JobResources.DefaultsFor(layout.Spec.Resources)[0];
+        (resources.Limits ??= new Dictionary<string, ResourceQuantity>())["memory"] = "256Mi";
+        return resources;
+    }
+}

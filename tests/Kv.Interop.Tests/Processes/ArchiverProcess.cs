@@ -1,0 +1,69 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+
+namespace Kv.Interop.Tests.Processes;
+
+/// <summary>A running <c>kv-node archive run</c> that stores a segment every second.</summary>
+internal sealed class ArchiverProcess : IAsyncDisposable
+{
+    private readonly HttpClient _http = new() { BaseAddress = new Uri($"http://{Loopback.NextAddress()}") };
+    private readonly Process _process;
+    private readonly ProcessOutput _output;
+
+    public ArchiverProcess(IEnumerable<string> flags, IReadOnlyDictionary<string, string>? variables = null)
+    {
+        var start = new ProcessStartInfo(
+            NodeProgram.Ours.File,
+            ["archive", "run", "--interval=1s", $"--listen={_http.BaseAddress!.Authority}", .. flags])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        foreach ((string name, string value) in variables ?? new Dictionary<string, string>())
+            start.Environment[name] = value;
+        _process = Process.Start(start)!;
+        _output = new ProcessOutput(_process);
+    }
+
+    public Task<string> GetAsync(string path) => _http.GetStringAsync(new Uri(path, UriKind.Relative));
+
+    /// <summary>Waits until the archive has a revision.</summary>
+    public Task<JsonNode> UntilAsync(long revision) => UntilAsync(status => (long?)status["untilRevision"] >= revision);
+
+    public async Task<JsonNode> UntilAsync(Func<JsonNode, bool> isSo)
+    {
+        long start = Stopwatch.GetTimestamp();
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        for (JsonNode? status = null; ; await timer.WaitForNextTickAsync())
+        {
+            Assert.True(
+                !_process.HasExited && Stopwatch.GetElapsedTime(start) < ProgramRun.TimeMax,
+                $"The archiver says {status}\n{_output.Text}");
+            try
+            {
+                if (isSo(status = JsonNode.Parse(await GetAsync("/status"))!))
+                    return status;
+            }
+            catch (HttpRequestException)
+            {
+                // It does not listen yet.
+            }
+        }
+    }
+
+    /// <summary>Sends SIGTERM, and returns the exit code.</summary>
+    public async Task<int> StopAsync()
+    {
+        await ProgramRun.StartAsync("/bin/kill", [$"{_process.Id}"]);
+        await _process.WaitForExitAsync().WaitAsync(ProgramRun.TimeMax);
+        return _process.ExitCode;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _process.Kill();
+        await _process.WaitForExitAsync();
+        _process.Dispose();
+        _http.Dispose();
+    }
+}

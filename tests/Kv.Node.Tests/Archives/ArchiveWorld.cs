@@ -1,0 +1,142 @@
+using Kv.Primitives;
+using Kv.Snapshots;
+using Kv.Storage;
+using Kv.Testing;
+
+namespace Kv.Node.Tests.Archives;
+
+/// <summary>A cluster, its archivers and their bucket, all driven by the test's thread.</summary>
+internal sealed class ArchiveWorld : IAsyncDisposable
+{
+    private static readonly RealDisk Disk = new(skipsSyncs: true);
+    private static readonly SnapshotDecoding Plain = new(formats: null, () => null);
+
+    private readonly TempDirectory _scratch = new();
+    private readonly Dictionary<int, (LogArchiver Log, ArchiveUpkeep Upkeep)> _archivers = [];
+    private int _restores;
+
+    public ArchiveWorld(int founders = 3, int seed = 1)
+    {
+        Cluster = new ArchivedCluster(founders, seed);
+        Store = new MemoryStore(Cluster.Clock);
+        Folder = new ArchiveFolder(Store, "a/");
+        Options = new ArchiverOptions { Clock = Cluster.Clock, Owner = "demo", SegmentBytes = 60_000, Log = Log.Add };
+    }
+
+    public ArchivedCluster Cluster { get; }
+
+    public MemoryStore Store { get; }
+
+    public ArchiveFolder Folder { get; }
+
+    /// <summary>Applies to archivers that start later.</summary>
+    public ArchiverOptions Options { get; set; }
+
+    public List<string> Log { get; } = [];
+
+    public DateTime Now => Cluster.Clock.GetUtcNow().UtcDateTime;
+
+    public ArchiveProgress? Progress => Archiver(0).Log.Progress;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    /// <summary>Lets an archiver take some steps. Failures are logged, as the real runner does.</summary>
+    public async Task StepAsync(int archiver = 0, int steps = 4)
+    {
+        for (int step = 0; step < steps; step++)
+            await TryAsync(Archiver(archiver).Log.StepAsync);
+    }
+
+    public async Task KeepUpAsync(int archiver = 0)
+    {
+        await TryAsync(Archiver(archiver).Log.RenewHoldsAsync);
+        await TryAsync(Archiver(archiver).Upkeep.StepAsync);
+    }
+
+    /// <summary>Ends an archiver without a word. Its next step starts a new one.</summary>
+    public async Task KillAsync(int archiver = 0)
+    {
+        if (_archivers.Remove(archiver, out var killed))
+            await killed.Log.DisposeAsync();
+    }
+
+    /// <summary>Lets time pass until the archive has everything.</summary>
+    public async Task CatchUpAsync()
+    {
+        bool HasAll() => Progress is { } progress && progress.Timeline.ParseClusterId() == Cluster.ClusterId
+            && progress.End.Mark.Index == Cluster.Leader?.View.Applied && progress.End.Term == Cluster.Leader.View.Term
+            && progress.End.Mark.Revision == Cluster.Revision;
+        for (int round = 0; round == 0 || !HasAll(); round++)
+        {
+            Assert.True(round < 60, $"The archive does not catch up.\n{string.Join('\n', Log.TakeLast(20))}");
+            Cluster.Pass(5);
+            await StepAsync(steps: 8);
+            await KeepUpAsync();
+        }
+    }
+
+    public Task<ArchiveReader> OpenAsync() => ArchiveReader.OpenAsync(Folder, Token);
+
+    public Replay CreateReplay() => new(Folder, Plain, Disk, _scratch["replay"]);
+
+    public async Task<RestorePoint> RestoreAsync(RestoreTarget target, Action<ReplayStore>? inspect = null)
+    {
+        using Replay replay = CreateReplay();
+        RestorePoint point = await (await OpenAsync()).ReplayAsync(target, replay, Token);
+        inspect?.Invoke(replay.Store);
+        return point;
+    }
+
+    /// <summary>Replaces the cluster with one that is restored from the archive.</summary>
+    public async Task RestoreInPlaceAsync(RestoreTarget target)
+    {
+        const string Url = "http://127.0.0.9:2380";
+        var options = new RestoreOptions
+        {
+            Name = "m",
+            Members = RestoreOptions.ReadMembers($"m={Url}", "m", Url),
+            Token = $"restore-{++_restores}",
+            DataDirectory = _scratch[$"restored-{_restores}"],
+            WalDirectory = "",
+            SkipsHashCheck = false,
+            BumpRevision = 1000,
+        };
+        ArchiveReader archive = await OpenAsync();
+        await new SnapshotRestore(Disk, options).RunAsync(async file =>
+        {
+            using var replay = new Replay(Folder, Plain, Disk, file);
+            RestorePoint point = await archive.ReplayAsync(target, replay, Token);
+            return Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
+        });
+        Cluster.StartFrom(options.DataDirectory);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (int archiver in _archivers.Keys.ToList())
+            await KillAsync(archiver);
+        Cluster.Dispose();
+        Store.Dispose();
+        _scratch.Dispose();
+    }
+
+    private (LogArchiver Log, ArchiveUpkeep Upkeep) Archiver(int number)
+    {
+        if (_archivers.TryGetValue(number, out var running))
+            return running;
+        var archiver = new LogArchiver(Folder, Cluster, Options);
+        return _archivers[number] = (archiver, new ArchiveUpkeep(archiver, Folder, Cluster, Options));
+    }
+
+    private async Task TryAsync(Func<CancellationToken, Task> step)
+    {
+        try
+        {
+            await step(Token);
+        }
+        catch (Exception fault) when (fault is IOException or CommandFailedException)
+        {
+            Log.Add($"failed: {fault.Message}");
+        }
+    }
+}

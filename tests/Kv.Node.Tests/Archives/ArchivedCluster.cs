@@ -1,0 +1,241 @@
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using Etcdserverpb;
+using Google.Protobuf;
+using Kv.Node.Tests.Replication;
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Snapshots;
+using Kv.Storage;
+using Kv.Store;
+using Kv.Testing;
+using Kvoperator;
+
+namespace Kv.Node.Tests.Archives;
+
+/// <summary>A stepped cluster as an archiver sees it. Its members feed their real WALs, and every hash that they ever
+/// have is noted.</summary>
+internal sealed class ArchivedCluster : IArchiveSource, IDisposable
+{
+    private readonly Dictionary<ulong, (LogHolds Holds, TimeMarks Marks)> _feeds = [];
+    private readonly Random _random;
+    private ulong _nextId = 10;
+
+    public ArchivedCluster(int founders = 3, int seed = 1)
+    {
+        _random = new Random(seed);
+        Stepped = new SteppedCluster(founders, seed, Adjust);
+        Stepped.Elect();
+    }
+
+    public SteppedCluster Stepped { get; }
+
+    public ManualTime Clock { get; } = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
+
+    public ulong ClusterId { get; private set; } = MemberSetup.ClusterId;
+
+    public long HeldBytes { get; set; } = 1 << 30;
+
+    /// <summary>The members that the archiver cannot reach.</summary>
+    public HashSet<ulong> Unreachable { get; } = [];
+
+    /// <summary>When each state was first seen.</summary>
+    public Dictionary<(ulong Cluster, long Revision, uint Hash), DateTime> States { get; } = [];
+
+    /// <summary>The leader of the highest term, if there is one.</summary>
+    public SteppedMember? Leader => Stepped.Members.Where(each => each.View.IsLeader).MaxBy(each => each.View.Term);
+
+    public long Revision => Leader!.Store.Kv.CurrentRevision;
+
+    /// <summary>Lets time pass for the archive. Raft sees one tick.</summary>
+    public void Pass(double seconds = 0.1)
+    {
+        for (double passed = 0; passed < seconds; passed += 1)
+        {
+            Clock.Advance(TimeSpan.FromSeconds(Math.Min(1, seconds - passed)));
+            Mark();
+        }
+
+        Stepped.Tick();
+        Mark();
+    }
+
+    /// <summary>Proposes a request if there is a leader. It may never be committed.</summary>
+    public void Propose(InternalRaftRequest request)
+    {
+        _ = Leader?.Begin(request);
+        Stepped.Settle();
+        Pass();
+    }
+
+    public void Put(string key, int bytes = 20, long lease = 0)
+    {
+        byte[] value = new byte[bytes];
+        _random.NextBytes(value);
+        var put =
+            new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFrom(value), Lease = lease };
+        Propose(new InternalRaftRequest { Put = put });
+    }
+
+    /// <summary>Adds a voter with an empty log, and removes another. All members must be up.</summary>
+    public void Replace(ulong old)
+    {
+        ulong id = _nextId++;
+        Stepped.Change(Stepped.Elect(), ConfChangeType.AddNode, id, MemberJson.Encode(MemberSetup.Member(id)));
+        Stepped.Start(id);
+        Stepped.Elect();
+        Stepped.AssertEqual();
+        if (old == 0)
+            return;
+        Stepped.Kill(old);
+        Stepped.Change(Stepped.Elect(), ConfChangeType.RemoveNode, old, []);
+    }
+
+    public void Force(ulong survivor)
+    {
+        KillAll();
+        Stepped.Start(survivor, isForced: true);
+        Stepped.Elect();
+    }
+
+    /// <summary>Replaces all members with one whose data directory was restored to the real disk.</summary>
+    public void StartFrom(string directory)
+    {
+        KillAll();
+        Storage.Log.LogMetadata restored =
+            Storage.Log.LogReader.Summarize(new RealDisk(), new MemberFiles(directory).Log).Metadata;
+        SimulatedDisk disk = Stepped.Disk(restored.NodeId);
+        foreach (string path in Directory.EnumerateFiles(directory, "*", SearchOption.AllDirectories))
+        {
+            string copy = SteppedMember.Files.Root + path[directory.Length..];
+            using FileStream original = File.OpenRead(path);
+            byte[] bytes = new byte[path.EndsWith(".wal", StringComparison.Ordinal) ? 4096 : original.Length];
+            original.ReadExactly(bytes);
+            disk.CreateDirectory(Path.GetDirectoryName(copy)!);
+            using IFile file = disk.Open(copy, FileAccessMode.Create);
+            file.Write(0, bytes);
+            file.Sync();
+            for (string? folder = copy; (folder = Path.GetDirectoryName(folder)) is not null;)
+                disk.SyncDirectory(folder);
+        }
+
+        ClusterId = restored.ClusterId;
+        Stepped.Start(restored.NodeId);
+        Stepped.Elect();
+        Pass();
+    }
+
+    public Task<IReadOnlyList<HoldResponse>> HoldAsync(ulong index, CancellationToken cancellationToken)
+    {
+        SteppedMember[] members = [.. Reachable().OrderBy(each => !each.View.IsLeader)];
+        foreach (SteppedMember member in members)
+            _feeds[member.Id.Value].Holds.Renew(holder: 1, index, HeldBytes, Clock.GetUtcNow());
+        if (members.Length == 0)
+            throw new IOException("no member answers");
+        return Task.FromResult<IReadOnlyList<HoldResponse>>(
+        [
+            .. members.Select(each =>
+                new HoldResponse { ClusterId = ClusterId, MemberId = each.Id.Value, IsLeader = each.View.IsLeader }),
+        ]);
+    }
+
+    public async IAsyncEnumerable<LogBatch> FollowAsync(
+        HoldResponse member, ulong index, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        SteppedMember followed = Stepped[member.MemberId];
+        bool isConfirmed = await Task.FromResult(IsConfirmed(followed));
+        var cursor =
+            new LogFeedCursor(Stepped.Disk(member.MemberId), SteppedMember.Files, index, _feeds[member.MemberId].Marks);
+        while (Reachable().Contains(followed))
+        {
+            Backend store = followed.Store.Backend;
+            LogBatch batch = cursor.Read(new EntryId(store.Term, store.ConsistentIndex));
+            batch.IsConfirmed = isConfirmed;
+            yield return LogBatch.Parser.ParseFrom(batch.ToByteArray());
+            if (batch.IsMissing)
+                yield break;
+        }
+    }
+
+    public async Task TakeSnapshotAsync(
+        SnapshotStorage storage, string owner, ulong clusterId, CancellationToken cancellationToken)
+    {
+        SteppedMember member = Reachable().LastOrDefault(each => IsConfirmed(each) && clusterId == ClusterId)
+            ?? throw new IOException("no member can provide a snapshot");
+        member.Commit();
+        byte[] pages;
+        SnapshotLabel label;
+        using (var snapshot = StoreSnapshot.Begin(member.Store.Backend))
+        {
+            pages = new byte[snapshot.Bytes];
+            snapshot.Read(0, pages);
+            label = new(owner, "", member.Store.Kv.CurrentRevision, 0) { Index = snapshot.Index, Term = snapshot.Term };
+        }
+
+        using var content = new MemoryStream([.. pages, .. SHA256.HashData(pages)]);
+        await storage.PutAsync(
+            owner, content, (sha256, size) => label with { Sha256 = sha256, Size = size }, cancellationToken);
+    }
+
+    public void Dispose() => Stepped.Dispose();
+
+    private IEnumerable<SteppedMember> Reachable() =>
+        Stepped.Members.Where(each => !Unreachable.Contains(each.Id.Value));
+
+    private bool IsConfirmed(SteppedMember member)
+    {
+        ReadBatch read = member.BeginRead();
+        Stepped.Settle();
+        return read.Done is { IsCompleted: true, Result: ReadOutcome.Confirmed };
+    }
+
+    private void KillAll()
+    {
+        foreach (SteppedMember member in Stepped.Members.ToList())
+            Stepped.Kill(member.Id.Value);
+        Stepped.Network.Heal();
+    }
+
+    private void Mark()
+    {
+        foreach (SteppedMember member in Stepped.Members)
+        {
+            (LogHolds holds, TimeMarks marks) = _feeds[member.Id.Value];
+            if (member.View.Leader != NodeId.None && holds.FirstIndex(Clock.GetUtcNow()) is { } first)
+            {
+                long now = Clock.GetUtcNow().ToUnixTimeMilliseconds();
+                marks.Add(new(member.Store.Backend.ConsistentIndex, member.Store.Kv.CurrentRevision, now), first);
+            }
+        }
+
+        if (Leader is { } leader)
+            Note(leader.Store);
+    }
+
+    private void Note(StoreParts store)
+    {
+        Assert.Equal(KvError.None, store.Kv.HashKv(0, out KeyValueHash hash));
+        States.TryAdd((ClusterId, hash.Revision, hash.Hash), Clock.GetUtcNow().UtcDateTime);
+    }
+
+    private MemberSetup Adjust(MemberSetup setup, SimulatedDisk disk)
+    {
+        var holds = new LogHolds(disk, SteppedMember.Files);
+        _feeds[setup.Id] = (holds, new TimeMarks());
+        return setup with
+        {
+            Cluster = ClusterId,
+            Hold = () => holds.Find(Clock.GetUtcNow(), () => long.MaxValue / 2),
+            Opened = store => store.Kv.Changes = new Witness(() => Note(store)),
+        };
+    }
+
+    private sealed class Witness(Action changed) : IChangeSink
+    {
+        public void Publish(long revision, ReadOnlySpan<Change> changes) => changed();
+
+        public void Restore(long revision)
+        {
+        }
+    }
+}

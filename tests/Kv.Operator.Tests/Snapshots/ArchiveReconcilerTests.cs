@@ -1,0 +1,216 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Archives;
+using Kv.Operator.Tests.Reconciling;
+using static System.StringComparison;
+
+namespace Kv.Operator.Tests.Snapshots;
+
+/// <summary>Tests the archiver's pod, the archive's status, and restores from it, against simulated pods and Jobs.
+/// </summary>
+public sealed class ArchiveReconcilerTests
+{
+    [Fact]
+    public async Task An_archive_gets_one_pod_a_window_and_a_daily_trial_and_turning_it_off_leaves_nothing()
+    {
+        using var site = new Site(new SnapshotHarness());
+        await site.StepAsync();
+        V1Pod pod = Assert.Single(site.Archivers);
+        Assert.Contains("--to=s3://b/default/demo.archive/", pod.Spec.Containers![0].Args!.Select(WithBucketB));
+        Assert.Equal(("True", "True"), (site.Ready.Status, site.Verified?.Status));
+        Assert.Equal(40, site.Status.UntilRevision);
+
+        await site.StepAsync(TimeSpan.FromHours(23));
+        Assert.Single(site.World.Ran);
+        await site.StepAsync(TimeSpan.FromHours(2));
+        Assert.Equal((2, pod.Name()), (site.World.Ran.Count, Assert.Single(site.Archivers).Name()));
+
+        site.Change(cluster => cluster.Spec.Archive = null);
+        await site.StepAsync();
+        Assert.Empty(site.Archivers);
+        Assert.Null(site.World.Cluster.Status.Archive);
+        Assert.Empty(site.World.Cluster.Status.Conditions!);
+    }
+
+    [Fact]
+    public async Task An_archiver_that_falls_behind_and_a_gap_are_reported()
+    {
+        using var site = new Site(new SnapshotHarness());
+        await site.StepAsync();
+        DateTime stuck = site.Now;
+
+        site.Report = report => report with { Until = stuck, Problem = "the bucket is full" };
+        await site.StepAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal("True", site.Ready.Status);
+        await site.StepAsync(TimeSpan.FromMinutes(2));
+        Assert.Equal("Behind", site.Ready.Reason);
+        Assert.Contains("the bucket is full", site.Ready.Message, Ordinal);
+
+        site.Report = report => report with { Timeline = 2, GapEnded = stuck };
+        await site.StepAsync();
+        Assert.Equal(("True", stuck), (site.Ready.Status, site.Status.GapEndedAt));
+        Assert.Single(site.World.Events, line => line.Contains("ArchiveGap", Ordinal));
+    }
+
+    [Fact]
+    public async Task A_failed_trial_is_reported_and_repeated_after_an_hour()
+    {
+        using var site = new Site(new SnapshotHarness { DoJobsFail = true });
+        await site.StepAsync();
+        await site.StepAsync(TimeSpan.FromMinutes(50));
+        Assert.Contains("the disk is on fire", site.Verified?.Message, Ordinal);
+        Assert.Single(site.World.Ran);
+
+        site.World.DoJobsFail = false;
+        await site.StepAsync(TimeSpan.FromMinutes(11));
+
+        Assert.Equal("True", site.Verified?.Status);
+    }
+
+    [Fact]
+    public async Task A_pod_on_a_silent_node_is_replaced()
+    {
+        using var site = new Site(new SnapshotHarness());
+        await site.StepAsync();
+        string old = site.Archivers[0].Name();
+        site.World.Api.Change<V1Pod>(old, pod =>
+        {
+            pod.Status.ContainerStatuses =
+                [new() { Name = "archiver", Ready = true, State = new() { Running = new() } }];
+            pod.Status.Conditions = [new() { Type = "Ready", Status = "False", LastTransitionTime = site.Now }];
+        });
+
+        await site.StepAsync(TimeSpan.FromMinutes(1));
+
+        Assert.NotEqual(old, Assert.Single(site.Archivers).Name());
+    }
+
+    [Fact]
+    public async Task A_healthy_cluster_is_restored_only_after_a_confirmed_dry_run_and_only_once()
+    {
+        using var harness = new Harness(3);
+        await harness.SettleAsync();
+        using var site = new Site(new SnapshotHarness(harness));
+        string id = harness.Cluster!.Status.ClusterId!;
+        async Task RequestAsync(string request)
+        {
+            harness.Change(cluster => cluster.SetAnnotation(Names.Recover, request));
+            await harness.RunAsync(minutes: 1);
+            Assert.Null(harness.Cluster.Status.Recovery);
+            await site.StepAsync();
+            site.ForgetPods();
+        }
+
+        await RequestAsync("before-deletion-of=$(AGE_IDENTITY)%2C");
+        await harness.RunAsync(minutes: 1);
+        Assert.Equal("Running", harness.Cluster.Status.Phase);
+        Assert.Contains("revision 41 of timeline 1", site.Status.DryRun!.Message, Ordinal);
+        Assert.Contains(
+            "--before-deletion-of=$$(AGE_IDENTITY),",
+            site.World.Ran.SelectMany(job => job.Spec.Template.Spec!.Containers![0].Args!));
+
+        site.World.DoJobsFail = true;
+        await RequestAsync($"archive=7,confirm={id}");
+        await harness.RunAsync(minutes: 1);
+        Assert.Contains("dry run of the restore failed: the disk is on fire", harness.Cluster.Status.Message, Ordinal);
+
+        site.World.DoJobsFail = false;
+        await RequestAsync($"archive=41,confirm={id}");
+        await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Any(pod => pod.Spec.InitContainers is [_]));
+        IList<string> restore = harness.Api.All<V1Pod>().Single().Spec.InitContainers![0].Args!;
+        Assert.Matches("^archive restore [^ ]+ --to-revision=41 --timeline=1 ", string.Join(' ', restore));
+        await harness.SettleAsync();
+        Assert.Equal(
+            3, harness.Api.All<V1PersistentVolumeClaim>().Count(claim => claim.GetAnnotation(Names.Fenced) == "1"));
+
+        await RequestAsync($"archive=41,confirm={id}");
+        await harness.RunAsync(minutes: 1);
+        Assert.Contains("A restore changes the ID", harness.Cluster.Status.Message, Ordinal);
+    }
+
+    [Fact]
+    public async Task A_new_cluster_restores_a_moment_of_another_ones_archive()
+    {
+        using var harness = new Harness(1);
+        using var backups = new SnapshotHarness(harness);
+        backups.AddSecret();
+        var moment =
+            new ArchiveMoment { Destination = SnapshotHarness.ToS3(), Cluster = "old", Time = "2026-01-01T00:00:00Z" };
+        harness.Change(cluster => cluster.Spec.Bootstrap = new() { FromSnapshot = new() { Archive = moment } });
+
+        await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Count > 0);
+
+        Assert.Equal(
+            ["archive", "restore", "--from=s3://b/default/old.archive/", "--to-time=2026-01-01T00:00:00Z"],
+            harness.Api.All<V1Pod>()[0].Spec.InitContainers![0].Args!.Take(4).Select(WithBucketB));
+    }
+
+    private static string WithBucketB(string flag) =>
+        System.Text.RegularExpressions.Regex.Replace(flag, "s3://.*/default/", "s3://b/default/");
+
+    private sealed class Site : IArchiverClient, IDisposable
+    {
+        private readonly ArchiveReconciler _reconciler;
+        private readonly DateTime _began;
+
+        public Site(SnapshotHarness world)
+        {
+            World = world;
+            _began = Now.AddMinutes(-1);
+            _reconciler = world.CreateArchiveReconciler(this);
+            world.AddSecret();
+            Change(cluster => cluster.Spec.Archive = new ArchiveSpec { Destination = SnapshotHarness.ToS3() });
+        }
+
+        public SnapshotHarness World { get; }
+
+        public Func<ArchiverReport, ArchiverReport> Report { get; set; } = report => report;
+
+        public DateTime Now => World.Clock.GetUtcNow().UtcDateTime;
+
+        public KvArchiveStatus Status => World.Cluster.Status.Archive!;
+
+        public V1Condition Ready => World.ConditionOf("ArchiveReady")!;
+
+        public V1Condition? Verified => World.ConditionOf("ArchiveVerified");
+
+        public V1Pod[] Archivers =>
+        [
+            .. World.Api.All<V1Pod>()
+                .Where(pod => pod.GetLabel(ArchiverPod.Label) is not null && pod.DeletionTimestamp() is null),
+        ];
+
+        public void Change(Action<V1KvCluster> change) => World.Api.Change("demo", change);
+
+        public async Task StepAsync(TimeSpan after = default)
+        {
+            World.Clock.Advance(after);
+            for (int step = 0; step < 6; step++)
+            {
+                await _reconciler.ReconcileAsync("default", "demo", CancellationToken.None);
+                foreach (V1Pod pod in Archivers)
+                    World.Api.Change<V1Pod>(pod.Name(), started => started.Status.PodIP = "10.0.0.1");
+                World.RunJobs();
+            }
+        }
+
+        /// <summary>The simulated kubelet takes every pod for a member.</summary>
+        public void ForgetPods()
+        {
+            foreach (V1Pod pod in World.Api.All<V1Pod>().Where(pod => pod.GetLabel(Names.Member) is null))
+                World.Api.Remove<V1Pod>(pod.Name());
+        }
+
+        public Task<ArchiverReport?> AskAsync(string address, CancellationToken cancellationToken) =>
+            Task.FromResult<ArchiverReport?>(Report(new ArchiverReport
+            {
+                Timeline = 1,
+                ClusterId = World.Cluster.Status.ClusterId,
+                From = _began,
+                Until = Now,
+                UntilRevision = 40,
+            }));
+
+        public void Dispose() => World.Dispose();
+    }
+}
