@@ -12,7 +12,7 @@ k() { kubectl --namespace backup-bench "$@"; }
 finish() {
     kill "$minio"
     kubectl delete namespace backup-bench --timeout=3m
-    helm uninstall kv-operator --namespace kv-operator --wait
+    helm uninstall kv-operator --namespace kv-operator --wait=legacy
     rm -rf "$data"
 } > /dev/null
 

@@ -173,7 +173,7 @@ public sealed class FollowTests : IAsyncLifetime
         await FollowAsync(NotesIn(notes));
         await FollowAsync(cluster[1..]);
 
-        await FollowAsync(new DocCommand("", "helm uninstall kv-operator --namespace kv-operator --wait"));
+        await FollowAsync(new DocCommand("", "helm uninstall kv-operator --namespace kv-operator --wait=legacy"));
         await FollowAsync(DocCommand.All.First(each => each.Text == WithoutHelm));
         string installed = await _kubectl.RunAsync("get", "deployment/kv-operator", "-n", "kv-operator", "-o", "json");
         Assert.Contains("--health-address=$(POD_IP):", installed, StringComparison.Ordinal);

@@ -12,8 +12,9 @@ namespace Kv.Operator.Tests.RealNodes;
 [Kubernetes(KubernetesAttribute.Real)]
 public sealed class ReadmeTests : IAsyncLifetime
 {
+    /// <summary>Helm 4's default way to wait sometimes misses a deletion (helm/helm#31766).</summary>
     internal const string RemoveOperator =
-        "helm uninstall kv-operator --namespace kv-operator --ignore-not-found --wait --cascade foreground";
+        "helm uninstall kv-operator --namespace kv-operator --ignore-not-found --wait=legacy --cascade foreground";
 
     /// <summary>Also removes what <see cref="Scenarios.ScenarioFixture"/> applies: Helm refuses to take it
     /// over.</summary>
