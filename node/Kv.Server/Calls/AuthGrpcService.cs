@@ -72,7 +72,7 @@ internal sealed class AuthGrpcService(
         string password = request.Password;
         request.Password = "";
         if (request.Options is not { NoPassword: true })
-            request.HashedPassword = await logins.Passwords.HashAsync(password, context.CancellationToken);
+            request.HashedPassword = await HashAsync(password, request.HashedPassword, context);
         var logged = new InternalRaftRequest { AuthUserAdd = request };
         return new AuthUserAddResponse { Header = await LogAsync(logged, caller) };
     }
@@ -112,7 +112,7 @@ internal sealed class AuthGrpcService(
         string password = request.Password;
         request.Password = "";
         if (password.Length > 0)
-            request.HashedPassword = await logins.Passwords.HashAsync(password, context.CancellationToken);
+            request.HashedPassword = await HashAsync(password, request.HashedPassword, context);
         var logged = new InternalRaftRequest { AuthUserChangePassword = request };
         return new AuthUserChangePasswordResponse { Header = await LogAsync(logged, caller) };
     }
@@ -184,6 +184,9 @@ internal sealed class AuthGrpcService(
     }
 
     // The root role has no stored permissions: it may do everything.
+    private Task<string> HashAsync(string password, string offered, ServerCallContext context) =>
+        logins.Passwords.HashAsync(password, offered, context.CancellationToken);
+
     private static Permission Everything() => new()
     {
         PermType = Permission.Types.Type.Readwrite,

@@ -16,6 +16,7 @@ internal sealed class PasswordLane : IDisposable
     // bcrypt uses only the first 72 bytes. Go's implementation refuses to hash longer passwords.
     private const int PasswordBytesMax = 72;
 
+    private const int HashLength = 60;
     private const int WaitingPerThread = 64;
 
     // After a burst of this size, checks at normal priority use about a quarter of one processor.
@@ -52,12 +53,19 @@ internal sealed class PasswordLane : IDisposable
 
     /// <summary>Returns the bcrypt hash in base64, the form used in Raft entries. Throws with etcd's status if the
     /// password is too long or the queue is full.</summary>
-    public Task<string> HashAsync(string password, CancellationToken cancellationToken)
+    public Task<string> HashAsync(string password, CancellationToken cancellationToken) =>
+        HashAsync(password, offered: "", cancellationToken);
+
+    /// <summary>Like the other overload, but returns the offered hash if it is one of this password at the lowest cost.
+    /// A client that generates long random passwords can so add many users quickly.</summary>
+    public Task<string> HashAsync(string password, string offered, CancellationToken cancellationToken)
     {
         if (Encoding.UTF8.GetByteCount(password) > PasswordBytesMax)
             throw GrpcErrors.ToException(KvError.PasswordTooLong);
         return Enqueue(
-            () => Convert.ToBase64String(Encoding.ASCII.GetBytes(Hashing.HashPassword(password, _cost))),
+            () => IsQuickHashOf(password, offered)
+                ? offered
+                : Convert.ToBase64String(Encoding.ASCII.GetBytes(Hashing.HashPassword(password, _cost))),
             cancellationToken);
     }
 
@@ -71,6 +79,13 @@ internal sealed class PasswordLane : IDisposable
     {
         _waiting.CompleteAdding();
         _prompt.CompleteAdding();
+    }
+
+    private static bool IsQuickHashOf(string password, string offered)
+    {
+        Span<byte> hash = stackalloc byte[HashLength];
+        return Convert.TryFromBase64String(offered, hash, out _) && hash.StartsWith("$2a$04$"u8) &&
+            Verify(password, Encoding.ASCII.GetString(hash));
     }
 
     // The stored hash may be malformed if another program wrote it. No password matches in that case.

@@ -22,6 +22,8 @@ public sealed record RestoreOptions
     /// watchers that saw revisions newer than the snapshot get an error and resynchronize.</summary>
     public required long BumpRevision { get; init; }
 
+    public RootLogin? Root { get; init; }
+
     /// <summary>Parses and validates the member list before any file is touched.</summary>
     public static IReadOnlyList<InitialMember> ReadMembers(string members, string name, string peerUrls)
     {

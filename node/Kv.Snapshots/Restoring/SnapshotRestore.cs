@@ -70,6 +70,8 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
 
     private ulong LastIndex => (ulong)_members.Length;
 
+    private ulong ClusterId => MemberIds.OfCluster(_members.Select(member => member.Id));
+
     private ConfState Conf => ConfState.Empty with { Voters = [.. _members.Select(member => new NodeId(member.Id))] };
 
     private void RefuseIfNotEmpty(string option, string directory)
@@ -97,6 +99,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
         if (options.BumpRevision > 0)
             Bump(pages, write, meta, checked(skipped + options.BumpRevision));
+        options.Root?.AddTo(pages, write, ClusterId);
         write.Commit();
     }
 
@@ -147,8 +150,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
     private void WriteLog()
     {
         ulong self = _members.Single(member => member.Name == options.Name).Id;
-        ulong cluster = MemberIds.OfCluster(_members.Select(member => member.Id));
-        using var log = LogWriter.Create(disk, _files.Log, new LogMetadata(self, cluster), new LogOptions());
+        using var log = LogWriter.Create(disk, _files.Log, new LogMetadata(self, ClusterId), new LogOptions());
         ulong index = 0;
         foreach (var member in _members)
         {

@@ -1,4 +1,4 @@
 namespace Kv.Store;
 
 /// <summary>Identifies a log entry uniquely across clusters.</summary>
-internal readonly record struct GlobalEntryId(ulong ClusterId, ulong Index);
+public readonly record struct GlobalEntryId(ulong ClusterId, ulong Index);

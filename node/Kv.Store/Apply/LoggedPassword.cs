@@ -8,7 +8,7 @@ namespace Kv.Store;
 /// <summary>Gets the password hash from a logged request. Since etcd 3.5, the receiving member hashes the password with
 /// bcrypt and logs the hash as base64. Older versions logged the plaintext and hashed it at apply time, so a WAL taken
 /// over from them may contain such entries.</summary>
-internal static class LoggedPassword
+public static class LoggedPassword
 {
     private const int Cost = 10; // etcd's default for --bcrypt-cost
     private const int SaltBytes = 16;
@@ -21,7 +21,7 @@ internal static class LoggedPassword
     {
         if (hashed.Length == 0 && password.Length > 0)
         {
-            hash = Encoding.ASCII.GetBytes(BCrypt.Net.BCrypt.HashPassword(password, Salt(place)));
+            hash = Hash(password, place);
             return true;
         }
 
@@ -30,6 +30,10 @@ internal static class LoggedPassword
         hash = hash[..length];
         return isHash;
     }
+
+    /// <summary>Hashes a password in the same way on every member.</summary>
+    public static byte[] Hash(string password, in GlobalEntryId place) =>
+        Encoding.ASCII.GetBytes(BCrypt.Net.BCrypt.HashPassword(password, Salt(place)));
 
     // A salt must be unique but need not be secret. Deriving it from the cluster ID and index makes all members store
     // the same hash.

@@ -59,6 +59,7 @@ internal sealed class MemberOptions
         string self = parsed.GetRequiredValue(_name);
         return new RestoreOptions
         {
+            Root = RootLogin.Read(Environment.GetEnvironmentVariable),
             Name = self,
             Members = RestoreOptions.ReadMembers(
                 parsed.GetRequiredValue(_members), self, parsed.GetRequiredValue(_urls)),

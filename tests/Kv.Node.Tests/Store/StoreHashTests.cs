@@ -47,6 +47,19 @@ public sealed class StoreHashTests
     }
 
     [Fact]
+    public void Revision_zero_means_now_even_after_a_compaction_at_zero()
+    {
+        using SimulatedDisk disk = StoreHarness.MakeDisk(1);
+        using var harness = new StoreHarness(disk);
+        harness.Apply(new CompactionRequest { Revision = 0 });
+        harness.Settle();
+        harness.Apply(new PutRequest { Key = ByteString.CopyFromUtf8("a") });
+
+        Assert.Equal(KvError.None, harness.Store.HashKv(0, out KeyValueHash hash));
+        Assert.Equal(2, hash.Revision);
+    }
+
+    [Fact]
     public void Keys_changed_after_a_finished_compaction_are_found_in_every_leaf()
     {
         using var harness = new StoreHarness();

@@ -24,6 +24,22 @@ public sealed class PasswordLaneTests
         Assert.NotEqual(hash, Hash(await lane.HashAsync(password, default)));
     }
 
+    [Theory]
+    [InlineData("secret", 4, true)]
+    [InlineData("other", 4, false)]
+    [InlineData("secret", 5, false)]
+    public async Task An_offered_hash_is_kept_only_if_it_is_a_quick_one_of_the_password(
+        string hashed, int cost, bool isKept)
+    {
+        using PasswordLane client = new(cost), lane = new(Cost);
+        string offered = await client.HashAsync(hashed, default);
+
+        string stored = await lane.HashAsync("secret", offered, default);
+
+        Assert.Equal(isKept, stored == offered);
+        Assert.True(await lane.VerifyPasswordAsync("secret", Hash(stored), default));
+    }
+
     /// <summary>bcrypt uses only 72 bytes. As in etcd, a longer password cannot be set, but it is accepted at login if
     /// its first 72 bytes match.</summary>
     [Fact]
