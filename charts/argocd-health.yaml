@@ -1,4 +1,4 @@
-# Argo CD's health checks for KvCluster and KvSnapshot. Merge them into the ConfigMap argocd-cm; see docs/gitops.md.
+# Argo CD's health checks for KvCluster, KvSnapshot and KvUser. Merge them into the ConfigMap argocd-cm; see docs/gitops.md.
 data:
   resource.customizations.health.kvoperator.io_KvCluster: |
     local status = obj.status or {}
@@ -38,3 +38,12 @@ data:
       return { status = "Degraded", message = status.message }
     end
     return { status = "Progressing", message = status.message or "Waiting for the operator to read the spec." }
+  resource.customizations.health.kvoperator.io_KvUser: |
+    local status = obj.status or {}
+    if status.observedGeneration ~= obj.metadata.generation then
+      return { status = "Progressing", message = "Waiting for the operator to read the spec." }
+    end
+    if status.phase == "Ready" then
+      return { status = "Healthy", message = status.message }
+    end
+    return { status = status.phase == "Pending" and "Progressing" or "Degraded", message = status.message }

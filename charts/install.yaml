@@ -520,23 +520,83 @@ spec:
                     maxLength: 8
                     pattern: "^(never|[1-9][0-9]{0,5}[mhdw])$"
               auth:
-                description: The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they use client certificates or generated passwords, which both need TLS. This field does not enable authentication.
+                description: Whether clients must log in, and the logins of the operator and of snapshot Jobs.
                 type: object
-                required:
-                - secretName
                 properties:
+                  enabled:
+                    description: Turns authentication on or off. The operator first creates its own users. If unset, it changes neither.
+                    type: boolean
+                  jwt:
+                    description: Makes the members issue JWTs instead of simple tokens. Changing it restarts the members one at a time.
+                    type: object
+                    required:
+                    - secretName
+                    properties:
+                      key:
+                        description: Key in the Secret that holds the private key in PEM, or the shared key of an HS method.
+                        type: string
+                        default: jwt-token.pem
+                        minLength: 1
+                        maxLength: 253
+                        pattern: "^[-._a-zA-Z0-9]+$"
+                      secretName:
+                        description: Name of the Secret with the signing key. To change the key, name another Secret.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                      signMethod:
+                        description: "Signing method, as in etcd's --auth-token."
+                        type: string
+                        default: RS256
+                        minLength: 5
+                        maxLength: 5
+                        pattern: "^((RS|PS|ES|HS)(256|384|512)|EdDSA)$"
+                      ttl:
+                        description: How long a token is valid, such as 90s, 10m or 1h.
+                        type: string
+                        default: "10m"
+                        minLength: 2
+                        maxLength: 7
+                        pattern: "^[1-9][0-9]{0,5}[smh]$"
+                  passwordKey:
+                    description: Key of the password in both Secrets. Defaults to password.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[-._a-zA-Z0-9]+$"
                   secretName:
-                    description: Name of a Secret with the keys username and password. The user must have the root role.
+                    description: Name of a Secret with the user name and password that the operator logs in with. The user must have the root role. If unset, the operator uses a generated password or a client certificate.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  secretNamespaces:
+                    description: Other namespaces into which a KvUser of this cluster may have its Secret written.
+                    type: array
+                    maxItems: 1024
+                    items:
+                      type: string
+                      maxLength: 63
+                      pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   snapshotSecretName:
                     description: Name of a Secret with a separate root user for snapshot Jobs. If unset, they use secretName.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  username:
+                    description: Name of the user in secretName, for a Secret that has only the password.
+                    type: string
+                    minLength: 1
+                    maxLength: 64
+                    pattern: "^[a-zA-Z0-9][-._@a-zA-Z0-9]*$"
+                  usernameKey:
+                    description: Key of the user name in both Secrets. Defaults to username.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[-._a-zA-Z0-9]+$"
               bootstrap:
                 description: "Source of the cluster's initial data: a snapshot or a running etcd cluster. If unset, the cluster starts empty. Cannot be added or removed later."
                 type: object
@@ -1141,6 +1201,14 @@ spec:
                 description: Settings of the Service that clients connect to. The Service has the same name as the cluster.
                 type: object
                 properties:
+                  aliases:
+                    description: "Names of more Services that lead to the members, such as that of an adopted etcd. One that already exists keeps its address, and needs the annotation kvoperator.io/hand-over-to with the cluster's name."
+                    type: array
+                    maxItems: 8
+                    items:
+                      type: string
+                      maxLength: 63
+                      pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
                   annotations:
                     description: Annotations to add to the client Service, for example to configure a load balancer.
                     type: object
@@ -2419,6 +2487,12 @@ spec:
                     x-kubernetes-list-map-keys:
                     - id
                     x-kubernetes-list-type: map
+                  obstacles:
+                    description: Everything that blocks the adoption, with what to do. It is also filled while spec.paused is true.
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: string
                   phase:
                     description: "Phase of the adoption: Joining, AwaitingFinalize, Finalizing or Adopted."
                     type: string
@@ -2481,6 +2555,26 @@ spec:
                     format: date-time
                   verifiedTimeline:
                     description: The timeline of that trial restore.
+                    type: integer
+                    format: int32
+              auth:
+                description: State of spec.auth.enabled and of the KvUsers. Unset if the cluster has never had either.
+                type: object
+                properties:
+                  authority:
+                    description: Fingerprint of the CA bundle that their Secrets have. A CA rotation waits for it.
+                    type: string
+                  enabled:
+                    description: Whether authentication was on when the operator last finished with the users.
+                    type: boolean
+                  managed:
+                    description: True once spec.auth.enabled has been set. The operator then keeps using its generated logins.
+                    type: boolean
+                  message:
+                    description: What keeps the operator from applying spec.auth.enabled or the KvUsers.
+                    type: string
+                  users:
+                    description: Number of KvUsers of this cluster.
                     type: integer
                     format: int32
               authorityRotation:
@@ -3210,6 +3304,207 @@ spec:
     subresources:
       status: {}
 ---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    app.kubernetes.io/name: "kv-operator"
+    app.kubernetes.io/instance: "kv-operator"
+    app.kubernetes.io/version: "10.2.0"
+  name: kvusers.kvoperator.io
+spec:
+  group: kvoperator.io
+  names:
+    kind: KvUser
+    listKind: KvUserList
+    plural: kvusers
+    shortNames:
+    - kvu
+    singular: kvuser
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: ".spec.cluster"
+      name: Cluster
+      type: string
+    - jsonPath: ".status.username"
+      name: User
+      type: string
+    - jsonPath: ".status.phase"
+      name: Phase
+      type: string
+    - jsonPath: ".metadata.creationTimestamp"
+      name: Age
+      type: date
+    - jsonPath: ".status.message"
+      name: Message
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: An etcd user of a KvCluster, and a Secret with its credentials. Deleting it revokes the access.
+        type: object
+        required:
+        - spec
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            type: object
+            required:
+            - cluster
+            properties:
+              cluster:
+                description: Name of the KvCluster, in the same namespace. Cannot be changed later.
+                type: string
+                minLength: 1
+                maxLength: 40
+                pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
+              login:
+                description: How the user proves who it is. Defaults to Certificate if the cluster requires client certificates, and otherwise to Password.
+                type: string
+                enum:
+                - Certificate
+                - Password
+              permissions:
+                description: The keys that the user can access. If unset, it can access none.
+                type: array
+                maxItems: 64
+                items:
+                  type: object
+                  required:
+                  - access
+                  properties:
+                    access:
+                      description: What the user can do with these keys.
+                      type: string
+                      enum:
+                      - Read
+                      - Write
+                      - ReadWrite
+                    key:
+                      description: Covers this key, or with rangeEnd the range that starts at it.
+                      type: string
+                      minLength: 1
+                      maxLength: 1024
+                    prefix:
+                      description: Covers all keys that start with this text. An empty prefix covers every key.
+                      type: string
+                      maxLength: 1024
+                    rangeEnd:
+                      description: The first key after the range.
+                      type: string
+                      minLength: 1
+                      maxLength: 1024
+                  x-kubernetes-validations:
+                  - message: a permission needs either prefix or key
+                    rule: "has(self.prefix) != has(self.key)"
+                  - message: rangeEnd of a permission needs a key that sorts before it
+                    rule: "!has(self.rangeEnd) || (has(self.key) && self.key < self.rangeEnd)"
+              renewAfter:
+                description: Age at which the certificate or password is replaced, such as 30d. By default, a certificate is replaced after 60 days and a password never.
+                type: string
+                minLength: 2
+                maxLength: 8
+                pattern: "^[1-9][0-9]{0,5}[mhdw]$"
+              secret:
+                description: The Secret that the operator writes for the user.
+                type: object
+                default: {}
+                properties:
+                  keys:
+                    description: "Other names for the Secret's keys, by their usual names: endpoints, hosts, username, password, ca.crt, tls.crt and tls.key."
+                    type: object
+                    maxProperties: 7
+                    additionalProperties:
+                      type: string
+                  name:
+                    description: Name of the Secret. Defaults to the name of the KvUser. Cannot be changed later.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  namespaceName:
+                    description: "Namespace of the Secret, if it is not the KvUser's. The cluster's spec.auth.secretNamespaces must list it. Cannot be changed later."
+                    type: string
+                    minLength: 1
+                    maxLength: 63
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                x-kubernetes-validations:
+                - message: "the name and namespace in spec.secret cannot be changed: create a new KvUser instead"
+                  rule: "has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name == oldSelf.name) && has(self.namespaceName) == has(oldSelf.namespaceName) && (!has(self.namespaceName) || self.namespaceName == oldSelf.namespaceName)"
+              username:
+                description: Name of the etcd user. Defaults to the name of the KvUser. Cannot be changed later.
+                type: string
+                minLength: 1
+                maxLength: 64
+                pattern: "^[a-zA-Z0-9][-._@a-zA-Z0-9]*$"
+            x-kubernetes-validations:
+            - message: "spec.cluster and spec.username of a KvUser cannot be changed: create a new KvUser instead"
+              rule: "self.cluster == oldSelf.cluster && has(self.username) == has(oldSelf.username) && (!has(self.username) || self.username == oldSelf.username)"
+          status:
+            type: object
+            default:
+              observedGeneration: 0
+            properties:
+              clusterId:
+                description: ID of the cluster that the user was created in, in hexadecimal.
+                type: string
+              conditions:
+                description: Conditions of the user. Ready is true if the etcd user and the Secret match the spec.
+                type: array
+                maxItems: 16
+                items:
+                  type: object
+                  required:
+                  - type
+                  properties:
+                    lastTransitionTime:
+                      type: string
+                      format: date-time
+                    message:
+                      type: string
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                    reason:
+                      type: string
+                    status:
+                      type: string
+                    type:
+                      type: string
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              issuedAt:
+                description: Time when the certificate or password in the Secret was made.
+                type: string
+                format: date-time
+              message:
+                description: Details of the phase.
+                type: string
+              observedGeneration:
+                description: The metadata.generation that this status is based on.
+                type: integer
+                format: int64
+              phase:
+                description: Ready, or the reason why the user is not.
+                type: string
+              username:
+                description: Name of the etcd user, once the operator has created it.
+                type: string
+        x-kubernetes-validations:
+        - message: metadata.name must be at most 63 characters long
+          rule: size(self.metadata.name) <= 63
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -3238,7 +3533,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [kvoperator.io]
-    resources: [kvclusters, kvclusters/scale, kvsnapshots]
+    resources: [kvclusters, kvclusters/scale, kvsnapshots, kvusers]
     verbs: [create, update, patch, delete, deletecollection]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3297,6 +3592,26 @@ rules:
     - kvoperator.io
     resources:
     - kvsnapshots/finalizers
+    verbs:
+    - update
+  - apiGroups:
+    - kvoperator.io
+    resources:
+    - kvusers
+    verbs:
+    - list
+    - watch
+    - patch
+  - apiGroups:
+    - kvoperator.io
+    resources:
+    - kvusers/status
+    verbs:
+    - patch
+  - apiGroups:
+    - kvoperator.io
+    resources:
+    - kvusers/finalizers
     verbs:
     - update
   - apiGroups:

@@ -478,23 +478,83 @@ spec:
                     maxLength: 8
                     pattern: "^(never|[1-9][0-9]{0,5}[mhdw])$"
               auth:
-                description: The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they use client certificates or generated passwords, which both need TLS. This field does not enable authentication.
+                description: Whether clients must log in, and the logins of the operator and of snapshot Jobs.
                 type: object
-                required:
-                - secretName
                 properties:
+                  enabled:
+                    description: Turns authentication on or off. The operator first creates its own users. If unset, it changes neither.
+                    type: boolean
+                  jwt:
+                    description: Makes the members issue JWTs instead of simple tokens. Changing it restarts the members one at a time.
+                    type: object
+                    required:
+                    - secretName
+                    properties:
+                      key:
+                        description: Key in the Secret that holds the private key in PEM, or the shared key of an HS method.
+                        type: string
+                        default: jwt-token.pem
+                        minLength: 1
+                        maxLength: 253
+                        pattern: "^[-._a-zA-Z0-9]+$"
+                      secretName:
+                        description: Name of the Secret with the signing key. To change the key, name another Secret.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                      signMethod:
+                        description: "Signing method, as in etcd's --auth-token."
+                        type: string
+                        default: RS256
+                        minLength: 5
+                        maxLength: 5
+                        pattern: "^((RS|PS|ES|HS)(256|384|512)|EdDSA)$"
+                      ttl:
+                        description: How long a token is valid, such as 90s, 10m or 1h.
+                        type: string
+                        default: "10m"
+                        minLength: 2
+                        maxLength: 7
+                        pattern: "^[1-9][0-9]{0,5}[smh]$"
+                  passwordKey:
+                    description: Key of the password in both Secrets. Defaults to password.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[-._a-zA-Z0-9]+$"
                   secretName:
-                    description: Name of a Secret with the keys username and password. The user must have the root role.
+                    description: Name of a Secret with the user name and password that the operator logs in with. The user must have the root role. If unset, the operator uses a generated password or a client certificate.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  secretNamespaces:
+                    description: Other namespaces into which a KvUser of this cluster may have its Secret written.
+                    type: array
+                    maxItems: 1024
+                    items:
+                      type: string
+                      maxLength: 63
+                      pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   snapshotSecretName:
                     description: Name of a Secret with a separate root user for snapshot Jobs. If unset, they use secretName.
                     type: string
                     minLength: 1
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  username:
+                    description: Name of the user in secretName, for a Secret that has only the password.
+                    type: string
+                    minLength: 1
+                    maxLength: 64
+                    pattern: "^[a-zA-Z0-9][-._@a-zA-Z0-9]*$"
+                  usernameKey:
+                    description: Key of the user name in both Secrets. Defaults to username.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[-._a-zA-Z0-9]+$"
               bootstrap:
                 description: "Source of the cluster's initial data: a snapshot or a running etcd cluster. If unset, the cluster starts empty. Cannot be added or removed later."
                 type: object
@@ -1099,6 +1159,14 @@ spec:
                 description: Settings of the Service that clients connect to. The Service has the same name as the cluster.
                 type: object
                 properties:
+                  aliases:
+                    description: "Names of more Services that lead to the members, such as that of an adopted etcd. One that already exists keeps its address, and needs the annotation kvoperator.io/hand-over-to with the cluster's name."
+                    type: array
+                    maxItems: 8
+                    items:
+                      type: string
+                      maxLength: 63
+                      pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
                   annotations:
                     description: Annotations to add to the client Service, for example to configure a load balancer.
                     type: object
@@ -2377,6 +2445,12 @@ spec:
                     x-kubernetes-list-map-keys:
                     - id
                     x-kubernetes-list-type: map
+                  obstacles:
+                    description: Everything that blocks the adoption, with what to do. It is also filled while spec.paused is true.
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: string
                   phase:
                     description: "Phase of the adoption: Joining, AwaitingFinalize, Finalizing or Adopted."
                     type: string
@@ -2439,6 +2513,26 @@ spec:
                     format: date-time
                   verifiedTimeline:
                     description: The timeline of that trial restore.
+                    type: integer
+                    format: int32
+              auth:
+                description: State of spec.auth.enabled and of the KvUsers. Unset if the cluster has never had either.
+                type: object
+                properties:
+                  authority:
+                    description: Fingerprint of the CA bundle that their Secrets have. A CA rotation waits for it.
+                    type: string
+                  enabled:
+                    description: Whether authentication was on when the operator last finished with the users.
+                    type: boolean
+                  managed:
+                    description: True once spec.auth.enabled has been set. The operator then keeps using its generated logins.
+                    type: boolean
+                  message:
+                    description: What keeps the operator from applying spec.auth.enabled or the KvUsers.
+                    type: string
+                  users:
+                    description: Number of KvUsers of this cluster.
                     type: integer
                     format: int32
               authorityRotation:

@@ -22,6 +22,11 @@ annotations:
       name: kvsnapshots.kvoperator.io
       displayName: KvSnapshot
       description: A point-in-time backup of a KvCluster.
+    - kind: KvUser
+      version: v1
+      name: kvusers.kvoperator.io
+      displayName: KvUser
+      description: An etcd user of a KvCluster, and a Secret with its credentials.
   artifacthub.io/crdsExamples: |
     - apiVersion: kvoperator.io/v1
       kind: KvCluster

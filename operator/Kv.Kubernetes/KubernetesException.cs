@@ -34,6 +34,9 @@ public sealed class KubernetesException(V1Status status, string request)
 
     public bool IsForbidden => Code == HttpStatusCode.Forbidden;
 
+    /// <summary>Whether the request itself was rejected, so that an immediate retry would fail too.</summary>
+    public bool IsRefusal => IsInvalid || IsForbidden || Code == HttpStatusCode.BadRequest;
+
     /// <summary>Whether the server or one of its webhooks is at fault, rather than the request.</summary>
     public bool IsServerFault => (int)Code >= 500;
 

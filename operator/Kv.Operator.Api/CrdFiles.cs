@@ -9,7 +9,10 @@ namespace Kv.Operator.Api;
 public static class CrdFiles
 {
     public static IReadOnlyList<V1CustomResourceDefinition> Definitions { get; } =
-        [Unobserved(CrdGenerator.Of<V1KvCluster>()), Unobserved(CrdGenerator.Of<V1KvSnapshot>())];
+    [
+        Unobserved(CrdGenerator.Of<V1KvCluster>()), Unobserved(CrdGenerator.Of<V1KvSnapshot>()),
+        Unobserved(CrdGenerator.Of<V1KvUser>()),
+    ];
 
     /// <summary>File names and contents.</summary>
     public static IEnumerable<(string Name, string Text)> All() => Definitions.Select(definition =>

@@ -10,6 +10,10 @@ public sealed class KvAdoptionStatus : ApiModel
     public string? Phase { get; set; }
 
     [ItemsMaximum(32)]
+    [Description("Everything that blocks the adoption, with what to do. It is also filled while spec.paused is true.")]
+    public IList<string>? Obstacles { get; set; }
+
+    [ItemsMaximum(32)]
     [XListMapKeys("id")]
     [Description("Members that the operator does not manage, such as the original etcd members.")]
     public IList<KvForeignMemberStatus>? ForeignMembers { get; set; }

@@ -75,10 +75,7 @@ public sealed class KvClusterSpec : ApiModel
         "an existing cluster.")]
     public TlsSpec? Tls { get; set; }
 
-    [Description(
-        "The etcd user that the operator and snapshot Jobs log in as when authentication is enabled. If unset, they " +
-        "use client certificates or generated passwords, which both need TLS. This field does not enable " +
-        "authentication.")]
+    [Description("Whether clients must log in, and the logins of the operator and of snapshot Jobs.")]
     public AuthSpec? Auth { get; set; }
 
     [Description("CPU and memory requests and limits of each member.")]

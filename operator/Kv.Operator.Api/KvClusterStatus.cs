@@ -121,6 +121,9 @@ public sealed class KvClusterStatus : ApiModel
     [Description("State of the archive in spec.archive.")]
     public KvArchiveStatus? Archive { get; set; }
 
+    [Description("State of spec.auth.enabled and of the KvUsers. Unset if the cluster has never had either.")]
+    public KvAuthStatus? Auth { get; set; }
+
     [ItemsMaximum(32)]
     [XListMapKeys("type")]
     [Description("Conditions of the cluster, such as Available, Ready, Progressing and Degraded.")]

@@ -8,6 +8,9 @@ public static class Names
 
     public const string Finalizer = "kvoperator.io/cluster";
 
+    /// <summary>On a KvUser whose Secret is in another namespace.</summary>
+    public const string UserFinalizer = "kvoperator.io/user-secret";
+
     public const string FieldManager = "kv-operator";
 
     // Labels.
@@ -71,6 +74,21 @@ public static class Names
 
     /// <summary>On a claim: the cluster has had the operator's default memory limit from its start.</summary>
     public const string DefaultMemory = "kvoperator.io/default-memory";
+
+    /// <summary>On a Secret: the namespace and name of its KvUser.</summary>
+    public const string User = "kvoperator.io/user";
+
+    /// <summary>On a KvUser: changing the value requests a new certificate.</summary>
+    public const string RenewCertificate = "kvoperator.io/renew-certificate";
+
+    /// <summary>On a KvUser: changing the value requests a new password.</summary>
+    public const string RenewPassword = "kvoperator.io/renew-password";
+
+    /// <summary>On a namespace: the namespaces whose KvUsers may have Secrets here, separated by commas.</summary>
+    public const string SecretsFrom = "kvoperator.io/accept-secrets-from";
+
+    /// <summary>On a Service: the cluster that may take it over.</summary>
+    public const string HandOverTo = "kvoperator.io/hand-over-to";
 
     public static string PeerServiceOf(string cluster) => cluster + "-peers";
 

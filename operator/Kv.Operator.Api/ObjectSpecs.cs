@@ -24,6 +24,13 @@ public sealed class ClientServiceSpec : ApiModel
     [ItemsMaximum(32)]
     [Description("Annotations to add to the client Service, for example to configure a load balancer.")]
     public IDictionary<string, string>? Annotations { get; set; }
+
+    [ItemsMaximum(8)]
+    [ItemPattern(Patterns.ClusterName, 63)]
+    [Description(
+        "Names of more Services that lead to the members, such as that of an adopted etcd. One that already exists " +
+        "keeps its address, and needs the annotation kvoperator.io/hand-over-to with the cluster's name.")]
+    public IList<string>? Aliases { get; set; }
 }
 
 public enum ServiceKind

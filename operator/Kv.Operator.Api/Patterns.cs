@@ -41,6 +41,10 @@ public static class Patterns
     public const string Time =
         "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,7})?(Z|[-+][0-9]{2}:[0-9]{2})$";
 
+    public const string SecretKey = "^[-._a-zA-Z0-9]+$";
+
+    public const string UserName = "^[a-zA-Z0-9][-._@a-zA-Z0-9]*$";
+
     public const string NoSpace = "^\\S+$";
 
     private const string CronStep = "(/[1-9][0-9]?)?";

@@ -43,6 +43,9 @@ command -v buildah >/dev/null || missing+=(buildah)
 command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
 command -v debootstrap >/dev/null || missing+=(debootstrap)
 command -v ip >/dev/null || missing+=(iproute2)
+compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql)
+/usr/bin/python3 -c 'import etcd, idna, psycopg2, psutil, yaml, dateutil' 2>/dev/null || # for Patroni
+    missing+=(python3-etcd python3-idna python3-psycopg2 python3-psutil python3-yaml python3-dateutil)
 if [ "${#missing[@]}" -gt 0 ]; then
     echo "installing ${missing[*]}"
     install_packages "${missing[@]}" || echo "could not install ${missing[*]}: tests that need them will fail"
@@ -51,6 +54,8 @@ fi
 for version in "${etcd_versions[@]}"; do
     bash tests/tools/get-etcd.sh "$version" > /dev/null || echo "no etcd $version: tests that need it will fail"
 done
+# The Patroni of Debian 12 cannot log in to a current etcd.
+bash tests/tools/get-package.sh patroni sid > /dev/null || echo "no Patroni: tests that need it will fail"
 for tool in s3rver azurite object-stores kubernetes-models kubectl promtool; do
     bash "tests/tools/get-$tool.sh" > /dev/null || echo "no $tool: tests that need it will fail"
 done

@@ -1,12 +1,15 @@
 # The operator's RBAC rules. The templates split them into Roles and ClusterRoles, and the tests run it with them.
 # The operator writes with patch. Earlier versions use update, and still run with these rules during an upgrade.
-# It deletes no Secret, Service or Certificate. OpenShift requires that verb to give a restored object its owner.
+# OpenShift requires the verb delete to give a restored Secret, Service or Certificate its owner.
 - { apiGroups: [kvoperator.io], resources: [kvclusters], verbs: [get, list, watch, create, update, patch] }
 - { apiGroups: [kvoperator.io], resources: [kvclusters/status], verbs: [update, patch] }
 - { apiGroups: [kvoperator.io], resources: [kvclusters/finalizers], verbs: [update] }
 - { apiGroups: [kvoperator.io], resources: [kvsnapshots], verbs: [get, list, watch, create, update, patch, delete] }
 - { apiGroups: [kvoperator.io], resources: [kvsnapshots/status], verbs: [update, patch] }
 - { apiGroups: [kvoperator.io], resources: [kvsnapshots/finalizers], verbs: [update] }
+- { apiGroups: [kvoperator.io], resources: [kvusers], verbs: [list, watch, patch] }
+- { apiGroups: [kvoperator.io], resources: [kvusers/status], verbs: [patch] }
+- { apiGroups: [kvoperator.io], resources: [kvusers/finalizers], verbs: [update] }
 - { apiGroups: [batch], resources: [jobs], verbs: [get, list, watch, create, delete] }
 - { apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [get, list, watch, create, update, patch, delete] }
 - { apiGroups: [""], resources: [secrets], verbs: [get, create, update, patch, delete] }

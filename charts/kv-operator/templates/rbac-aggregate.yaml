@@ -22,6 +22,6 @@ metadata:
     "rbac.authorization.k8s.io/aggregate-to-admin" "true")) | nindent 2 }}
 rules:
   - apiGroups: [kvoperator.io]
-    resources: [kvclusters, kvclusters/scale, kvsnapshots]
+    resources: [kvclusters, kvclusters/scale, kvsnapshots, kvusers]
     verbs: [create, update, patch, delete, deletecollection]
 {{- end }}

@@ -99,6 +99,13 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
         var reflector = new Reflector<TEntity>(_client, _options, @namespace, _time, _jitter);
         var pause = new ReconnectBackoff(_time, _jitter);
         bool isSynced = false;
+        void MarkSynced()
+        {
+            if (!isSynced && Interlocked.Decrement(ref _unsynced) == 0)
+                _synced.TrySetResult();
+            isSynced = true;
+        }
+
         while (!cancellationToken.IsCancellationRequested)
         {
             try
@@ -107,26 +114,10 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                 {
                     _metrics.Informers.CountList(Name);
                     await ListAsync(reflector, @namespace, cancellationToken);
-                    if (!isSynced && Interlocked.Decrement(ref _unsynced) == 0)
-                        _synced.TrySetResult();
-                    isSynced = true;
+                    MarkSynced();
                 }
 
-                _metrics.Informers.CountWatch(Name);
-                bool wasWorthwhile = await reflector.WatchAsync(
-                    (type, entity) =>
-                    {
-                        OnContact(@namespace);
-                        Apply(type, entity);
-                    },
-                    unreadable =>
-                    {
-                        OnContact(@namespace);
-                        Skip(unreadable);
-                    },
-                    cancellationToken);
-                OnContact(@namespace); // a clean end of the watch shows that the server is reachable
-                if (!wasWorthwhile)
+                if (!await WatchAsync(reflector, @namespace, cancellationToken))
                     await RestAsync(pause, "the watch closed immediately", cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -139,6 +130,13 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                 if (reflector.Forget() == ForgetOutcome.Again)
                     await RestAsync(pause, expired.Message, cancellationToken);
             }
+            catch (KubernetesException absent) when (_options.IsOptional && (absent.IsNotFound || absent.IsForbidden))
+            {
+                OnContact(@namespace);
+                MarkSynced();
+                reflector.Forget();
+                await RestAsync(pause, absent.Message, cancellationToken);
+            }
             catch (Exception failure) when (
                 failure is KubernetesException or HttpRequestException or IOException or TimeoutException
                     or Configuration.KubeConfigException)
@@ -146,6 +144,26 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
                 await RestAsync(pause, failure.Message, cancellationToken);
             }
         }
+    }
+
+    private async Task<bool> WatchAsync(
+        Reflector<TEntity> reflector, string? @namespace, CancellationToken cancellationToken)
+    {
+        _metrics.Informers.CountWatch(Name);
+        bool wasWorthwhile = await reflector.WatchAsync(
+            (type, entity) =>
+            {
+                OnContact(@namespace);
+                Apply(type, entity);
+            },
+            unreadable =>
+            {
+                OnContact(@namespace);
+                Skip(unreadable);
+            },
+            cancellationToken);
+        OnContact(@namespace); // a clean end of the watch shows that the server is reachable
+        return wasWorthwhile;
     }
 
     private async Task ListAsync(Reflector<TEntity> reflector, string? @namespace, CancellationToken cancellationToken)

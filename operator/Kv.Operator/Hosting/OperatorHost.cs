@@ -123,7 +123,8 @@ internal static class OperatorHost
         .AddSingleton<IClusterEvents, RecordedEvents>()
         .AddSingleton<ISnapshotEvents, RecordedEvents>()
         .AddSingleton<MemberChannels>()
-        .AddSingleton<IMemberClient, GrpcMemberClient>()
+        .AddSingleton<GrpcMemberClient>()
+        .AddSingleton<IMemberClient>(services => services.Get<GrpcMemberClient>())
         .AddSingleton<DeletionWatch>()
         .AddSingleton<LiveObjects>()
         .AddSingleton(services => new CachedObjects(
@@ -155,6 +156,7 @@ internal static class OperatorHost
         .AddSingleton<KvClusterController>()
         .AddSingleton<KvSnapshotController>()
         .AddSingleton<SnapshotScheduleController>()
+        .AddSingleton<UserControllers>()
         .AddSingleton<DeletionController>();
 
     private static T Get<T>(this IServiceProvider services)

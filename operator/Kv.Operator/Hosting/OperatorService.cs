@@ -34,7 +34,8 @@ internal sealed class OperatorService(
     {
         AddClusters();
         AddSnapshots();
-        _ = services.GetRequiredService<DeletionController>(); // It adds itself to the runtime.
+        _ = services.GetRequiredService<DeletionController>(); // These add themselves to the runtime.
+        _ = services.GetRequiredService<UserControllers>();
         services.GetRequiredService<RuntimeMetrics>().Meter.CreateObservableGauge(
             "kv_operator_build_info",
             () => new Measurement<double>(1, KeyValuePair.Create<string, object?>("release", Releases.Current)),

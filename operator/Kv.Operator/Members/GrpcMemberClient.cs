@@ -200,8 +200,8 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
         catch (RpcException refused) when (member.Login is { } login && MemberLogin.IsDenied(refused))
         {
-            await login.RenewAsync(channels, member, Within(ChangeLimit, token: null, cancellationToken));
-            return await call(Within(limit, login.Token, cancellationToken));
+            string token = await login.RenewAsync(channels, member, Within(ChangeLimit, null, cancellationToken));
+            return await call(Within(limit, token, cancellationToken));
         }
     }
 
@@ -327,17 +327,32 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     private static string SeenIn(IReadOnlyList<MemberListItem> members) =>
         string.Join(' ', members.OrderBy(line => line.Id).Select(line => $"{line.Id:x}{(line.IsLearner ? "-" : "+")}"));
 
-    private async Task<T> ChangeAsync<T>(
+    internal Task<T> CallAsync<T>(
+        MemberEndpoint member,
+        string what,
+        Func<CallInvoker, CallOptions, Task<T>> call,
+        CancellationToken cancellationToken) =>
+        CallAsync(member, what, call, ChangeLimit, cancellationToken);
+
+    private Task<T> ChangeAsync<T>(
         MemberEndpoint member,
         string what,
         Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call,
+        TimeSpan limit,
+        CancellationToken cancellationToken) =>
+        CallAsync(member, what, async (invoker, options) => await call(invoker, options), limit, cancellationToken);
+
+    private async Task<T> CallAsync<T>(
+        MemberEndpoint member,
+        string what,
+        Func<CallInvoker, CallOptions, Task<T>> call,
         TimeSpan limit,
         CancellationToken cancellationToken)
     {
         try
         {
             return await LoggedInAsync(
-                member, limit, async options => await call(channels.For(member), options), cancellationToken);
+                member, limit, options => call(channels.For(member), options), cancellationToken);
         }
         catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {

@@ -9,8 +9,17 @@ public sealed class MemberLogin(string user, string password)
 {
     private volatile string? _token;
     private volatile MemberEndpoint? _voter;
+    private volatile Tuple<string, string>? _accepted;
 
     public string User => user;
+
+    public (string User, string Password) Credentials => (user, password);
+
+    /// <summary>Null before the first login.</summary>
+    public (string User, string Password)? LastAccepted => _accepted?.ToValueTuple();
+
+    /// <summary>Other logins, which are tried if the cluster does not know this one.</summary>
+    public IReadOnlyList<(string User, string Password)> Spares { get; set; } = [];
 
     /// <summary>Null before the first login.</summary>
     public string? Token => _token;
@@ -19,28 +28,49 @@ public sealed class MemberLogin(string user, string password)
     /// such errors.</summary>
     public static bool IsDenied(RpcException refused) =>
         refused.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied ||
-        refused.Status.Detail.Contains("user name", StringComparison.Ordinal) ||
-        refused.Status.Detail.Contains("authentication failed", StringComparison.Ordinal) ||
+        refused.Status.Detail.Contains("user name", StringComparison.Ordinal) || IsWrongPassword(refused) ||
         refused.Status.Detail.Contains("revision of auth store is old", StringComparison.Ordinal);
 
-    public bool Is(string otherUser, string otherPassword) => user == otherUser && password == otherPassword;
+    public static bool IsWrongPassword(RpcException refused) =>
+        refused.Status.Detail.Contains("authentication failed", StringComparison.Ordinal);
 
     /// <summary>Remembers a member that can issue tokens.</summary>
     public void NoteVoter(MemberEndpoint voter) => _voter = voter;
 
+    /// <returns>The new token. While the kind of token changes, only some members accept it.</returns>
     /// <exception cref="RpcException">The login failed.</exception>
-    public async Task RenewAsync(MemberChannels channels, MemberEndpoint member, CallOptions options)
+    public async Task<string> RenewAsync(MemberChannels channels, MemberEndpoint member, CallOptions options)
     {
-        var request = new AuthenticateRequest { Name = user, Password = password };
+        var left = new Queue<(string User, string Password)>([Credentials, .. Spares]);
+        while (true)
+        {
+            (string name, string secret) = left.Dequeue();
+            try
+            {
+                string token = await LogInAsync(
+                    channels, member, new AuthenticateRequest { Name = name, Password = secret }, options);
+                _accepted = Tuple.Create(name, secret);
+                return _token = token;
+            }
+            catch (RpcException refused) when (IsWrongPassword(refused) && left.Count > 0)
+            {
+                // Try the next one.
+            }
+        }
+    }
+
+    private async Task<string> LogInAsync(
+        MemberChannels channels, MemberEndpoint member, AuthenticateRequest request, CallOptions options)
+    {
         try
         {
-            _token = (await new Auth.AuthClient(channels.For(member)).AuthenticateAsync(request, options)).Token;
+            return (await new Auth.AuthClient(channels.For(member)).AuthenticateAsync(request, options)).Token;
         }
         catch (RpcException refused) when (
             refused.Status.Detail.Contains("learner", StringComparison.Ordinal) && _voter is { } voter)
         {
-            // A learner issues no tokens, but receives those of the voters through the log.
-            _token = (await new Auth.AuthClient(channels.For(voter)).AuthenticateAsync(request, options)).Token;
+            // A learner issues no tokens, but accepts those of the voters.
+            return (await new Auth.AuthClient(channels.For(voter)).AuthenticateAsync(request, options)).Token;
         }
     }
 }

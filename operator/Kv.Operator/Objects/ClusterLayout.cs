@@ -45,6 +45,12 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         ? new[] { tls.OperatorUser, tls.SnapshotUser }.OfType<string>().Union(tls.Users ?? [])
         : [];
 
+    /// <summary>Whether the operator keeps its own users. That lasts if <c>spec.auth.enabled</c> is removed again.
+    /// </summary>
+    public bool IsAuthManaged => Spec.Auth?.Enabled is not null || cluster.Status?.Auth?.Managed == true;
+
+    public bool IsAdopting => Spec.Bootstrap?.FromEtcd is not null && cluster.Status?.Adoption?.AdoptedAt is null;
+
     public bool HasClientTls => Spec.Tls?.Client is not null;
 
     public bool HasPeerTls => Spec.Tls?.Peer is not null;
@@ -116,14 +122,15 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>The DNS names in the members' certificates.</summary>
     public IReadOnlyList<string> ServerNames() =>
     [
-        ClientService,
-        $"{ClientService}.{Namespace}",
-        $"{ClientService}.{Namespace}.svc",
-        $"{ClientService}.{Namespace}.svc.{defaults.ClusterDomain}",
+        .. NamesOf(ClientService),
         $"*.{PeerService}.{Namespace}.svc",
         $"*.{PeerService}.{Namespace}.svc.{defaults.ClusterDomain}",
         "localhost",
     ];
+
+    /// <summary>The names that only the certificate of the client port has.</summary>
+    public IReadOnlyList<string> ExtraNames() =>
+        [.. Spec.Tls?.Client?.ExtraNames ?? [], .. (Spec.ClientService?.Aliases ?? []).SelectMany(NamesOf)];
 
     public static string VolumeNameOf(string member) => $"data-{member}";
 
@@ -160,4 +167,12 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         Annotations = new Dictionary<string, string> { [Names.ClusterUid] = Uid },
         OwnerReferences = [cluster.MakeOwnerReference()],
     };
+
+    private string[] NamesOf(string service) =>
+    [
+        service,
+        $"{service}.{Namespace}",
+        $"{service}.{Namespace}.svc",
+        $"{service}.{Namespace}.svc.{defaults.ClusterDomain}",
+    ];
 }

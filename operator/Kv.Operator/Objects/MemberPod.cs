@@ -146,6 +146,7 @@ public static class MemberPod
             new V1VolumeMount { Name = "tmp", MountPath = "/tmp" },
             .. layout.HasClientTls ? [Mount("client-tls", ClientTlsFolder)] : Array.Empty<V1VolumeMount>(),
             .. layout.HasPeerTls ? [Mount("peer-tls", PeerTlsFolder)] : Array.Empty<V1VolumeMount>(),
+            .. layout.Spec.Auth?.Jwt is null ? [] : new[] { Mount("jwt", NodeFlags.JwtFolder) },
         ],
     };
 
@@ -170,6 +171,8 @@ public static class MemberPod
             volumes.Add(Certificates("client-tls", layout.ClientTlsSecret));
         if (layout.HasPeerTls)
             volumes.Add(Certificates("peer-tls", layout.PeerTlsSecret));
+        if (layout.Spec.Auth?.Jwt is { } jwt)
+            volumes.Add(Certificates("jwt", jwt.SecretName));
         return volumes;
     }
 

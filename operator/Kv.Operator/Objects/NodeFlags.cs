@@ -8,6 +8,7 @@ namespace Kv.Operator.Objects;
 internal static class NodeFlags
 {
     public const string RequireClientCertificate = "--client-cert-auth=true";
+    public const string JwtFolder = "/etc/kv/jwt";
 
     public static IEnumerable<string> Of(
         ClusterLayout layout,
@@ -34,6 +35,9 @@ internal static class NodeFlags
             .. Options(layout.Spec),
             .. Compaction(layout.Spec),
             .. Tls(layout, clientTlsFolder, peerTlsFolder),
+            .. layout.Spec.Auth?.Jwt is { } jwt
+                ? [$"--auth-token=jwt,priv-key={JwtFolder}/{jwt.Key},sign-method={jwt.SignMethod},ttl={jwt.Ttl}"]
+                : Array.Empty<string>(),
         ];
     }
 

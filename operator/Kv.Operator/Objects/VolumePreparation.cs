@@ -48,6 +48,12 @@ public static class VolumePreparation
         container.Env = [.. container.Env!, .. source.Access.Variables()];
         if (source.IdentitySecret is { } identity)
             container.Env.Add(StoreAccess.FromSecret("AGE_IDENTITY", identity, RestoreSource.IdentityKey));
+        if (layout.IsAuthManaged && LoginSecret.OfOperator(layout) is { } login)
+        {
+            container.Env =
+                [.. container.Env, .. login.Variables("KV_RESTORE_ROOT_USER", "KV_RESTORE_ROOT_PASSWORD", false)];
+        }
+
         source.Access.Label(pod.Metadata);
         if (source.Access.Claim is { } claim)
         {

@@ -27,6 +27,7 @@ public enum Obstacle
     EtcdUntrusted,
     EtcdUnsupported,
     EtcdIsAnother,
+    EtcdMismatch,
     ResumeUncertain,
 }
 

@@ -86,6 +86,9 @@ public sealed record ObservedSource(ulong ClusterId)
 
     /// <summary>Describes the obstacle for users.</summary>
     public string Trouble { get; init; } = "";
+
+    /// <summary>The same, with one entry for each obstacle.</summary>
+    public IReadOnlyList<string> Troubles { get; init; } = [];
 }
 
 /// <summary>The status that one member reported.</summary>

@@ -23,5 +23,6 @@ public enum ProgressReason
     GrowingVolumes,
     TakingSnapshot,
     Defragmenting,
+    SwitchingAuthentication,
     AllAsWanted,
 }

@@ -6,6 +6,8 @@ namespace Kv.Operator.Reconciling;
 /// <summary>Builds the adoption status: its progress and the remaining original members.</summary>
 internal static class AdoptionReport
 {
+    public const string Joining = "Joining";
+
     private const string Adopted = "Adopted";
 
     public static KvAdoptionStatus? Make(PlanContext context, KvAdoptionStatus? before)
@@ -17,6 +19,7 @@ internal static class AdoptionReport
         return new KvAdoptionStatus
         {
             Phase = PhaseOf(context),
+            Obstacles = context.Observed.Source is { Troubles: [_, ..] all } ? [.. all] : null,
             AdoptedAt = context.Observed.Record.AdoptedAt?.UtcDateTime,
             ForeignMembers = context.IsAdopting && !isListed
                 ? before?.ForeignMembers
@@ -31,7 +34,7 @@ internal static class AdoptionReport
         bool isComplete = context.HasFormed && context.Ready.Count() >= context.Desired.Replicas;
         return (isComplete, context.Desired.IsAdoptionFinal) switch
         {
-            (false, _) => "Joining",
+            (false, _) => Joining,
             (true, false) => "AwaitingFinalize",
             (true, true) => "Finalizing",
         };

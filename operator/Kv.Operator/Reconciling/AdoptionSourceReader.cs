@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
@@ -14,7 +13,7 @@ namespace Kv.Operator.Reconciling;
 internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClient calls, ClusterAccess access)
 {
     /// <summary>The etcd minor versions that kv-node is known to be able to join.</summary>
-    private static readonly Version[] Known = [new(3, 5)];
+    private static readonly Version[] Known = [new(3, 5), new(3, 6), new(3, 7)];
 
     /// <summary>The operator's name for a member that it does not manage.</summary>
     public static string NameOf(ulong id) => "~" + id.ToString("x", CultureInfo.InvariantCulture);
@@ -39,7 +38,7 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         EtcdSource spec = layout.Spec.Bootstrap!.FromEtcd!;
         (TlsCredentials? trust, string? fault) = await TrustAsync(layout, spec, cancellationToken);
         if (fault is not null)
-            return SourceObservation.Of(Obstacle.EtcdUntrusted, fault);
+            return new SourceObservation(Summarize(0, [(Obstacle.EtcdUntrusted, fault)]), [], []);
 
         AddressRanges? ranges = layout.Defaults.AdoptionRanges;
         Asked[] named = await AskAsync(spec.Endpoints, trust, ranges, cancellationToken);
@@ -56,40 +55,70 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
                 .DistinctBy(each => each.Report!.Answer.Id),
         ];
         string? advice = all.Any(each => each.Fault is { IsDenied: true }) ? access.OnDeniedBySource(layout) : null;
-        ObservedSource observed = Judge(id, record.ClusterId, named, good, advice);
+        List<(Obstacle, string)> found =
+            [.. Judge(id, record.ClusterId, named, good, advice), .. JudgePeers(layout, others ?? [])];
+        if (record.ClusterId == 0)
+            found.AddRange(await PreflightAsync(layout, others ?? [], good, cancellationToken));
         return new SourceObservation(
-            observed.Obstacle is null ? JudgePeers(layout, observed, others ?? []) : observed,
+            Summarize(id, found),
             [.. good.Select(each => each.Endpoint with { Member = NameOf(each.Report!.Answer.Id) })],
             [.. good.Select(each => Rename(each.Report!))]);
     }
 
-    /// <param name="advice">What to do about a rejected login; null if none was rejected.</param>
-    private static ObservedSource Judge(ulong id, ulong latched, Asked[] named, Asked[] good, string? advice)
+    private static ObservedSource Summarize(ulong id, List<(Obstacle Kind, string Text)> found)
     {
-        Asked? another = Array.Find(named, each => each.Report is { } report && report.Answer.ClusterId != id);
-        if (another is not null)
+        const int ShownMax = 32;
+        string[] texts = [.. found.Select(each => each.Text).Take(ShownMax)];
+        return new ObservedSource(id)
         {
-            string theirs = StatusRecord.FormatId(another.Report!.Answer.ClusterId);
-            return new ObservedSource(id)
+            Obstacle = found.Count > 0 ? found[0].Kind : null,
+            Trouble = string.Join(' ', texts.Select((text, at) => texts.Length > 1 ? $"({at + 1}) {text}" : text)),
+            Troubles = texts,
+        };
+    }
+
+    private async Task<List<(Obstacle, string)>> PreflightAsync(
+        ClusterLayout layout, MemberListItem[] others, Asked[] good, CancellationToken cancellationToken)
+    {
+        List<(Obstacle, string)> found = [];
+        try
+        {
+            // Some versions tell any caller their status, so only this shows whether the login is good enough.
+            if (Array.Find(good, each => each.Report!.Answer.LeaderId == each.Report.Answer.Id) is { } leader &&
+                (await calls.AskAsync(leader.Endpoint, cancellationToken))?.Denial is { } denial)
             {
-                Obstacle = Obstacle.EtcdIsAnother,
-                Trouble =
-                    $"{another.Endpoint.Address} belongs to the etcd cluster {theirs}, not to " +
-                    $"{StatusRecord.FormatId(id)}. Check spec.bootstrap.fromEtcd.endpoints.",
-            };
+                throw new MemberCallException(denial);
+            }
+        }
+        catch (MemberCallException denied)
+        {
+            found.Add((Obstacle.EtcdUnreachable,
+                $"etcd denied the operator access: {denied.Message}. {access.OnDeniedBySource(layout)}"));
         }
 
-        ObservedMemberStatus? unknown = Array.Find(good, each => !IsKnown(each.Report!.Answer.Version))?.Report!.Answer;
-        if (unknown is not null)
+        MemberReport[] reports = [.. good.Select(each => each.Report!)];
+        var preflight = new AdoptionPreflight(client, layout);
+        return [.. found, .. await preflight.RunAsync(others, reports, access.Login?.Token, cancellationToken)];
+    }
+
+    /// <param name="advice">What to do about a rejected login; null if none was rejected.</param>
+    private static IEnumerable<(Obstacle, string)> Judge(
+        ulong id, ulong latched, Asked[] named, Asked[] good, string? advice)
+    {
+        if (Array.Find(named, each => each.Report is { } report && report.Answer.ClusterId != id) is { } another)
+        {
+            string theirs = StatusRecord.FormatId(another.Report!.Answer.ClusterId);
+            yield return (Obstacle.EtcdIsAnother,
+                $"{another.Endpoint.Address} belongs to the etcd cluster {theirs}, not to " +
+                $"{StatusRecord.FormatId(id)}. Check spec.bootstrap.fromEtcd.endpoints.");
+        }
+
+        if (Array.Find(good, each => !IsKnown(each.Report!.Answer.Version))?.Report!.Answer is { } unknown)
         {
             string known = string.Join(", ", Known.Select(version => version.ToString(fieldCount: 2)));
-            return new ObservedSource(id)
-            {
-                Obstacle = Obstacle.EtcdUnsupported,
-                Trouble =
-                    $"The etcd cluster runs version {unknown.Version}, which cannot be adopted. " +
-                    $"Supported versions: {known}.",
-            };
+            yield return (Obstacle.EtcdUnsupported,
+                $"The etcd cluster runs version {unknown.Version}, which cannot be adopted. " +
+                $"Supported versions: {known}.");
         }
 
         Asked? silent = Array.Find(named, each => each.Fault is { IsUntrusted: true })
@@ -97,44 +126,28 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
             ?? Array.Find(named, each => each.Fault is not null);
         if (good.Length == 0 && silent is { Fault: { } fault })
         {
-            return new ObservedSource(id)
-            {
-                Obstacle = fault.IsUntrusted ? Obstacle.EtcdUntrusted : Obstacle.EtcdUnreachable,
-                Trouble = fault.IsDenied
-                    ? $"The etcd member {silent.Endpoint.Address} denied the operator access: {fault.Message}. {advice}"
-                    : "The operator cannot connect to the etcd cluster. Check spec.bootstrap.fromEtcd. " +
-                        $"Error from {silent.Endpoint.Address}: {fault.Message}",
-            };
+            yield return (fault.IsUntrusted ? Obstacle.EtcdUntrusted : Obstacle.EtcdUnreachable, fault.IsDenied
+                ? $"The etcd member {silent.Endpoint.Address} denied the operator access: {fault.Message}. {advice}"
+                : "The operator cannot connect to the etcd cluster. Check spec.bootstrap.fromEtcd. " +
+                    $"Error from {silent.Endpoint.Address}: {fault.Message}");
         }
-
-        bool isMute = latched == 0 && good.All(each => each.Report!.Members is null);
-        return isMute
-            ? new ObservedSource(id)
-            {
-                Obstacle = Obstacle.EtcdUnreachable,
-                Trouble = "The reachable etcd members have no quorum. Repair the etcd cluster first.",
-            }
-            : new ObservedSource(id);
+        else if (latched == 0 && good.All(each => each.Report!.Members is null))
+        {
+            yield return (Obstacle.EtcdUnreachable,
+                "The reachable etcd members have no quorum. Repair the etcd cluster first.");
+        }
     }
 
     /// <summary>Checks that the original members use the same peer URL scheme. Otherwise a new member could never catch
     /// up.</summary>
-    private static ObservedSource JudgePeers(ClusterLayout layout, ObservedSource observed, MemberListItem[] others)
+    private static IEnumerable<(Obstacle, string)> JudgePeers(ClusterLayout layout, MemberListItem[] others)
     {
-        string scheme = layout.PeerScheme + "://";
-        MemberListItem? other = Array.Find(
-            others, line => !line.PeerUrl.StartsWith(scheme, StringComparison.OrdinalIgnoreCase));
-        if (other is null)
-            return observed;
-
         string what = layout.HasPeerTls
             ? "does not use TLS. Recreate this KvCluster without spec.tls.peer."
             : "uses TLS. Recreate this KvCluster with spec.tls.peer and certificates from etcd's peer CA.";
-        return observed with
-        {
-            Obstacle = Obstacle.EtcdUntrusted,
-            Trouble = $"The etcd cluster's peer URL {other.PeerUrl} {what}",
-        };
+        return others
+            .Where(line => !line.PeerUrl.StartsWith($"{layout.PeerScheme}:", StringComparison.OrdinalIgnoreCase))
+            .Take(1).Select(line => (Obstacle.EtcdUntrusted, $"The etcd cluster's peer URL {line.PeerUrl} {what}"));
     }
 
     private static bool IsKnown(string version) =>
@@ -192,9 +205,7 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
         if (secret is null)
             return (null, $"The Secret {name} does not exist.");
-        string Text(string key) =>
-            secret.Data is { } data && data.TryGetValue(key, out byte[]? bytes) ? Encoding.UTF8.GetString(bytes) : "";
-        var trust = new TlsCredentials(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
+        var trust = new TlsCredentials(secret.Text("ca.crt"), secret.Text("tls.crt"), secret.Text("tls.key"));
         if (trust.Authorities.Length == 0)
             return (null, $"The Secret {name} is missing ca.crt.");
         return trust.Certificate.Length > 0 == trust.Key.Length > 0
@@ -207,8 +218,4 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
 
 /// <summary>The result of querying an etcd cluster being adopted.</summary>
 internal sealed record SourceObservation(
-    ObservedSource Observed, IReadOnlyList<MemberEndpoint> Endpoints, IReadOnlyList<MemberReport> Reports)
-{
-    public static SourceObservation Of(Obstacle obstacle, string trouble) =>
-        new(new ObservedSource(0) { Obstacle = obstacle, Trouble = trouble }, [], []);
-}
+    ObservedSource Observed, IReadOnlyList<MemberEndpoint> Endpoints, IReadOnlyList<MemberReport> Reports);

@@ -6,8 +6,8 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Makes a cluster's CA last as long as its data, so that clients' certificates still work after a resume.
-/// The claims become additional owners of the CA's Secret, and Kubernetes deletes it only with its last owner.
+/// <summary>Makes a cluster's CA and generated logins last as long as its data, so that they still work after a resume.
+/// The claims become additional owners of the Secrets, and Kubernetes deletes each only with its last owner.
 /// </summary>
 internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects objects)
 {
@@ -16,11 +16,10 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
     public async Task KeepAsync(
         ClusterLayout layout, ReconcileState reconcileState, CancellationToken cancellationToken)
     {
-        if (layout.Spec.Tls is not
-            ({ Client.Issuer: CertificateIssuer.Operator } or { Peer.Issuer: CertificateIssuer.Operator }))
-        {
+        bool hasAuthority = layout.Spec.Tls is
+            { Client.Issuer: CertificateIssuer.Operator } or { Peer.Issuer: CertificateIssuer.Operator };
+        if (!hasAuthority && !layout.IsAuthManaged)
             return;
-        }
 
         V1PersistentVolumeClaim[] claims =
         [
@@ -30,16 +29,17 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
 
         // A rotation or new certificates may mean a new Secret.
         KvClusterStatus? status = layout.Cluster.Status;
-        string state = $"{status?.AuthorityRotation} {status?.CertificatesExpireAt} " +
+        string state = $"{status?.AuthorityRotation} {status?.CertificatesExpireAt} {status?.Auth?.Enabled} " +
             string.Join(' ', claims.Select(claim => claim.Uid()));
         if (claims.Length == 0 || reconcileState.Applied.GetValueOrDefault(MemoryKey) == state)
             return;
         try
         {
-            V1Secret? existing = await client.ModifyAsync<V1Secret>(
-                layout.AuthoritySecret, layout.Namespace, secret => SetOwners(secret, layout, claims),
-                cancellationToken);
-            if (existing is not null)
+            Task<V1Secret?> KeepAsync(string name) => client.ModifyAsync<V1Secret>(
+                name, layout.Namespace, secret => SetOwners(secret, layout, claims), cancellationToken);
+            foreach (string login in layout.IsAuthManaged ? GeneratedLogins.Secrets(layout) : [])
+                await KeepAsync(login);
+            if (!hasAuthority || await KeepAsync(layout.AuthoritySecret) is not null)
                 reconcileState.Applied[MemoryKey] = state;
         }
         catch (KubernetesException refused) when (!refused.IsConflict)
@@ -64,7 +64,7 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
 
         secret.SetAnnotation(Names.ClusterUid, layout.Uid);
         secret.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference(), .. claims.Select(ReferenceTo)];
-        if (!isOurs)
+        if (!isOurs && secret.Name() == layout.AuthoritySecret)
             MarkRotationHandled(secret, layout);
         return true;
     }

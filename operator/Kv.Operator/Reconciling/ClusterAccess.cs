@@ -1,24 +1,20 @@
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
-using Kv.Operator.Trust;
 
 namespace Kv.Operator.Reconciling;
 
 /// <summary>The operator's user name and password, and what to do if the cluster refuses the operator.</summary>
 public sealed class ClusterAccess
 {
-    private const int KeysShownMax = 10;
-
     private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMinutes(1);
 
-    private string? _secretName;
+    private LoginSecret? _secret;
     private string? _secretFault;
     private DateTimeOffset _readAt;
+    private (string User, string Password)? _former;
 
     /// <summary>Null if the operator uses no password, or the Secret is missing or incomplete.</summary>
     public MemberLogin? Login { get; private set; }
@@ -26,20 +22,29 @@ public sealed class ClusterAccess
     public async Task RefreshAsync(
         IKubernetesClient client, ClusterLayout layout, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        string? name =
-            GeneratedLogins.AreUsed(layout) ? GeneratedLogins.OperatorSecret(layout) : layout.Spec.Auth?.SecretName;
-        if (name == _secretName && now - _readAt < ReadAgainAfter)
+        var wanted = LoginSecret.OfOperator(layout);
+        bool isAwaited = layout.IsAuthManaged && Login is null;
+        if (wanted == _secret && now - _readAt < ReadAgainAfter && !isAwaited)
             return;
 
-        V1Secret? secret = name is null
+        V1Secret? secret = wanted is null
             ? null
-            : await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
-        (_secretName, _secretFault, _readAt) = (name, name is null ? null : FaultOf(name, secret), now);
-        (string user, string password) = (Text(secret, AuthSpec.UserKey), Text(secret, AuthSpec.PasswordKey));
-        if (user.Length == 0 || password.Length == 0)
-            Login = null;
-        else if (Login?.Is(user, password) != true)
-            Login = new MemberLogin(user, password);
+            : await client.GetAsync<V1Secret>(wanted.Name, layout.Namespace, cancellationToken);
+        (_secret, _secretFault, _readAt) = (wanted, wanted?.FaultOf(secret), now);
+        (string User, string Password)? read = wanted?.Read(secret);
+        if (read != Login?.Credentials)
+        {
+            _former = Login?.LastAccepted ?? _former;
+            Login = read is var (user, password) ? new MemberLogin(user, password) : null;
+        }
+
+        if (Login is null || !layout.IsAuthManaged)
+            return;
+
+        // With one of these, the operator can give its own user the password that the Secret now has.
+        var root = new LoginSecret(GeneratedLogins.RootSecret(layout));
+        var ofRoot = root.Read(await client.GetAsync<V1Secret>(root.Name, layout.Namespace, cancellationToken));
+        Login.Spares = [.. new[] { _former, ofRoot }.OfType<(string, string)>()];
     }
 
     /// <summary>Returns the message for the status. The next reconcile rereads the Secret.</summary>
@@ -54,39 +59,25 @@ public sealed class ClusterAccess
     public string OnDeniedBySource(ClusterLayout layout)
     {
         _readAt = default;
-        return layout.Spec.Auth is null
+        return layout.Spec.Auth?.SecretName is null
             ? "Set spec.auth.secretName to a Secret with the credentials of a root user."
             : Advice(layout, trust: null);
     }
 
-    private static string? FaultOf(string name, V1Secret? secret)
-    {
-        const string Wanted = $"the keys {AuthSpec.UserKey} and {AuthSpec.PasswordKey}";
-        if (secret is null)
-            return $"The Secret {name} does not exist. Create it with {Wanted}.";
-        string[] found = [.. (secret.Data?.Keys ?? []).Order(StringComparer.Ordinal)];
-        string[] unusable = [.. new[] { AuthSpec.UserKey, AuthSpec.PasswordKey }.Where(key => Text(secret, key) == "")];
-        if (unusable.Length == 0)
-            return null;
-        if (unusable.All(found.Contains))
-            return $"The Secret {name} has an empty {string.Join(" and ", unusable)}.";
-        string has = found.Length == 0 ? "no keys" : string.Join(", ", found.Take(KeysShownMax));
-        string more = found.Length > KeysShownMax ? " and more" : "";
-        return $"The Secret {name} must have {Wanted}, but has {has}{more}.";
-    }
-
     private string Advice(ClusterLayout layout, TlsCredentials? trust)
     {
-        if (Login is { User: var generated } && GeneratedLogins.AreUsed(layout))
+        if (Login is { User: var generated } && _secret!.IsGenerated)
         {
-            return $"Add the operator's user with the password in the Secret {_secretName}: " +
-                $"etcdctl user add '{generated}'; etcdctl user grant-role '{generated}' root. " +
-                $"For snapshots, do the same for the user in the Secret {GeneratedLogins.SnapshotSecret(layout)}.";
+            string jobs = layout.IsAuthManaged
+                ? ""
+                : $" For snapshots, do the same for the user in the Secret {GeneratedLogins.SnapshotSecret(layout)}.";
+            return $"Add the operator's user with the password in the Secret {_secret.Name}: " +
+                $"etcdctl user add '{generated}'; etcdctl user grant-role '{generated}' root.{jobs}";
         }
 
         if (Login is { User: var user })
         {
-            return $"Check the password in the Secret {_secretName}, and give its user the root role: " +
+            return $"Check the password in the Secret {_secret!.Name}, and give its user the root role: " +
                 $"etcdctl user grant-role '{user}' root";
         }
 
@@ -103,10 +94,4 @@ public sealed class ClusterAccess
         return "Add a user with the root role, store its username and password in a Secret, and set " +
             "spec.auth.secretName.";
     }
-
-    // A Secret made from a file usually ends with a line break.
-    private static string Text(V1Secret? secret, string key) =>
-        secret?.Data is { } data && data.TryGetValue(key, out byte[]? bytes)
-            ? Encoding.UTF8.GetString(bytes).TrimEnd('\r', '\n')
-            : "";
 }

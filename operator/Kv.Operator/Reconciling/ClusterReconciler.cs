@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
@@ -76,6 +75,12 @@ public sealed class ClusterReconciler(
         };
     }
 
+    /// <summary>A member that served this reconciler when it last looked; null if there was none.</summary>
+    public MemberEndpoint? VoterOf(V1KvCluster cluster) =>
+        _states.GetValueOrDefault($"{cluster.Namespace()}/{cluster.Name()}") is { } state && state.Uid == cluster.Uid()
+            ? state.Voter
+            : null;
+
     private async Task<ClusterAction> PassAsync(
         IClusterObjects objects, V1KvCluster cluster, CancellationToken cancellationToken)
     {
@@ -93,9 +98,14 @@ public sealed class ClusterReconciler(
         DesiredCluster desired = DesiredStateReader.Read(layout, Times) with { NeedsFinalizer = needsFinalizer };
         (ClusterAction? obstacle, ClusterCertificates? certificates) =
             await PrepareAsync(objects, layout, desired, state, cancellationToken);
+
+        // etcd's members stay for as long as a Service of the clients still leads to them.
+        if (!state.AreAliasesKept && ServiceAliases.Of(layout).Count > 0)
+            desired = desired with { IsAdoptionFinal = false };
         var observer = new ClusterObserver(objects, client, calls, _zones, clock);
         Observation observation = await observer.ObserveAsync(
             layout, desired, state, certificates ?? ClusterCertificates.None, cancellationToken);
+        state.Voter = observation.PreferredEndpoint(isOwn: true);
 
         // Members that deny the operator access are not down, so this time must not count towards their replacement.
         bool isLockedOut = AccessReport.IsLockedOut(desired, observation);
@@ -105,13 +115,8 @@ public sealed class ClusterReconciler(
         ObservedCluster observed = observation.Observed with { Record = record };
         Step step =
             AccessReport.Add(PlanStep(desired, observed, obstacle, certificates is null), observation, isLockedOut);
-        if (step.Action is ClusterAction.Nothing && IsTouched(desired) && StatusReport.RaisesQuota(layout, observation))
-        {
-            // The members are outdated as soon as this status is saved, so it must not say that they are ready.
-            var wait = new ClusterAction.Wait("the members to get the larger quota", Times.Recheck);
-            step = step with { Reason = ProgressReason.GrowingVolumes, Action = wait };
-        }
-
+        if (step.Action is ClusterAction.Nothing && IsTouched(desired))
+            step = OutsideThePlan.Await(step, layout, observation, state, Times.Recheck);
         step = step with { AdoptionDelay = state.Adoption.Observe(new PlanContext(desired, observed), step) };
 
         if (!step.Action.IsPassive && !mayAct)
@@ -130,7 +135,7 @@ public sealed class ClusterReconciler(
         {
             return await client.PatchAsync(cluster, changed, cancellationToken);
         }
-        catch (KubernetesException refused) when (IsRefusal(refused))
+        catch (KubernetesException refused) when (refused.IsRefusal)
         {
             return cluster; // The finalizer still works, and the cluster must still be maintained.
         }
@@ -188,13 +193,13 @@ public sealed class ClusterReconciler(
             state.Adoption.Refusal = refused.Message;
             throw;
         }
-        catch (KubernetesException refused) when (IsRefusal(refused) && step.Action is ClusterAction.GrowVolume resize)
+        catch (KubernetesException refused) when (refused.IsRefusal && step.Action is ClusterAction.GrowVolume resize)
         {
             // The plan reports this error once it has nothing else to do.
             state.RefusedResize = (resize.Bytes, refused.Status.Message ?? "", clock.GetTimestamp());
             return step.Action;
         }
-        catch (KubernetesException refused) when (IsRefusal(refused))
+        catch (KubernetesException refused) when (refused.IsRefusal)
         {
             state.Refused = step.Action;
             step = BlockedBy(step.Desired, BlockOf(refused));
@@ -203,11 +208,6 @@ public sealed class ClusterReconciler(
             return step.Action;
         }
     }
-
-    /// <summary>Whether the API server rejected the object itself, so that an immediate retry would fail too.
-    /// </summary>
-    private static bool IsRefusal(KubernetesException failure) =>
-        failure.IsInvalid || failure.IsForbidden || failure.Code == HttpStatusCode.BadRequest;
 
     /// <summary>An invalid object implies an invalid spec. A forbidden object may be allowed later.</summary>
     private static ClusterAction.Blocked BlockOf(KubernetesException refused) => new(
@@ -317,7 +317,7 @@ public sealed class ClusterReconciler(
             return new ClusterAction.Wait(pending.Message, Times.Recheck);
         }
         catch (KubernetesException refused) when (
-            IsRefusal(refused) || (refused.IsServerFault && layout.Cluster.Status?.ClusterId is not null))
+            refused.IsRefusal || (refused.IsServerFault && layout.Cluster.Status?.ClusterId is not null))
         {
             return BlockOf(refused); // a server fault may be a lasting webhook failure
         }

@@ -38,10 +38,12 @@ public sealed record Observation(
     public MemberEndpoint? EndpointOf(string member) => Endpoints.FirstOrDefault(each => each.Member == member);
 
     /// <summary>The endpoint to send changes to: a member that reaches a quorum, preferably the leader.</summary>
-    public MemberEndpoint? PreferredEndpoint()
+    /// <param name="isOwn">Leaves out the members of an etcd that is being adopted.</param>
+    public MemberEndpoint? PreferredEndpoint(bool isOwn = false)
     {
         ObservedMemberStatus? answer = Observed.Answers
             .Where(answer => answer.ServesReads && EndpointOf(answer.Member) is not null)
+            .Where(answer => !isOwn || !answer.Member.StartsWith('~'))
             .OrderByDescending(answer => answer.LeaderId == answer.Id)
             .FirstOrDefault();
         return answer is null ? null : EndpointOf(answer.Member);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Kv.Operator.Members;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
@@ -33,6 +34,12 @@ public sealed class ReconcileState
     public ClusterAccess Access { get; } = new();
 
     public AdoptionProgress Adoption { get; } = new();
+
+    /// <summary>One of the operator's members that reached a quorum in the last observation.</summary>
+    public MemberEndpoint? Voter { get; set; }
+
+    /// <summary>Whether all aliases lead to the operator's members.</summary>
+    public bool AreAliasesKept { get; set; }
 
     /// <summary>When and why the last compaction failed.</summary>
     public (DateTimeOffset At, string Why)? CompactionFailure { get; set; }

@@ -19,18 +19,15 @@ internal sealed class RestoredObjects(IKubernetesClient client)
             layout.PeerTlsSecret, layout.ClientTlsSecret, layout.UserTlsSecret,
             .. layout.Users.Select(layout.TlsSecretOf),
         ];
-        string[] secrets =
-        [
-            GeneratedLogins.OperatorSecret(layout), GeneratedLogins.SnapshotSecret(layout), .. leaves,
-            layout.AuthoritySecret,
-        ];
+        string[] secrets = [.. GeneratedLogins.Secrets(layout), .. leaves, layout.AuthoritySecret];
+        bool hasSecrets = layout.Spec.Tls is not null || layout.IsAuthManaged;
         bool hasCertificates = layout.Spec.Tls?.Client?.Issuer == CertificateIssuer.CertManager ||
             layout.Spec.Tls?.Peer?.Issuer == CertificateIssuer.CertManager;
 
         // The Services come last. While one is not adopted, the next pass repeats all of this.
         return
         [
-            .. await AdoptAsync<V1Secret>(layout, layout.Spec.Tls is null ? [] : secrets, cancellationToken),
+            .. await AdoptAsync<V1Secret>(layout, hasSecrets ? secrets : [], cancellationToken),
             .. await AdoptAsync<V1Certificate>(layout, hasCertificates ? leaves : [], cancellationToken),
             .. await AdoptAsync<V1PodDisruptionBudget>(layout, [layout.Name], cancellationToken),
             .. await AdoptAsync<V1NetworkPolicy>(layout, [layout.Name], cancellationToken),

@@ -32,8 +32,15 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
             await TryAsync(KeepBudgetAsync(objects, layout, state, voters, cancellationToken)),
             await TryAsync(
                 ApplyOrDeleteAsync(SharedObjects.NetworkPolicy(layout), hasPolicy, state, cancellationToken)),
+            await TryAsync(KeepAliasesAsync(layout, state, cancellationToken)),
         ];
         Array.Find(failures, failure => failure is not null)?.Throw();
+    }
+
+    private async Task KeepAliasesAsync(ClusterLayout layout, ReconcileState state, CancellationToken cancellationToken)
+    {
+        state.AreAliasesKept = false;
+        state.AreAliasesKept = await new ServiceAliases(client).KeepAsync(layout, state, cancellationToken);
     }
 
     private async Task KeepBudgetAsync(

@@ -62,7 +62,12 @@ public static class SnapshotJob
     internal static void AddLogin(V1PodSpec pod, ClusterLayout layout)
     {
         V1Container container = pod.Containers![0];
-        container.Env = [.. container.Env!, .. SnapshotLogin.Variables(layout)];
+        if (LoginSecret.OfJobs(layout) is { } login)
+        {
+            bool isOptional = login.IsGenerated && !layout.IsAuthManaged;
+            container.Env = [.. container.Env!, .. login.Variables("ETCDCTL_USER", "ETCDCTL_PASSWORD", isOptional)];
+        }
+
         if (TlsSecretOf(layout) is not { } tls)
             return;
         container.Args =

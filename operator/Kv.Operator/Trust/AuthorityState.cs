@@ -1,3 +1,6 @@
+using System.Security.Cryptography;
+using System.Text;
+
 namespace Kv.Operator.Trust;
 
 /// <summary>A cluster's CA, plus the next or previous CA during a rotation. A rotation has three transitions, far
@@ -34,6 +37,16 @@ public sealed record AuthorityState(IssuedCertificate Current)
             "CA rotation, step 2 of 2: waiting for members and clients to load certificates from the new CA.",
         _ => "",
     };
+
+    /// <summary>Whether a certificate for these names needs no renewal. A lost CA cannot renew one, and its successor
+    /// is not trusted everywhere yet.</summary>
+    public bool StillServes(IssuedCertificate leaf, IEnumerable<string> names, DateTimeOffset now) =>
+        leaf.IsPair &&
+        (Current.CanSign ? !AuthorityPlan.IsDue(leaf, now) && leaf.IsBy(Current, names) : now < leaf.NotAfter);
+
+    /// <summary>Differs between the steps of a rotation.</summary>
+    public string Fingerprint() =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(Bundle())).AsSpan(0, 8));
 
     /// <summary>All trusted CA certificates, in PEM.</summary>
     public string Bundle() => string.Join('\n', new[] { Current, Next, Previous }

@@ -134,7 +134,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
                 layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], issuer, mayChange, cancellationToken);
         V1Secret? member = await LeafAsync(
             layout, layout.ClientTlsSecret, CommonName.OfMembers(layout),
-            [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? [], .. addresses.All], issuer, mayChange,
+            [.. layout.ServerNames(), .. layout.ExtraNames(), .. addresses.All], issuer, mayChange,
             cancellationToken);
         return (member, user);
     }
@@ -178,7 +178,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             return null;
 
         // Without these checks, a bad Secret would show up only as unresponsive members.
-        var certificate = new IssuedCertificate(Text(leaf, CertificateKey), Text(leaf, PrivateKey));
+        var certificate = new IssuedCertificate(leaf.Text(CertificateKey), leaf.Text(PrivateKey));
         string? empty =
             new[] { CertificateKey, AuthorityKey }.FirstOrDefault(key => !HasCertificate(leaf, key));
         string? fault = empty is not null
@@ -194,7 +194,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         var certificates = new X509Certificate2Collection();
         try
         {
-            certificates.ImportFromPem(Text(leaf, key));
+            certificates.ImportFromPem(leaf.Text(key));
         }
         catch (CryptographicException)
         {
@@ -208,7 +208,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
     private static TlsCredentials? TrustOf(V1Secret? leaf) => leaf is null
         ? null
-        : new TlsCredentials(Text(leaf, AuthorityKey), Text(leaf, CertificateKey), Text(leaf, PrivateKey));
+        : new TlsCredentials(leaf.Text(AuthorityKey), leaf.Text(CertificateKey), leaf.Text(PrivateKey));
 
     private async Task AskCertManagerAsync(ClusterLayout layout, TlsSpec tls, CancellationToken cancellationToken)
     {
@@ -221,7 +221,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
         if (tls.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofClients })
         {
-            IReadOnlyList<string> names = [.. layout.ServerNames(), .. tls.Client.ExtraNames ?? []];
+            IReadOnlyList<string> names = [.. layout.ServerNames(), .. layout.ExtraNames()];
             await _certManager.AskAsync(
                 layout, layout.ClientTlsSecret, CommonName.OfMembers(layout), names, ofClients, cancellationToken);
             await _certManager.AskAsync(
@@ -272,7 +272,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         {
             V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
             if (leaf is not null && leaf.GetAnnotation(Names.ClusterUid) == layout.Uid)
-                bundles.Add(Text(leaf, AuthorityKey));
+                bundles.Add(leaf.Text(AuthorityKey));
         }
 
         AuthorityState state = AuthorityLoss.Replace(bundles, made, clock.GetUtcNow());
@@ -301,11 +301,11 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         foreach (string name in IssuedSecrets(layout))
         {
             V1Secret? leaf = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
-            if (leaf is null || Text(leaf, AuthorityKey) != state.Bundle())
+            if (leaf is null || leaf.Text(AuthorityKey) != state.Bundle())
                 return false;
         }
 
-        return true;
+        return layout.Cluster.Status?.Auth?.Authority is not { } ofUsers || ofUsers == state.Fingerprint();
     }
 
     /// <summary>Returns a leaf certificate's Secret, issuing it if the operator is the issuer; null if it does not
@@ -330,7 +330,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             subject.Usual, names, clock.GetUtcNow(), AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
         bool isOnlyBundleNew = secret is not null && IsLeafGood(secret, names, authority);
         if (isOnlyBundleNew)
-            leaf = new IssuedCertificate(Text(secret!, CertificateKey), Text(secret!, PrivateKey));
+            leaf = new IssuedCertificate(secret!.Text(CertificateKey), secret!.Text(PrivateKey));
         V1Secret desired = Secret(layout, name, new Dictionary<string, string>
         {
             [CertificateKey] = leaf.Certificate,
@@ -353,25 +353,18 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     }
 
     private bool IsGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>
-        Text(secret, AuthorityKey) == authority.Bundle() && IsLeafGood(secret, names, authority);
+        secret.Text(AuthorityKey) == authority.Bundle() && IsLeafGood(secret, names, authority);
 
-    private bool IsLeafGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority)
-    {
-        var leaf = new IssuedCertificate(Text(secret, CertificateKey), Text(secret, PrivateKey));
-
-        // A lost CA cannot renew a certificate, and its successor is not trusted everywhere yet.
-        if (!authority.Current.CanSign)
-            return leaf.IsPair && clock.GetUtcNow() < leaf.NotAfter;
-        return leaf.IsPair && !AuthorityPlan.IsDue(leaf, clock.GetUtcNow()) &&
-            leaf.IsBy(authority.Current, names);
-    }
+    private bool IsLeafGood(V1Secret secret, IReadOnlyList<string> names, AuthorityState authority) =>
+        authority.StillServes(
+            new IssuedCertificate(secret.Text(CertificateKey), secret.Text(PrivateKey)), names, clock.GetUtcNow());
 
     private static V1Secret RequireKeys(V1Secret? secret, string name)
     {
         if (secret is null)
             throw new ObstacleException(Obstacle.ForeignObject, $"The Secret {name} does not exist.");
         string[] keys = [CertificateKey, PrivateKey, AuthorityKey];
-        string[] missing = [.. keys.Where(key => Text(secret, key).Length == 0)];
+        string[] missing = [.. keys.Where(key => secret.Text(key).Length == 0)];
         return missing.Length == 0
             ? secret
             : throw new ObstacleException(
@@ -389,14 +382,14 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         }
     }
 
-    private static AuthorityState Read(V1Secret secret)
+    internal static AuthorityState Read(V1Secret secret)
     {
-        IssuedCertificate? Part(string prefix) => Text(secret, prefix + CertificateKey) is { Length: > 0 } certificate
-            ? new IssuedCertificate(certificate, Text(secret, prefix + PrivateKey))
+        IssuedCertificate? Part(string prefix) => secret.Text(prefix + CertificateKey) is { Length: > 0 } certificate
+            ? new IssuedCertificate(certificate, secret.Text(prefix + PrivateKey))
             : null;
         const DateTimeStyles Utc = DateTimeStyles.AssumeUniversal;
         _ = DateTimeOffset.TryParse(
-            Text(secret, StepKey), CultureInfo.InvariantCulture, Utc, out DateTimeOffset step);
+            secret.Text(StepKey), CultureInfo.InvariantCulture, Utc, out DateTimeOffset step);
         return new AuthorityState(
             Part("") ?? throw new ObstacleException(
                 Obstacle.ForeignObject, $"The Secret {secret.Name()} is missing {CertificateKey}."))
@@ -433,9 +426,6 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         Type = "Opaque",
         Data = texts.ToDictionary(text => text.Key, text => Encoding.UTF8.GetBytes(text.Value)),
     };
-
-    private static string Text(V1Secret secret, string key) =>
-        secret.Data is { } data && data.TryGetValue(key, out byte[]? bytes) ? Encoding.UTF8.GetString(bytes) : "";
 
     private sealed record Checked(
         string Asked, long At, ClusterCertificates Certificates, bool IsSteady, string Bundle);

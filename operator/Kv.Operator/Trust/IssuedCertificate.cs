@@ -52,13 +52,15 @@ public sealed record IssuedCertificate(string Certificate, string Key)
     }
 
     /// <summary>Issues a certificate for server and client authentication from this CA.</summary>
+    /// <param name="subject">The common name; null for none.</param>
     /// <param name="names">The subject alternative names: host names and IP addresses.</param>
     public IssuedCertificate Issue(
-        string subject, IEnumerable<string> names, DateTimeOffset now, TimeSpan life, byte[] serial)
+        string? subject, IEnumerable<string> names, DateTimeOffset now, TimeSpan life, byte[] serial)
     {
         using var authority = X509Certificate2.CreateFromPem(Certificate, Key);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={subject}", key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(
+            subject is null ? "O=kvoperator.io" : $"CN={subject}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, critical: true));
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));

@@ -26,7 +26,7 @@ public sealed class RightsTests : IAsyncLifetime
     private static readonly (string Verb, string Group, string Resource)[] OfOtherPlaces =
     [
         ("update", "kvoperator.io", "kvclusters/finalizers"), ("update", "kvoperator.io", "kvsnapshots/finalizers"),
-        ("delete", "", "secrets"), ("delete", "", "services"),
+        ("update", "kvoperator.io", "kvusers/finalizers"), ("delete", "", "services"),
         ("list", "", "nodes"), ("list", "storage.k8s.io", "storageclasses"),
     ];
 
@@ -178,6 +178,7 @@ public sealed class RightsTests : IAsyncLifetime
             ("delete", "policy", "poddisruptionbudgets"));
 
         await LiveWithSnapshotsAsync(path, run);
+        await LiveWithUserAsync(run);
 
         // Repeating an action patches the existing event's count instead of creating an event.
         await ChangeAsync(path, """{ "spec": { "options": { "logLevel": "Error" } } }""");
@@ -187,6 +188,19 @@ public sealed class RightsTests : IAsyncLifetime
         await _sandbox.Client.DeleteAsync(path + "/full");
         await UntilAsync(run, "be gone", async () => await _sandbox.Client.FindAsync(path + "/full") is null);
         await UntilHeardAsync(run, ("delete", "", "persistentvolumeclaims"));
+    }
+
+    private async Task LiveWithUserAsync(OperatorRun run)
+    {
+        string path = ObjectPath.Of("kvoperator.io/v1", "kvusers", Space);
+        JsonObject user = Object("kvoperator.io/v1", "KvUser", "app");
+        user["spec"] = new JsonObject { ["cluster"] = "full" };
+        user["metadata"]!["finalizers"] = new JsonArray("kvoperator.io/user-secret"); // as for a Secret elsewhere
+        await _sandbox.Client.CreateAsync(path, user);
+        await UntilAsync(run, "add the user", async () =>
+            (await _sandbox.Client.GetAsync(path + "/app")).Text("status", "phase") == "Ready");
+        await _sandbox.Client.DeleteAsync(path + "/app");
+        await UntilAsync(run, "remove the user", async () => await _sandbox.Client.FindAsync(path + "/app") is null);
     }
 
     /// <summary>Runs a schedule until one snapshot replaces another.</summary>

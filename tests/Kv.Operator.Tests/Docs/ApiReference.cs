@@ -13,13 +13,14 @@ internal static class ApiReference
         """
         # API reference
 
-        This page lists every field of `KvCluster` and `KvSnapshot` (`apiVersion: kvoperator.io/v1`). For examples, see
-        the [README](../README.md), [Back up and restore](backup.md) and [TLS and users](security.md).
+        This page lists every field of `KvCluster`, `KvSnapshot` and `KvUser` (`apiVersion: kvoperator.io/v1`). For
+        examples, see the [README](../README.md), [Back up and restore](backup.md) and [Users](users.md).
 
         - KvCluster: [spec](#kvcluster-spec), [status](#kvcluster-status),
           [validation rules](#kvcluster-validation-rules)
         - KvSnapshot: [spec](#kvsnapshot-spec), [status](#kvsnapshot-status),
           [validation rules](#kvsnapshot-validation-rules)
+        - KvUser: [spec](#kvuser-spec), [status](#kvuser-status), [validation rules](#kvuser-validation-rules)
 
         In a field's path, `[]` stands for each item of a list and `{}` for each value of a map. A field marked
         "required" must be set whenever its parent is set.

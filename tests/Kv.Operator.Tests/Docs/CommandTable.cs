@@ -22,6 +22,10 @@ internal static class CommandTable
             "Kv.Operator.Tests/RealNodes/NamespaceUndoTests.cs",
             "A_deleted_namespace_comes_back_with_its_contents",
             "docs/undo.md")),
+        ("docs/bitnami.md", Verification.Test(
+            "Kv.Operator.Tests/RealNodes/BitnamiTests.cs",
+            "A_client_keeps_its_address_token_watch_and_lease",
+            "docs/bitnami.md")), // but not the two commands for that chart, as the page says
         ("kubectl apply --server-side -f charts/install.yaml", Verification.Followed),
         ("kubectl apply", Verification.Run),
         ("kubectl annotate", Verification.Run),

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Kv.Operator.Tests.Programs;
 
 namespace Kv.Operator.Tests.Docs;
 

@@ -52,7 +52,7 @@ public sealed partial class ExampleTests(ApiServerFixture api) : IClassFixture<A
     }
 
     [Fact]
-    public void There_are_examples() => Assert.InRange(Examples.Count, 8, 50);
+    public void There_are_examples() => Assert.InRange(Examples.Count, 8, 80);
 
     public void Dispose() => _folder.Dispose();
 

@@ -37,7 +37,7 @@ internal static class RealCluster
     public static async Task RemoveFinalizersAsync(Kubectl kubectl, string space)
     {
         const string Patch = """{"metadata":{"finalizers":null}}""";
-        (_, string names, _) = await kubectl.TryAsync(["get", "kvclusters,kvsnapshots", "-n", space, "-o", "name"]);
+        (_, string names, _) = await kubectl.TryAsync(["get", "kvc,kvs,kvu", "-n", space, "-o", "name"]);
         foreach (string name in names.Split('\n', StringSplitOptions.RemoveEmptyEntries))
             await kubectl.TryAsync(["patch", name, "-n", space, "--type=merge", "-p", Patch]);
     }

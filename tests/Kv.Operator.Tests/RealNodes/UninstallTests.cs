@@ -59,7 +59,8 @@ public sealed class UninstallTests : IAsyncLifetime
         await RunAsync("wait --for=delete pods --all -n kv-operator --timeout=55s");
         Assert.Equal(before, await RunAsync(Objects) + await RunAsync(Member));
 
-        await RunAsync("delete crd kvclusters.kvoperator.io kvsnapshots.kvoperator.io --timeout=55s");
+        await RunAsync(
+            "delete crd kvclusters.kvoperator.io kvsnapshots.kvoperator.io kvusers.kvoperator.io --timeout=55s");
         Assert.True(File.Exists(backup));
         Assert.Empty(await RunAsync("get pvc/data-demo-0 -o jsonpath={.metadata.deletionTimestamp}"));
     }

@@ -54,6 +54,68 @@ public sealed class AdoptionTests
         await harness.SettleAsync();
     }
 
+    [Theory]
+    [InlineData("3.6.13")]
+    [InlineData("3.7.1")]
+    public async Task A_later_etcd_is_adopted(string version)
+    {
+        using Harness harness = Adopting("http", tls: null, secretName: null);
+        harness.Members.EtcdVersion = version;
+
+        await harness.SettleAsync();
+
+        Assert.Equal("Adopted", harness.Cluster!.Status.Adoption!.Phase);
+    }
+
+    [Fact]
+    public async Task All_obstacles_are_listed_at_once()
+    {
+        using Harness harness = Adopting("https", tls: null, secretName: null);
+        harness.Api.Add(OldService(clusterIp: "None"));
+        harness.Change(cluster =>
+        {
+            cluster.Spec.Auth = new AuthSpec { Jwt = new JwtSpec { SecretName = "missing" } };
+            cluster.Spec.ClientService = new ClientServiceSpec { Aliases = ["old"] };
+        });
+
+        await MustBlockAsync(harness, "(3) The Service old is headless");
+
+        Assert.Collection(
+            harness.Cluster!.Status.Adoption!.Obstacles!,
+            text => Assert.Contains("uses TLS", text),
+            text => Assert.Contains("The Secret missing in spec.auth.jwt", text),
+            text => Assert.Contains("after the adoption", text));
+    }
+
+    [Fact]
+    public async Task No_etcd_member_leaves_while_the_old_Service_leads_to_it()
+    {
+        using Harness harness = Adopting("http", tls: null, secretName: null);
+        V1Service Old() => harness.Api.All<V1Service>().Single(each => each.Name() == "old");
+        harness.Api.Add(OldService(clusterIp: "10.0.0.1"));
+        harness.Change(cluster => cluster.Spec.ClientService = new ClientServiceSpec { Aliases = ["old"] });
+        await harness.StepUntilAsync(() => harness.Cluster!.Status.ReadyReplicas == 2);
+        Assert.Equal(["app"], Old().Spec.Selector!.Keys);
+
+        harness.Api.Change<V1Service>("old", service => service.SetAnnotation(Names.HandOverTo, "another"));
+        await harness.RunAsync(minutes: 3);
+        Assert.Equal(3, harness.Cluster!.Status.Adoption!.ForeignMembers!.Count);
+        Assert.Contains(Names.HandOverTo, harness.Cluster.Status.Message);
+
+        harness.Api.Change<V1Service>("old", service => service.SetAnnotation(Names.HandOverTo, "demo"));
+        await harness.SettleAsync();
+        Assert.Equal([Names.AppName, Names.Cluster, Names.Serving], Old().Spec.Selector!.Keys.Order());
+
+        harness.Change(cluster => cluster.Spec.ClientService!.Aliases = ["new"]);
+        await harness.RunAsync(minutes: 1);
+        Assert.Equal(["app"], Old().Spec.Selector!.Keys);
+        Assert.Contains(harness.Api.All<V1Service>(), each => each.Name() == "new");
+
+        harness.Change(cluster => cluster.Spec.ClientService = null);
+        await harness.RunAsync(minutes: 1);
+        Assert.Equal(["demo", "demo-peers", "old"], harness.Api.All<V1Service>().Select(each => each.Name()).Order());
+    }
+
     /// <summary>A new member could reach no peer, and would be removed 30 minutes later.</summary>
     [Theory]
     [InlineData("https", false, "uses TLS. Recreate this KvCluster with spec.tls.peer")]
@@ -110,6 +172,22 @@ public sealed class AdoptionTests
         Assert.Empty(harness.Api.All<V1PersistentVolumeClaim>());
         Assert.Equal(0, harness.CallFaultInjector.CountOf("add"));
     }
+
+    private static V1Service OldService(string clusterIp) => new()
+    {
+        Metadata = new V1ObjectMeta
+        {
+            Name = "old",
+            NamespaceProperty = "default",
+            Annotations = new Dictionary<string, string> { [Names.HandOverTo] = "demo" },
+        },
+        Spec = new V1ServiceSpec
+        {
+            ClusterIP = clusterIp,
+            Selector = new Dictionary<string, string> { ["app"] = "etcd" },
+            Ports = [new V1ServicePort { Port = 2379, TargetPort = 2379 }],
+        },
+    };
 
     private static V1Secret Secret(params string[] keys) => new()
     {

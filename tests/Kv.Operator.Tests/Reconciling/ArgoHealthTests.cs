@@ -5,6 +5,7 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Operator.Tests.Programs;
+using Kv.Operator.Users;
 using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -55,6 +56,19 @@ public sealed class ArgoHealthTests
         await harness.StepAsync();
 
         Assert.Equal(health, await HealthOfAsync(harness.Only));
+    }
+
+    [Theory]
+    [InlineData(1, UserStatus.Ready, "Progressing: Waiting for the operator to read the spec.")]
+    [InlineData(2, UserStatus.Pending, "Progressing: Why.")]
+    [InlineData(2, UserStatus.Ready, "Healthy: Why.")]
+    [InlineData(2, "Invalid", "Degraded: Why.")]
+    public async Task A_user_is_healthy_once_its_current_spec_is_ready(long observed, string phase, string health)
+    {
+        var user = new V1KvUser { Kind = "KvUser", Metadata = new V1ObjectMeta { Generation = 2 } };
+        (user.Status.ObservedGeneration, user.Status.Phase, user.Status.Message) = (observed, phase, "Why.");
+
+        Assert.Equal(health, await HealthOfAsync(user));
     }
 
     private static async Task<string> HealthOfAsync<TEntity>(TEntity entity)

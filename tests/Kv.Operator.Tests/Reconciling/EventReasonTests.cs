@@ -10,7 +10,8 @@ public sealed class EventReasonTests
     private const string Published = """
         AcceptSnapshot AccessDenied AddLearner AdoptPod AdvanceRecovery BeginRecovery CertManagerMissing Compact
         Corrupt CreatePod CreateVolume DataLost Defragment DeletePod DeleteVolume Disarm DropRequest DropSnapshot
-        EndAdoption EndRecovery EnterPhase EtcdIsAnother EtcdUnreachable EtcdUnsupported EtcdUntrusted FenceVolume
+        EndAdoption EndRecovery EnterPhase EtcdIsAnother EtcdMismatch EtcdUnreachable EtcdUnsupported EtcdUntrusted
+        FenceVolume
         ForeignObject Forget ForgetCluster GrowVolume InspectVolume InvalidSpec Join LatchCluster LetGo MarkVolume
         MembersChanged MoveLeader NotAllowed Nothing OpenToClients Promote QuorumAtRisk QuorumLost Recall
         RecoveryFailed RecoveryRefused Remove RestartPod RestoreFailed ResumeUncertain ResumeVolume RetainVolume

@@ -144,6 +144,10 @@ internal static class FailureScenarios
             harness.Members.EtcdClusterId = 0xc2;
         })),
         ("authentication", () => AfterAsync(1, 3, harness => harness.Members.NeedsLogin = true)),
+        ("an etcd cluster whose key is missing", () => AdoptingAsync(isFinal: true, harness =>
+            harness.Change(cluster => cluster.Spec.Auth = new AuthSpec { Jwt = new() { SecretName = "none" } }))),
+        ("authentication that is not on yet", () =>
+            AfterAsync(1, 3, harness => harness.Change(cluster => cluster.Spec.Auth = new() { Enabled = true }))),
         ("a pause", () => AfterAsync(1, 3, harness => harness.Change(cluster => cluster.Spec.Paused = true))),
         ("a pod without a node", () => TroubledAsync(PodProblem.Unschedulable)),
         ("a pod without its image", () => TroubledAsync(PodProblem.ImageMissing)),

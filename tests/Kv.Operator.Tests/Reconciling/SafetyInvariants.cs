@@ -59,7 +59,9 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
         bool isResumed = call is { Before: V1PersistentVolumeClaim old, After: V1PersistentVolumeClaim taken } &&
             IsOurs(taken) && old.GetAnnotation(Names.ClusterUid) is not null &&
             old.GetAnnotation(Names.Removed) is null && old.GetAnnotation(Names.Fenced) is null;
-        Demand(!isForeign || isResumed || IsRestored(call), $"{call.What} of what is not ours");
+        bool isHandedOver = call is { Before: V1Service service, After: not null } &&
+            service.GetAnnotation(Names.HandOverTo) == "demo";
+        Demand(!isForeign || isResumed || isHandedOver || IsRestored(call), $"{call.What} of what is not ours");
     }
 
     /// <summary>What a backup tool has restored may be adopted, and such a pod may be stopped. Unmarked claims may be

@@ -15,7 +15,9 @@ internal static class RealEtcd
 
     public const string OldImage = "old-etcd";
 
-    public static string Program => ProgramOf(Version);
+    /// <summary><c>KV_ETCD</c> names another etcd, for a check by hand with a version that Debian does not have.
+    /// </summary>
+    public static string Program => Environment.GetEnvironmentVariable("KV_ETCD") ?? ProgramOf(Version);
 
     public static string ProgramOf(string version)
     {

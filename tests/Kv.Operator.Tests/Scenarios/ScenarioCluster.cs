@@ -25,7 +25,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     private readonly Informer<V1Pod> _pods;
     private readonly Task _following;
 
-    private ScenarioCluster(ScenarioFixture site, string name)
+    /// <summary>Follows a KvCluster that the caller creates.</summary>
+    public ScenarioCluster(ScenarioFixture site, string name)
     {
         Site = site;
         Name = name;

@@ -115,6 +115,18 @@ public sealed class ScenarioFixture : IAsyncLifetime
         return volume!.Spec.Local?.Path ?? volume.Spec.HostPath!.Path!;
     }
 
+    internal async Task UntilAsync(string what, Func<Task<bool>> isSo)
+    {
+        long start = TimeProvider.System.GetTimestamp();
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
+        while (!await isSo())
+        {
+            if (TimeProvider.System.GetElapsedTime(start) > ScenarioCluster.WaitTimeout)
+                Assert.Fail($"Timed out waiting for {what}.\n{Log}");
+            await timer.WaitForNextTickAsync();
+        }
+    }
+
     /// <summary>Waits until a snapshot is done or has failed.</summary>
     internal async Task<V1KvSnapshot> UntilOverAsync(string name)
     {

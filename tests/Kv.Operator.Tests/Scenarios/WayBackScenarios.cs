@@ -29,13 +29,22 @@ public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper out
         {
             Issuer = CertificateIssuer.Secret,
             SecretName = name,
-            AllowedHosts = [.. Enumerable.Range(0, 3).Select(number => HostOf($"{_service}-{number}"))],
+            AllowedHosts = [.. Enumerable.Range(0, 4).Select(number => HostOf($"{_service}-{number}"))],
         };
-        await using ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(
-            site, name, spec => spec.Tls = new TlsSpec { Peer = peers });
-        await cluster.UntilReadyAsync();
+
+        // The cluster begins as an etcd, and so has that etcd's cluster version.
+        string first = $"{_service}-3";
+        await _authority.KeepAsync(first, [HostOf(first)]);
+        MemberEndpoint origin = await StartAsync(first, $"{first}={PeerUrlOf(first)}", "new");
+        var source = new EtcdSource { Endpoints = [$"http://{origin.Address.Authority}"], Finalize = true };
+        await using ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(site, name, spec =>
+            (spec.Tls, spec.Bootstrap) = (new TlsSpec { Peer = peers }, new BootstrapSpec { FromEtcd = source }));
         try
         {
+            await cluster.UntilAsync("be adopted", current => ScenarioCluster.IsTrue(current, "Adopted"));
+            await site.Kubectl.RunAsync("delete", "pod", first, "-n", site.Space);
+            await cluster.UntilReadyAsync();
+            await cluster.UntilPodsAsync("serve", pods => pods.Count(ScenarioCluster.IsServing) == 3);
             await MoveAsync(cluster, seed);
         }
         finally
@@ -76,18 +85,24 @@ public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper out
 
     private async Task<MemberEndpoint> JoinAsync(IReadOnlyList<MemberEndpoint> ours, string name)
     {
-        string peerUrl = $"https://{HostOf(name)}:2380";
         await _authority.KeepAsync(name, [HostOf(name)]);
-        string added = await EtcdctlAsync(ours, "member", "add", name, "--learner", $"--peer-urls={peerUrl}");
+        string added = await EtcdctlAsync(ours, "member", "add", name, "--learner", $"--peer-urls={PeerUrlOf(name)}");
         string members = added.Split("ETCD_INITIAL_CLUSTER=\"")[1].Split('"')[0];
-        await site.Kubectl.RunWithAsync(Manifest(name, peerUrl, members), "apply", "-n", site.Space, "-f", "-");
+        MemberEndpoint etcd = await StartAsync(name, members, "existing");
         await EtcdctlAsync(ours, "member", "promote", added.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1]);
-        await site.Kubectl.RunAsync("wait", "--for=condition=Ready", $"pod/{name}", "-n", site.Space);
-        string address = (await site.Client.GetAsync<V1Pod>(name, site.Space))!.Status.PodIP!;
-        var etcd = new MemberEndpoint(name, new Uri($"http://{address}:2379"), address);
         await EtcdctlAsync([etcd], "endpoint", "health");
         return etcd;
     }
+
+    private async Task<MemberEndpoint> StartAsync(string name, string members, string state)
+    {
+        await site.Kubectl.RunWithAsync(Manifest(name, members, state), "apply", "-n", site.Space, "-f", "-");
+        await site.Kubectl.RunAsync("wait", "--for=condition=Ready", $"pod/{name}", "-n", site.Space);
+        string address = (await site.Client.GetAsync<V1Pod>(name, site.Space))!.Status.PodIP!;
+        return new MemberEndpoint(name, new Uri($"http://{address}:2379"), address);
+    }
+
+    private string PeerUrlOf(string name) => $"https://{HostOf(name)}:2380";
 
     private string HostOf(string name) => $"{name}.{_service}.{site.Space}.svc.cluster.local";
 
@@ -114,7 +129,7 @@ public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper out
         }
     }
 
-    private string Manifest(string name, string peerUrl, string members) => $$"""
+    private string Manifest(string name, string members, string state) => $$"""
         apiVersion: v1
         kind: Service
         metadata: { name: {{_service}}, labels: { app: {{_service}} } }
@@ -146,8 +161,8 @@ public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper out
                 - --peer-cert-file=/etc/etcd-tls/tls.crt
                 - --peer-key-file=/etc/etcd-tls/tls.key
                 - --peer-trusted-ca-file=/etc/etcd-tls/ca.crt
-                - --initial-advertise-peer-urls={{peerUrl}}
+                - --initial-advertise-peer-urls={{PeerUrlOf(name)}}
                 - --initial-cluster={{members}}
-                - --initial-cluster-state=existing
+                - --initial-cluster-state={{state}}
         """;
 }

@@ -1,0 +1,66 @@
+using System.Security.Cryptography;
+using System.Text;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Objects;
+
+/// <summary>Passwords for the operator and for snapshot Jobs. With <c>spec.auth.enabled</c>, the operator adds their
+/// users. Otherwise they are made for a cluster that has TLS but does not ask clients for certificates, and grant
+/// nothing until the cluster's owner adds the users.</summary>
+internal static class GeneratedLogins
+{
+    private const int PasswordLength = 48;
+
+    public static bool AreUsed(ClusterLayout layout) => layout.Spec.Auth?.SecretName is null &&
+        (layout.IsAuthManaged || layout.Spec.Tls?.Client is { RequireClientCertificate: false });
+
+    public static string OperatorSecret(ClusterLayout layout) => $"{layout.Name}-operator-login";
+
+    public static string SnapshotSecret(ClusterLayout layout) => $"{layout.Name}-snapshot-login";
+
+    public static string RootSecret(ClusterLayout layout) => $"{layout.Name}-root-login";
+
+    public static string[] Secrets(ClusterLayout layout) =>
+        [OperatorSecret(layout), SnapshotSecret(layout), RootSecret(layout)];
+
+    public static string NewPassword() => RandomNumberGenerator.GetHexString(PasswordLength);
+
+    public static bool IsGenerated(string password) =>
+        password.Length == PasswordLength && password.All(char.IsAsciiHexDigit);
+
+    public static async Task CreateAsync(
+        IKubernetesClient client, ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (!AreUsed(layout))
+            return;
+
+        // Where certificates identify users, the plain names may belong to users that cannot have a password.
+        string suffix = layout.Spec.Tls?.Client is { RequireClientCertificate: true } ? "-login" : "";
+        try
+        {
+            await CreateAsync(client, layout, OperatorSecret(layout), $"kv-operator{suffix}", cancellationToken);
+            await CreateAsync(client, layout, SnapshotSecret(layout), $"kv-snapshot{suffix}", cancellationToken);
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden)
+        {
+            // A quota must not block a cluster that needs no login. If it needs one, the status names the Secret.
+        }
+    }
+
+    /// <returns>The Secret, which may have existed before.</returns>
+    public static async Task<V1Secret> CreateAsync(
+        IKubernetesClient client, ClusterLayout layout, string name, string user, CancellationToken cancellationToken)
+    {
+        if (await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken) is { } existing)
+            return existing;
+        var data = new Dictionary<string, byte[]>
+        {
+            [AuthSpec.DefaultUsernameKey] = Encoding.UTF8.GetBytes(user),
+            [AuthSpec.DefaultPasswordKey] = Encoding.UTF8.GetBytes(NewPassword()),
+        };
+        return await client.CreateAsync(
+            new V1Secret { Metadata = layout.OwnedMetadata(name), Type = "Opaque", Data = data }, cancellationToken);
+    }
+}

@@ -1,0 +1,156 @@
+using System.Collections.Concurrent;
+using Etcdserverpb;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Members;
+using Kv.Operator.Objects;
+using Kv.Operator.Reconciling;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Trust;
+
+namespace Kv.Operator.Users;
+
+/// <summary>Applies a cluster's <c>spec.auth.enabled</c> and its KvUsers: first the operator's own users, then the
+/// KvUsers, and the switch last. The auth revision shows if another client has changed users or roles.</summary>
+public sealed class AuthReconciler(
+    IKubernetesClient client,
+    ClusterReconciler clusters,
+    GrpcMemberClient calls,
+    ISnapshotEvents events,
+    OperatorDefaults defaults,
+    TimeProvider clock)
+{
+    private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WhileWaiting = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WhileWorking = TimeSpan.FromMilliseconds(100);
+
+    private readonly ConcurrentDictionary<string, AuthMemory> _memories = new();
+    private readonly UserStatus _statuses = new(client, events, clock);
+
+    public static bool HasWork(V1KvCluster cluster, IReadOnlyList<V1KvUser> users) =>
+        cluster.Spec.Auth?.Enabled is not null || cluster.Status.Auth is not null || users.Count > 0;
+
+    public void Forget(V1KvCluster cluster) => _memories.TryRemove(cluster.Uid(), out _);
+
+    /// <param name="users">The cluster's KvUsers, without those that are being deleted.</param>
+    /// <returns>The requeue delay.</returns>
+    public async Task<TimeSpan> ReconcileAsync(
+        V1KvCluster cluster, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
+    {
+        var layout = new ClusterLayout(cluster, defaults);
+        KvAuthStatus status = KubernetesJson.Clone(cluster.Status.Auth ?? new KvAuthStatus());
+        if (cluster.Spec.Paused == true)
+        {
+            await ReportWaitAsync(users, $"The cluster {layout.Name} is paused.", cancellationToken);
+            return Heartbeat;
+        }
+
+        // The status shows that there may be users, also once the last KvUser or the field is gone.
+        if (cluster.Status.Auth is null || (layout.IsAuthManaged && status.Managed is null))
+        {
+            (status.Managed, status.Users) = (layout.IsAuthManaged ? true : null, users.Count);
+            await SaveAsync(cluster, status, cancellationToken);
+            return WhileWorking;
+        }
+
+        TimeSpan pause = WhileWaiting;
+        try
+        {
+            status.Message = null;
+            pause = await ApplyAsync(layout, users, status, cancellationToken);
+        }
+        catch (Exception problem) when (problem is UserProblemException or MemberCallException or ObstacleException
+            or KubernetesException { IsRefusal: true })
+        {
+            status.Message = problem.Message;
+            if (problem is not UserProblemException { Reason: UserStatus.Pending })
+                pause = Heartbeat / 2;
+            await ReportWaitAsync(users, problem.Message, cancellationToken);
+        }
+
+        await SaveAsync(cluster, status, cancellationToken);
+        return pause;
+    }
+
+    private async Task<TimeSpan> ApplyAsync(
+        ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
+    {
+        await GeneratedLogins.CreateAsync(client, layout, cancellationToken);
+        MemberEndpoint member = clusters.VoterOf(layout.Cluster) ?? throw new UserProblemException(
+            UserStatus.Pending, $"No member of the cluster {layout.Name} serves the operator yet.");
+        OwnUsers? own = layout.IsAuthManaged
+            ? await OwnUsers.ReadAsync(client, layout, member.Login, cancellationToken)
+            : null;
+        if (own is not null && member.Login is null)
+            return WhileWaiting; // until the other controller has read the new Secret
+
+        UserIssuer issuer = await IssuerOfAsync(layout, member, users, cancellationToken);
+        var store = new AuthStoreClient(calls, member, cancellationToken);
+        AuthStatusResponse before = await store.StatusAsync();
+        (string? Cluster, ulong Revision, bool IsEnabled) state =
+            (layout.Cluster.Status.ClusterId, before.AuthRevision, before.Enabled);
+        AuthMemory memory = _memories.AddOrUpdate(
+            layout.Uid, _ => new AuthMemory(), (_, known) => known.State == state ? known : new AuthMemory());
+        memory.State = default; // so that a pass that fails is followed by a full one
+        if (own is not null && own != memory.Own)
+            await own.KeepAsync(client, layout, store, before.Enabled, cancellationToken);
+        memory.Own = own;
+
+        var pass = new UserPass(client, layout, store, memory, _statuses, clock)
+        {
+            Issuer = issuer,
+            IsEnabled = before.Enabled,
+            Reserved = ReservedIn(layout, own, member.Login),
+        };
+        bool isDone = await pass.RunAsync(users, cancellationToken);
+        memory.State = state with { Revision = before.AuthRevision + store.Changes };
+        if (!isDone)
+            return WhileWorking;
+
+        (status.Users, status.Enabled) = (users.Count, before.Enabled);
+        status.Authority = users.Count > 0 ? issuer.Authority?.Fingerprint() : null;
+        if (layout.Spec.Auth?.Enabled is not { } isOn || isOn == before.Enabled)
+            return Heartbeat;
+        await store.SwitchAsync(isOn);
+        (status.Enabled, memory.State) = (isOn, (state.Cluster, before.AuthRevision + store.Changes, isOn));
+        events.Publish(
+            layout.Cluster, isWarning: false, "SwitchAuthentication", $"Authentication is {(isOn ? "on" : "off")}.");
+        return Heartbeat;
+    }
+
+    private async Task<UserIssuer> IssuerOfAsync(
+        ClusterLayout layout, MemberEndpoint member, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
+    {
+        if (users.Count == 0 || layout.Spec.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
+            return new UserIssuer(null, member.Trust?.Authorities);
+        V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
+        if (secret?.GetAnnotation(Names.ClusterUid) != layout.Uid)
+            throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} has no CA at present.");
+        AuthorityState authority = CertificateManager.Read(secret);
+        return new UserIssuer(authority, authority.Bundle());
+    }
+
+    private static HashSet<string> ReservedIn(ClusterLayout layout, OwnUsers? own, MemberLogin? login) =>
+    [
+        OwnUsers.Root, "kv-operator", "kv-snapshot", "kv-operator-login", "kv-snapshot-login",
+        CommonName.OfMembers(layout).AsHostName, CommonName.OfPeers(layout).AsHostName,
+        CommonName.OfAnyUser(layout).AsHostName, .. layout.Users,
+        .. new[] { login?.User, own?.Jobs.User }.OfType<string>(),
+    ];
+
+    /// <summary>Users that are ready stay so, because their credentials work as before.</summary>
+    private async Task ReportWaitAsync(IReadOnlyList<V1KvUser> users, string why, CancellationToken cancellationToken)
+    {
+        const int ReportedMax = 50;
+        foreach (V1KvUser user in users.Where(each => each.Status.ObservedGeneration != each.Generation() ||
+            (each.Status.Phase == UserStatus.Pending && each.Status.Message != why)).Take(ReportedMax))
+        {
+            await _statuses.WriteAsync(user, UserStatus.Pending, why, add: null, cancellationToken);
+        }
+    }
+
+    private Task SaveAsync(V1KvCluster cluster, KvAuthStatus status, CancellationToken cancellationToken) =>
+        FolderJobs.SaveAsync(client, cluster, whole => whole.Auth = status, _ => false, [], cancellationToken);
+}

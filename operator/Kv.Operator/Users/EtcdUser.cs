@@ -1,0 +1,110 @@
+using Authpb;
+using Google.Protobuf;
+using k8s.Models;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Users;
+
+/// <summary>The etcd user and role of a KvUser. The role's name marks the user as the operator's, so the role is made
+/// first and deleted last. The mark is part of the data, and so survives a restore.</summary>
+internal static class EtcdUser
+{
+    private const string RolePrefix = "kvuser:";
+
+    public static string NameOf(V1KvUser user) => user.Spec.Username ?? user.Name();
+
+    public static string RoleOf(string name) => RolePrefix + name;
+
+    /// <summary>The names of the users that the operator has created.</summary>
+    public static IEnumerable<string> MarkedIn(IEnumerable<string> roles) =>
+        roles.Where(role => role.StartsWith(RolePrefix, StringComparison.Ordinal))
+            .Select(role => role[RolePrefix.Length..]);
+
+    /// <param name="password">Null for a user with a certificate.</param>
+    public static async Task KeepAsync(AuthStoreClient store, AuthListing found, V1KvUser user, string? password)
+    {
+        string name = NameOf(user);
+        string role = RoleOf(name);
+        bool hasRole = found.Roles.Contains(role);
+        if (!hasRole)
+            await store.AddRoleAsync(role);
+        await KeepPermissionsAsync(store, role, hasRole ? await store.PermissionsOfAsync(role) : [], user);
+
+        bool exists = found.Users.Contains(name) && await TryKeepLoginAsync(store, found, name, password);
+        if (!exists)
+            await store.AddUserAsync(name, password);
+        IList<string> roles = exists ? await store.RolesOfAsync(name) : [];
+        foreach (string other in roles.Where(each => each != role))
+            await store.RevokeRoleAsync(name, other);
+        if (!roles.Contains(role))
+            await store.GrantRoleAsync(name, role);
+    }
+
+    public static async Task RemoveAsync(AuthStoreClient store, AuthListing found, string name)
+    {
+        if (found.Users.Contains(name))
+            await store.DeleteUserAsync(name);
+        await store.DeleteRoleAsync(RoleOf(name));
+    }
+
+    /// <summary>The permissions, with one entry for each range, because etcd keeps only the last.</summary>
+    internal static Permission[] PermissionsOf(V1KvUser user) =>
+    [
+        .. (user.Spec.Permissions ?? []).GroupBy(RangeOf, each => each.Access).Select(range => new Permission
+        {
+            Key = range.Key.Key,
+            RangeEnd = range.Key.End,
+            PermType = range.All(access => access == KeyAccess.Read) ? Permission.Types.Type.Read
+                : range.All(access => access == KeyAccess.Write) ? Permission.Types.Type.Write
+                : Permission.Types.Type.Readwrite,
+        }),
+    ];
+
+    private static (ByteString Key, ByteString End) RangeOf(KeyPermission permission)
+    {
+        if (permission.Prefix is not { } prefix)
+            return (ByteString.CopyFromUtf8(permission.Key), ByteString.CopyFromUtf8(permission.RangeEnd ?? ""));
+        if (prefix.Length == 0)
+            return (ByteString.CopyFrom(0), ByteString.CopyFrom(0));
+        var key = ByteString.CopyFromUtf8(prefix);
+        byte[] end = key.ToByteArray();
+        end[^1]++; // UTF-8 has no byte 0xFF
+        return (key, ByteString.CopyFrom(end));
+    }
+
+    // New permissions come first, so that a key that stays allowed is never refused in between.
+    private static async Task KeepPermissionsAsync(
+        AuthStoreClient store, string role, IList<Permission> present, V1KvUser user)
+    {
+        Permission[] wanted = PermissionsOf(user);
+        foreach (Permission missing in wanted.Except(present))
+            await store.GrantAsync(role, missing);
+        foreach (Permission extra in present.ExceptBy(wanted.Select(Range), Range))
+            await store.RevokeAsync(role, extra);
+
+        static (ByteString, ByteString) Range(Permission permission) => (permission.Key, permission.RangeEnd);
+    }
+
+    /// <returns>False if the user had to be deleted, because it cannot change between having a password and having
+    /// none.</returns>
+    private static async Task<bool> TryKeepLoginAsync(
+        AuthStoreClient store, AuthListing found, string name, string? password)
+    {
+        if (password is null)
+            return true;
+        if (found.IsEnabled)
+        {
+            if (await store.HasPasswordAsync(name, password))
+                return true;
+            await store.SetPasswordAsync(name, password);
+            if (await store.HasPasswordAsync(name, password))
+                return true;
+        }
+
+        await store.DeleteUserAsync(name);
+        return false;
+    }
+}
+
+/// <summary>The users and roles of a cluster at the start of a pass.</summary>
+internal sealed record AuthListing(bool IsEnabled, HashSet<string> Users, HashSet<string> Roles);

@@ -1,0 +1,36 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Kv.Grpc.Tls;
+using Kv.Operator.Trust;
+
+namespace Kv.Operator.Users;
+
+/// <summary>Issues the client certificates of KvUsers.</summary>
+/// <param name="Authority">Null unless the operator is the issuer.</param>
+/// <param name="Bundle">The CAs that clients must trust; null without TLS.</param>
+internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
+{
+    /// <summary>Returns the held certificate if it is still good, and otherwise a new one.</summary>
+    /// <param name="name">Null for a certificate that only opens the connection. etcd's JSON gateway refuses a client
+    /// whose certificate has a common name.</param>
+    public IssuedCertificate Keep(IssuedCertificate? held, string? name, DateTimeOffset now)
+    {
+        if (Authority is null)
+        {
+            throw new UserProblemException(
+                "NoAuthority",
+                "The cluster requires client certificates from an issuer other than the operator, which therefore " +
+                "cannot issue one. Use spec.tls.client.users of the cluster.");
+        }
+
+        return held is { IsPair: true } && NameIn(held) == (name ?? "") && Authority.StillServes(held, [], now)
+            ? held
+            : Authority.Signer.Issue(name, [], now, AuthorityPlan.LeafLife, RandomNumberGenerator.GetBytes(16));
+    }
+
+    private static string NameIn(IssuedCertificate leaf)
+    {
+        using var certificate = X509Certificate2.CreateFromPem(leaf.Certificate);
+        return CertificateNames.CommonName(certificate) ?? "";
+    }
+}

@@ -1,0 +1,181 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Trust;
+
+namespace Kv.Operator.Users;
+
+/// <summary>Writes and renews the Secret of a KvUser. It holds the only copy of the password, so it is written before
+/// the etcd user.</summary>
+internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout layout, V1KvUser user)
+{
+    private const string Password = "password";
+    private const string Certificate = "tls.crt";
+    private const string PrivateKey = "tls.key";
+    private const string IssuedAt = "kvoperator.io/issued-at";
+
+    /// <summary>Finds the password again after its key was renamed.</summary>
+    private const string PasswordKey = "kvoperator.io/password-key";
+
+    private static readonly string[] UsualKeys =
+        ["endpoints", "hosts", "username", Password, "ca.crt", Certificate, PrivateKey];
+
+    public static string[] Requests { get; } = [Names.RenewCertificate, Names.RenewPassword];
+
+    private bool NeedsCertificate => layout.Spec.Tls?.Client is { RequireClientCertificate: true };
+
+    private bool HasPassword => user.Spec.Login is { } login ? login == UserLoginKind.Password : !NeedsCertificate;
+
+    public static string NameOf(V1KvUser user) => user.Spec.Secret.Name ?? user.Name();
+
+    public static string NamespaceOf(V1KvUser user) => user.Spec.Secret.NamespaceName ?? user.Namespace() ?? "";
+
+    public static bool BelongsTo(V1Secret secret, V1KvUser user) => secret.GetAnnotation(Names.User) == IdOf(user);
+
+    /// <returns>The password, if any; whether the Secret had one before; and when the credentials were made.</returns>
+    /// <exception cref="UserProblemException">The Secret cannot be written as the spec asks.</exception>
+    public async Task<(string? Password, bool HadPassword, DateTimeOffset IssuedAt)> KeepAsync(
+        UserIssuer issuer, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        CheckSpec();
+        await CheckNamespaceAsync(cancellationToken);
+        V1Secret? found = await client.GetAsync<V1Secret>(NameOf(user), NamespaceOf(user), cancellationToken);
+        if (found is not null && !BelongsTo(found, user))
+        {
+            throw new UserProblemException(
+                "SecretExists",
+                $"The Secret {NameOf(user)} already exists and does not belong to this KvUser. " +
+                "Delete it, or create the KvUser with another spec.secret.name.");
+        }
+
+        bool isDated = DateTimeOffset.TryParse(
+            found?.GetAnnotation(IssuedAt), CultureInfo.InvariantCulture, out DateTimeOffset issuedAt);
+        bool isDue = !isDated || now - issuedAt >= DurationText.Parse(user.Spec.RenewAfter);
+        bool IsDue(string request) =>
+            isDue || (user.GetAnnotation(request) is { } asked && asked != found!.GetAnnotation(request));
+        string before = found.Text(found?.GetAnnotation(PasswordKey) ?? KeyOf(Password));
+        string? password = !HasPassword ? null
+            : IsDue(Names.RenewPassword) || before.Length == 0 ? GeneratedLogins.NewPassword()
+            : before;
+        var held = new IssuedCertificate(found.Text(KeyOf(Certificate)), found.Text(KeyOf(PrivateKey)));
+        IssuedCertificate? certificate = NeedsCertificate
+            ? issuer.Keep(IsDue(Names.RenewCertificate) ? null : held, HasPassword ? null : EtcdUser.NameOf(user), now)
+            : null;
+        if (HasPassword ? password != before : certificate != held)
+            issuedAt = DateTimeOffset.FromUnixTimeSeconds(now.ToUnixTimeSeconds());
+
+        V1Secret wanted = Build(found, DataOf(password, certificate, issuer.Bundle), issuedAt);
+        if (found is null)
+            await client.CreateAsync(wanted, cancellationToken);
+        else if (KubernetesJson.Serialize(found) != KubernetesJson.Serialize(wanted))
+            await client.PatchAsync(found, wanted, cancellationToken);
+        return (password, found?.GetAnnotation(PasswordKey) is not null, issuedAt);
+    }
+
+    private static string IdOf(V1KvUser user) => $"{user.Namespace()}/{user.Name()}";
+
+    private string KeyOf(string usual) =>
+        user.Spec.Secret.Keys is { } keys && keys.TryGetValue(usual, out string? other) ? other : usual;
+
+    private Dictionary<string, byte[]> DataOf(string? password, IssuedCertificate? certificate, string? bundle)
+    {
+        string host = $"{layout.ClientService}.{layout.Namespace}.svc:{ClusterLayout.ClientPort}";
+        string?[] values =
+        [
+            $"{layout.ClientScheme}://{host}", host, EtcdUser.NameOf(user), password, bundle,
+            certificate?.Certificate, certificate?.Key,
+        ];
+        return UsualKeys.Select(KeyOf).Zip(values).Where(entry => entry.Second is not null)
+            .OrderBy(entry => entry.First, StringComparer.Ordinal)
+            .ToDictionary(entry => entry.First, entry => Encoding.UTF8.GetBytes(entry.Second!));
+    }
+
+    /// <summary>Keeps the labels and annotations that other tools have added.</summary>
+    private V1Secret Build(V1Secret? found, Dictionary<string, byte[]> data, DateTimeOffset issuedAt)
+    {
+        V1Secret secret = found is not null ? KubernetesJson.Clone(found) : new V1Secret
+        {
+            Metadata = new V1ObjectMeta
+            {
+                Name = NameOf(user),
+                NamespaceProperty = NamespaceOf(user),
+                Labels = new Dictionary<string, string> { [Names.ManagedBy] = Names.FieldManager },
+            },
+            Type = "Opaque",
+        };
+        if (found?.Data is not { } held || held.Count != data.Count ||
+            data.Any(entry => !held.TryGetValue(entry.Key, out byte[]? bytes) || !bytes.SequenceEqual(entry.Value)))
+        {
+            secret.Data = data;
+        }
+
+        secret.SetAnnotation(Names.User, IdOf(user));
+        secret.SetAnnotation(IssuedAt, issuedAt.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z");
+        foreach (string request in Requests.Where(each => user.GetAnnotation(each) is not null))
+            secret.SetAnnotation(request, user.GetAnnotation(request));
+        if (HasPassword)
+            secret.SetAnnotation(PasswordKey, KeyOf(Password));
+        else
+            secret.Metadata.Annotations!.Remove(PasswordKey);
+        if (NamespaceOf(user) == user.Namespace() && !secret.IsOwnedBy(user))
+            secret.Metadata.OwnerReferences = [user.MakeOwnerReference()];
+        return secret;
+    }
+
+    private void CheckSpec()
+    {
+        IDictionary<string, string> keys = user.Spec.Secret.Keys ?? new Dictionary<string, string>();
+        string? fault = null;
+        if (keys.Keys.Except(UsualKeys).FirstOrDefault() is { } unknown)
+            fault = $"spec.secret.keys renames '{unknown}', which is none of {string.Join(", ", UsualKeys)}.";
+        else if (keys.Values.FirstOrDefault(name => !ValidKey().IsMatch(name)) is { } invalid)
+            fault = $"'{invalid}' in spec.secret.keys cannot be the key of a Secret.";
+        else if (UsualKeys.CountBy(KeyOf).FirstOrDefault(each => each.Value > 1).Key is { } twice)
+            fault = $"spec.secret.keys gives two keys the name {twice}.";
+        else if (!HasPassword && !NeedsCertificate)
+            fault = "A login with a certificate needs spec.tls.client.requireClientCertificate in the cluster.";
+        if (fault is not null)
+            throw new UserProblemException("InvalidSpec", fault);
+    }
+
+    // Both sides must agree. Otherwise the owner of any cluster could plant Secrets in every namespace.
+    private async Task CheckNamespaceAsync(CancellationToken cancellationToken)
+    {
+        string target = NamespaceOf(user);
+        if (target == layout.Namespace)
+            return;
+        if (layout.Spec.Auth?.SecretNamespaces?.Contains(target) != true)
+        {
+            throw new UserProblemException(
+                "NotAllowed", $"spec.auth.secretNamespaces of the cluster {layout.Name} does not list {target}.");
+        }
+
+        V1Namespace? space = await client.GetAsync<V1Namespace>(target, cancellationToken: cancellationToken);
+        string[] sources = space?.GetAnnotation(Names.SecretsFrom)?.Split(',', StringSplitOptions.TrimEntries) ?? [];
+        if (!sources.Contains(layout.Namespace))
+        {
+            throw new UserProblemException(
+                "NotAllowed",
+                $"The namespace {target} must exist and accept the Secret: " +
+                $"kubectl annotate namespace {target} {Names.SecretsFrom}={layout.Namespace}");
+        }
+
+        // An owner reference cannot cross namespaces.
+        if (!user.HasFinalizer(Names.UserFinalizer))
+        {
+            V1KvUser changed = KubernetesJson.Clone(user);
+            changed.Metadata.Finalizers = [.. user.Metadata.Finalizers ?? [], Names.UserFinalizer];
+            user.Metadata = (await client.PatchAsync(user, changed, cancellationToken)).Metadata;
+        }
+    }
+
+    [GeneratedRegex(Patterns.SecretKey)]
+    private static partial Regex ValidKey();
+}

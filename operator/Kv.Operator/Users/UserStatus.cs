@@ -1,0 +1,47 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Users;
+
+/// <summary>Writes the status of KvUsers, if it has changed.</summary>
+public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events, TimeProvider clock)
+{
+    public const string Ready = "Ready";
+    public const string Pending = "Pending";
+
+    public async Task WriteAsync(
+        V1KvUser user, string phase, string message, Action<KvUserStatus>? add, CancellationToken cancellationToken)
+    {
+        V1KvUser changed = KubernetesJson.Clone(user);
+        KvUserStatus status = changed.Status;
+        (status.ObservedGeneration, status.Phase, status.Message) = (user.Generation(), phase, message);
+        add?.Invoke(status);
+        status.Conditions = ConditionList.Replace(
+            status.Conditions,
+            each => each.Type is Ready or "Reconciling" or "Stalled",
+            phase switch
+            {
+                Ready => [Say(Ready, "True")],
+                _ => [Say(Ready, "False"), Say(phase == Pending ? "Reconciling" : "Stalled", "True")],
+            });
+        if (KubernetesJson.Serialize(status) == KubernetesJson.Serialize(user.Status))
+            return;
+        await client.PatchStatusAsync(user, changed, cancellationToken);
+        if (phase is not (Ready or Pending))
+            events.Publish(user, isWarning: true, phase, message);
+
+        V1Condition Say(string type, string value) => new()
+        {
+            Type = type,
+            Status = value,
+            Reason = phase,
+            Message = message,
+            ObservedGeneration = user.Generation(),
+            LastTransitionTime = user.Status.Conditions?.FirstOrDefault(
+                each => each.Type == type && each.Status == value)?.LastTransitionTime ?? clock.GetUtcNow().UtcDateTime,
+        };
+    }
+}
