@@ -16,7 +16,6 @@ internal sealed class LogFeedGrpcService(
     private const int StreamsMax = 8;
 
     private static readonly TimeSpan MarkInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan SendInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan ConfirmLimit = TimeSpan.FromSeconds(1);
 
     private readonly TimeMarks _marks = new();
@@ -89,7 +88,7 @@ internal sealed class LogFeedGrpcService(
         LogFeedCursor cursor, string user, IServerStreamWriter<LogBatch> stream, ServerCallContext call)
     {
         bool isConfirmed = await TryConfirmAsync();
-        using var timer = new PeriodicTimer(SendInterval, time);
+        using var timer = new PeriodicTimer(LogFeedPace.PauseMax, time);
         LogBatch batch;
         do
         {
@@ -97,13 +96,16 @@ internal sealed class LogFeedGrpcService(
 
             // The call may outlast the user's role, and authentication may be enabled during it.
             GrpcErrors.ThrowIfRefused(member.Store.Auth.CheckRoot(user));
+            long bytes = 0;
             do
             {
                 batch = cursor.Read(applied);
+                bytes += batch.Entries.Length;
                 batch.IsConfirmed = isConfirmed;
                 await stream.WriteAsync(batch, call.CancellationToken);
             }
             while (!batch.IsMissing && !cursor.IsCaughtUp);
+            timer.Period = LogFeedPace.PauseAfter(timer.Period, bytes);
         }
         while (!batch.IsMissing && await timer.WaitForNextTickAsync(call.CancellationToken));
     }
