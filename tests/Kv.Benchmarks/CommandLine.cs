@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using Kv.Benchmarks.Kubernetes;
 using Kv.Benchmarks.Loads;
 using Kv.Benchmarks.Measurements;
 
@@ -66,6 +67,7 @@ public sealed class CommandLine
         Add(root, "lease-keepalive", "Keeps leases alive.", (options, at) => new LeaseLoad(options, at).RunAsync());
         Add(root, "lease-expiry", "Puts while leases expire.", (options, at) => new ExpiryLoad(options, at).RunAsync());
         Add(root, "unread", "Puts; watchers never read.", (options, at) => new UnreadLoad(options, at).RunAsync());
+        root.Add(new NodesCarriedCommand().Build());
         root.Add(Frame());
         root.Add(Collector());
         return root;

@@ -24,6 +24,7 @@ headers=()           # extra h2load options
 cgroup=              # if set, member N runs in the cgroup $cgroup-N
 leader=1
 initial=
+: "${scheme:=http}"  # of the client and peer URLs
 
 finish() {
     stop_servers
@@ -38,7 +39,7 @@ remove_cgroups() {
 trap finish EXIT
 
 prepare() {
-    etcd=$("$root/tests/tools/get-etcd.sh" 3.5.30)/usr/bin/etcd
+    etcd=${KV_ETCD:-$("$root/tests/tools/get-etcd.sh" 3.5.30)/usr/bin/etcd}
     [ -n "${KV_BENCH:-}" ] || dotnet build "$root/tests/Kv.Benchmarks" -c Release -v q --nologo >&2
     if [ -z "${KV_NODE:-}" ]; then bash "$root/tests/tools/publish-node.sh" "$data/node" >&2; fi
     bench=(dotnet "${KV_BENCH:-$root/artifacts/bin/Kv.Benchmarks/release/kv-bench.dll}")
@@ -48,23 +49,25 @@ prepare() {
     "${bench[@]}" frame range --serializable > "$data/serializable.frame"
     "${bench[@]}" frame range --span 10000 --keys 10100 --sequential > "$data/range10k.frame"
     for number in $(seq "$members"); do
-        initial+="${initial:+,}m$number=http://$(peer_of "$number")"
+        initial+="${initial:+,}m$number=$scheme://$(peer_of "$number")"
     done
 }
 
 client_of() { echo "127.0.3.$1:23790"; }
 peer_of() { echo "127.0.3.$1:23800"; }
+http_of() { echo "http://$(client_of "$1")"; } # where /health and /metrics are
 
 start_member() { # ours|etcd, number
     local program client peer
     if [ "$1" = ours ]; then program=("${node[@]}"); else program=("$etcd"); fi
     [ -z "${SERVER_CPUS:-}" ] || program=(taskset -c "$SERVER_CPUS" "${program[@]}")
     [ -z "$cgroup" ] || program=(sh -c 'echo $$ > "$0/cgroup.procs" && exec "$@"' "$cgroup-$2" "${program[@]}")
+    ! declare -F member_flags > /dev/null || member_flags "$1" "$2"
     client=$(client_of "$2")
     peer=$(peer_of "$2")
     "${program[@]}" --name "m$2" --data-dir "$data/m$2" --log-level warn --quota-backend-bytes 8589934592 \
-        --listen-client-urls "http://$client" --advertise-client-urls "http://$client" \
-        --listen-peer-urls "http://$peer" --initial-advertise-peer-urls "http://$peer" \
+        --listen-client-urls "$scheme://$client" --advertise-client-urls "$scheme://$client" \
+        --listen-peer-urls "$scheme://$peer" --initial-advertise-peer-urls "$scheme://$peer" \
         --initial-cluster "$initial" ${extra[@]+"${extra[@]}"} > "$data/log$2" 2>&1 &
     pids[$2]=$!
 }
@@ -72,7 +75,7 @@ start_member() { # ours|etcd, number
 await_member() { # number
     local tries
     for tries in $(seq 1 6000); do
-        if curl -s -o /dev/null --max-time 5 -f "http://$(client_of "$1")/health"; then return 0; fi
+        if curl -s -o /dev/null --max-time 5 -f "$(http_of "$1")/health"; then return 0; fi
         kill -0 "${pids[$1]}" 2>/dev/null || break
         sleep 0.02
     done
@@ -82,7 +85,7 @@ await_member() { # number
 }
 
 metric() { # member, name
-    curl -s --max-time 5 "http://$(client_of "$1")/metrics" | awk -v name="$2" '$1 == name { printf "%.0f", $2 }'
+    curl -s --max-time 5 "$(http_of "$1")/metrics" | awk -v name="$2" '$1 == name { printf "%.0f", $2 }'
 }
 
 start_servers() { # ours|etcd
@@ -248,5 +251,5 @@ run_scenarios() {
             done
         done
     done
-    print_table ours "etcd 3.5.30"
+    print_table ours "etcd $("$etcd" --version | awk 'NR == 1 { print $3 }')"
 }

@@ -1,0 +1,42 @@
+namespace Kv.Benchmarks.Kubernetes;
+
+/// <summary>What one node of a Kubernetes cluster adds to the store's load. The heartbeats' and the status' periods are
+/// Kubernetes' defaults. The other rates are estimates for a busy cluster.</summary>
+/// <param name="PodsPerNode">Zero means heartbeats only.</param>
+public sealed record Profile(int PodsPerNode)
+{
+    public const double HeartbeatsPerSecond = 1.0 / 10;
+    public const int HeartbeatBytes = 500;
+    public const int ObjectBytes = 10_000;
+    public const int EventBytes = 700;
+
+    /// <summary>A pod is created, updated six times and deleted.</summary>
+    public const int WritesPerPod = 8;
+
+    public const int EventSeconds = 3660;
+    public const int EventsPerLease = 1000;
+    public const int ApiServers = 3;
+
+    /// <summary>The types that each API server watches although nothing changes them.</summary>
+    public const int QuietTypes = 63;
+
+    public const int PageKeys = 10_000;
+
+    /// <summary>One API server lists all objects in this time.</summary>
+    public static readonly TimeSpan ListPeriod = TimeSpan.FromMinutes(30);
+
+    /// <summary>Each API server counts the events once a minute.</summary>
+    public static readonly TimeSpan CountPeriod = TimeSpan.FromMinutes(1) / ApiServers;
+
+    public bool HasPods => PodsPerNode > 0;
+
+    public double StatusesPerSecond => HasPods ? 1.0 / 300 : 0;
+
+    public double PodWritesPerSecond => HasPods ? 0.005 * WritesPerPod : 0;
+
+    public double EventsPerSecond => HasPods ? 0.025 : 0;
+
+    public double GetsPerSecond => HasPods ? 0.04 : 0;
+
+    public double WritesPerSecond => HeartbeatsPerSecond + StatusesPerSecond + PodWritesPerSecond + EventsPerSecond;
+}

@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# Finds the largest Kubernetes cluster whose load three members carry, with TLS and fsync, for kv-node and for etcd.
+# etcd gets its best settings. Each search takes 5 to 10 minutes.
+#
+#   tests/Kv.Benchmarks/nodes-carried.sh [heartbeats] [pods9] [pods30] [same] [idle]
+#
+# "same" runs one trial of SAME (2000) nodes with 9 pods each, to compare CPU and memory. "idle" compares idle members.
+# Settings: TRIAL_SECONDS (30), FIRST (the size of the first trial), KV_ETCD (another etcd), and those of measure.sh
+set -euo pipefail
+
+: "${TRIAL_SECONDS:=30}" "${SAME:=2000}" "${PAIRS:=3}"
+scenarios=("$@")
+[ $# -gt 0 ] || scenarios=(heartbeats pods9 pods30 same idle)
+members=3
+scheme=https
+source "$(dirname "$0")/measure.sh"
+
+issue() { # name, options of openssl
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj "/CN=$1" -days 2 \
+        -keyout "$data/$1.key" -out "$data/$1.crt" "${@:2}" 2> /dev/null
+}
+
+issue ca
+issue member -CA "$data/ca.crt" -CAkey "$data/ca.key" -addext basicConstraints=CA:FALSE \
+    -addext subjectAltName=IP:127.0.0.1,IP:127.0.3.1,IP:127.0.3.2,IP:127.0.3.3
+tls=(--cacert "$data/ca.crt" --cert "$data/member.crt" --key "$data/member.key")
+
+http_of() { echo "http://127.0.3.$1:23810"; }
+
+member_flags() { # ours|etcd, number
+    local side
+    extra=(--listen-metrics-urls "$(http_of "$2")" --quota-backend-bytes $((32 << 30)))
+    for side in "" peer-; do
+        extra+=("--${side}cert-file=$data/member.crt" "--${side}key-file=$data/member.key")
+        extra+=("--${side}trusted-ca-file=$data/ca.crt" "--${side}client-cert-auth")
+    done
+    [ "$1" = ours ] || extra+=(--listen-client-http-urls "https://127.0.3.$2:23820" --snapshot-count 10000)
+}
+
+search() { # pods per node, options
+    timeout 3600 "${bench[@]}" nodes-carried --endpoints "https://"127.0.3.{1,2,3}:23790 "${tls[@]}" \
+        --pids "${pids[@]}" --seconds "$TRIAL_SECONDS" --pods-per-node "$@" | tee "$data/out" >&2
+}
+
+carried() { # pods per node, first size
+    search "$1" --nodes "${FIRST:-$2}"
+    note nodes "$(told nodes_carried)"
+}
+
+run_heartbeats() { carried 0 20000; }
+run_pods9() { carried 9 2000; }
+run_pods30() { carried 30 1000; }
+
+cell() { awk -F '|' -v at="$1" -v by="$2" '/^\| [0-9]/ { value = $(at + 1) } END { print value * by }' "$data/out"; }
+
+run_same() {
+    search 9 --nodes "$SAME" --once
+    note write_p99_us "$(cell 3 1000)"
+    note millicores "$(cell 5 1000)"
+    note heap_mb "$(cell 6 1)"
+}
+
+run_idle() {
+    sleep 10
+    note resident_kib $(($(memory VmRSS) >> 10))
+    note heap_kib $(($(memory RssAnon) >> 10))
+}
+
+run_scenarios
