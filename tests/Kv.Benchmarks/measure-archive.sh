@@ -5,7 +5,8 @@
 #
 #   tests/Kv.Benchmarks/measure-archive.sh
 #
-# Settings: TURNS (10) of each, REQUESTS (200000) per turn, LARGE (20000) puts of 100 KiB, and those of measure.sh
+# Settings: TURNS (10) of each, REQUESTS (200000) per turn, LARGE (20000) puts of 100 KiB, ARCHIVER_CPUS (as for
+#           taskset), and those of measure.sh
 set -euo pipefail
 
 : "${TURNS:=10}" "${REQUESTS:=200000}" "${LARGE:=20000}"
@@ -35,7 +36,8 @@ await_archiver() {
 }
 
 start_archiver() { # folder
-    "${node[@]}" archive run --endpoints "http://$(client_of 2)" --to "file://$data/$1" --interval 1s --compress \
+    ${ARCHIVER_CPUS:+taskset -c "$ARCHIVER_CPUS"} "${node[@]}" archive run \
+        --endpoints "http://$(client_of 2)" --to "file://$data/$1" --interval 1s --compress \
         --recipient "$(age-keygen -y "$data/identity")" --listen 127.0.3.9:2382 > "$data/archiver.log" 2>&1 &
     archiver=$!
     await_archiver
@@ -52,7 +54,8 @@ report_memory() { awk -v what="$1" '$1 == "VmHWM:" { printf "%s: the archiver pe
 
 turn() { # metric suffix, options of h2load
     rm -f "$data/h2.log"
-    timeout 120 h2load "${@:2}" "--data=$data/put.frame" -H 'content-type: application/grpc' \
+    ${LOAD_CPUS:+taskset -c "$LOAD_CPUS"} timeout 120 h2load "${@:2}" \
+        "--data=$data/put.frame" -H 'content-type: application/grpc' \
         --log-file="$data/h2.log" "http://$(client_of "$leader")/etcdserverpb.KV/Put" > "$data/out"
     grep -q ' 0 failed, 0 errored' "$data/out" || { cat "$data/out" >&2; exit 1; }
     note "per_second$1" "$(sed -nE 's/^finished in .*, ([0-9.]+) req\/s.*/\1/p' "$data/out")"
@@ -62,6 +65,7 @@ turn() { # metric suffix, options of h2load
 
 replay() { # folder, entries, bytes of each
     local began
+    sync # what the members wrote must not compete for the disk
     began=$(date +%s%N)
     timeout 300 "${node[@]}" archive restore --from "file://$data/$1" --identity "$data/identity" --dry-run > /dev/null
     awk -v what="$1" -v n="$2" -v bytes="$3" -v s=$(($(date +%s%N) - began)) 'BEGIN { s /= 1e9
