@@ -183,10 +183,10 @@ internal sealed class AuthGrpcService(
         return new AuthRoleRevokePermissionResponse { Header = await LogAsync(logged, context) };
     }
 
-    // The root role has no stored permissions: it may do everything.
     private Task<string> HashAsync(string password, string offered, ServerCallContext context) =>
         logins.Passwords.HashAsync(password, offered, context.CancellationToken);
 
+    // The root role has no stored permissions: it may do everything.
     private static Permission Everything() => new()
     {
         PermType = Permission.Types.Type.Readwrite,
