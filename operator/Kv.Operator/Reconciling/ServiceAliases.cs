@@ -47,8 +47,9 @@ internal sealed class ServiceAliases(IKubernetesClient client)
     {
         IList<string> names = Of(layout);
         string listed = string.Join(',', names);
-        bool mayHaveOthers = layout.Spec.ClientService is not null || state.Applied.ContainsKey(MemoryKey);
-        if (mayHaveOthers && state.Applied.GetValueOrDefault(MemoryKey) != listed)
+
+        // The list may also have changed while the operator was down.
+        if (state.Applied.GetValueOrDefault(MemoryKey) != listed)
         {
             await ReleaseOthersAsync(layout, cancellationToken);
             state.Applied[MemoryKey] = listed;

@@ -112,6 +112,7 @@ public sealed class AdoptionTests
         Assert.Contains(harness.Api.All<V1Service>(), each => each.Name() == "new");
 
         harness.Change(cluster => cluster.Spec.ClientService = null);
+        harness.RestartOperator();
         await harness.RunAsync(minutes: 1);
         Assert.Equal(["demo", "demo-peers", "old"], harness.Api.All<V1Service>().Select(each => each.Name()).Order());
     }
