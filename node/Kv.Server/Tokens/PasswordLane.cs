@@ -53,11 +53,8 @@ internal sealed class PasswordLane : IDisposable
 
     /// <summary>Returns the bcrypt hash in base64, the form used in Raft entries. Throws with etcd's status if the
     /// password is too long or the queue is full.</summary>
-    public Task<string> HashAsync(string password, CancellationToken cancellationToken) =>
-        HashAsync(password, offered: "", cancellationToken);
-
-    /// <summary>Like the other overload, but returns the offered hash if it is one of this password at the lowest cost.
-    /// A client that generates long random passwords can so add many users quickly.</summary>
+    /// <param name="offered">Returned instead, if it is a hash of this password at the lowest cost. A client that
+    /// generates long random passwords can so add many users quickly.</param>
     public Task<string> HashAsync(string password, string offered, CancellationToken cancellationToken)
     {
         if (Encoding.UTF8.GetByteCount(password) > PasswordBytesMax)

@@ -16,12 +16,12 @@ public sealed class PasswordLaneTests
     public async Task A_hash_matches_only_its_own_password(string password)
     {
         using var lane = new PasswordLane(Cost);
-        string hash = Hash(await lane.HashAsync(password, default));
+        string hash = Hash(await lane.HashAsync(password, "", default));
         Assert.StartsWith($"$2a$0{Cost}$", hash);
         Assert.True(await lane.VerifyPasswordAsync(password, hash, default));
         Assert.False(await lane.VerifyPasswordAsync(password + "x", hash, default));
         Assert.False(await lane.VerifyPasswordAsync(password, null, default));
-        Assert.NotEqual(hash, Hash(await lane.HashAsync(password, default)));
+        Assert.NotEqual(hash, Hash(await lane.HashAsync(password, "", default)));
     }
 
     [Theory]
@@ -32,7 +32,7 @@ public sealed class PasswordLaneTests
         string hashed, int cost, bool isKept)
     {
         using PasswordLane client = new(cost), lane = new(Cost);
-        string offered = await client.HashAsync(hashed, default);
+        string offered = await client.HashAsync(hashed, "", default);
 
         string stored = await lane.HashAsync("secret", offered, default);
 
@@ -47,11 +47,12 @@ public sealed class PasswordLaneTests
     {
         using var lane = new PasswordLane(Cost);
         string longest = new('x', 72);
-        string hash = Hash(await lane.HashAsync(longest, default));
+        string hash = Hash(await lane.HashAsync(longest, "", default));
         Assert.True(await lane.VerifyPasswordAsync(longest, hash, default));
         Assert.True(await lane.VerifyPasswordAsync(longest + "y", hash, default));
         Assert.False(await lane.VerifyPasswordAsync(longest[1..], hash, default));
-        RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => lane.HashAsync(longest + "y", default));
+        RpcException thrown =
+            await Assert.ThrowsAsync<RpcException>(() => lane.HashAsync(longest + "y", "", default));
         Assert.Equal("bcrypt: password length exceeds 72 bytes", thrown.Status.Detail);
     }
 
@@ -77,7 +78,7 @@ public sealed class PasswordLaneTests
         {
             try
             {
-                answers.Add(lane.HashAsync("secret", default));
+                answers.Add(lane.HashAsync("secret", "", default));
             }
             catch (RpcException thrown)
             {
@@ -88,7 +89,7 @@ public sealed class PasswordLaneTests
         Assert.Equal("etcdserver: too many requests", refused?.Status.Detail);
         foreach (string hash in await Task.WhenAll(answers).WaitAsync(Eventually.Deadline))
             Assert.StartsWith("$2a$08$", Hash(hash));
-        Assert.NotEmpty(await lane.HashAsync("secret", default).WaitAsync(Eventually.Deadline));
+        Assert.NotEmpty(await lane.HashAsync("secret", "", default).WaitAsync(Eventually.Deadline));
     }
 
     /// <summary>Otherwise a client that keeps cancelling and retrying would cause unlimited hashing work.</summary>
@@ -97,8 +98,8 @@ public sealed class PasswordLaneTests
     {
         using var gone = new CancellationTokenSource();
         using var lane = new PasswordLane(cost: 12, threads: 1, waitingPerThread: 64);
-        Task<string> first = lane.HashAsync("secret", default);
-        Task<string>[] others = [.. Enumerable.Range(0, 60).Select(_ => lane.HashAsync("secret", gone.Token))];
+        Task<string> first = lane.HashAsync("secret", "", default);
+        Task<string>[] others = [.. Enumerable.Range(0, 60).Select(_ => lane.HashAsync("secret", "", gone.Token))];
         await gone.CancelAsync();
         Assert.NotEmpty(await first.WaitAsync(Eventually.Deadline));
         foreach (Task<string> other in others[1..])
