@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
 
 namespace Kv.Primitives;
@@ -15,6 +16,15 @@ public static partial class ThreadPriorities
     /// <summary>Lowers the priority of the calling thread and of any threads it starts later. Failure is ignored.
     /// </summary>
     public static void LowerPriority() => _ = SetPriority(Process, Self, Niceness);
+
+    /// <summary>Also lowers the threads that exist already, such as the runtime's own.</summary>
+    public static void LowerProcessPriority()
+    {
+        const string Threads = "/proc/self/task";
+        LowerPriority();
+        foreach (string thread in Directory.Exists(Threads) ? Directory.GetDirectories(Threads) : [])
+            _ = SetPriority(Process, uint.Parse(Path.GetFileName(thread), CultureInfo.InvariantCulture), Niceness);
+    }
 
     [LibraryImport("libc", EntryPoint = "setpriority")]
     private static partial int SetPriority(int which, uint who, int niceness);

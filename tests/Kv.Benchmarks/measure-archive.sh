@@ -6,13 +6,14 @@
 #   tests/Kv.Benchmarks/measure-archive.sh
 #
 # Settings: TURNS (10) of each, REQUESTS (200000) per turn, LARGE (20000) puts of 100 KiB, ARCHIVER_CPUS (as for
-#           taskset), and those of measure.sh
+#           taskset), ARCHIVES (a folder that is not on the members' disk; /dev/shm), and those of measure.sh
 set -euo pipefail
 
 : "${TURNS:=10}" "${REQUESTS:=200000}" "${LARGE:=20000}"
 members=1
 source "$(dirname "$0")/measure.sh"
-trap 'stop_archiver; finish' EXIT
+archives=$(mktemp -d "${ARCHIVES:-/dev/shm}/kv-archives.XXXXXX")
+trap 'stop_archiver; rm -rf "$archives"; finish' EXIT
 archiver=
 
 start_alone() { # number
@@ -37,7 +38,7 @@ await_archiver() {
 
 start_archiver() { # folder
     ${ARCHIVER_CPUS:+taskset -c "$ARCHIVER_CPUS"} "${node[@]}" archive run \
-        --endpoints "http://$(client_of 2)" --to "file://$data/$1" --interval 1s --compress \
+        --endpoints "http://$(client_of 2)" --to "file://$archives/$1" --interval 1s --compress \
         --recipient "$(age-keygen -y "$data/identity")" --listen 127.0.3.9:2382 > "$data/archiver.log" 2>&1 &
     archiver=$!
     await_archiver
@@ -67,9 +68,11 @@ replay() { # folder, entries, bytes of each
     local began
     sync # what the members wrote must not compete for the disk
     began=$(date +%s%N)
-    timeout 300 "${node[@]}" archive restore --from "file://$data/$1" --identity "$data/identity" --dry-run > /dev/null
+    timeout 300 "${node[@]}" archive restore --from "file://$archives/$1" --identity "$data/identity" \
+        --data-dir "$data/restored" > /dev/null
     awk -v what="$1" -v n="$2" -v bytes="$3" -v s=$(($(date +%s%N) - began)) 'BEGIN { s /= 1e9
         printf "%s: %d entries replay in %.1f s: %.0f entries/s, %.0f MB/s\n", what, n, s, n / s, n * bytes / s / 1e6 }'
+    rm -rf "$data/restored"
 }
 
 prepare
@@ -92,7 +95,7 @@ stop_archiver
 stop_servers
 replay small "$entries" 256
 
-rm -rf "$data"/m[12] "$data/small"
+rm -rf "$data"/m[12] "$archives/small"
 start_alone 2
 start_archiver large
 kv_bench put --total "$LARGE" --value-bytes 102400 --clients 16 --keys 1000
@@ -108,14 +111,15 @@ replay large "$LARGE" 102400
 echo "| metric | archived | not archived | ratio |"
 echo "|---|---|---|---|"
 awk '{ row = $3; for (i = 4; i < NF; i++) row = row " " $i
-        rows[row]; value[row, $2, ++count[row, $2]] = $NF; sum[row, $2] += $NF }
+        rows[row]; logs[row, $2, ++count[row, $2]] = log($NF); sum[row, $2] += log($NF) }
     END {
+        # Geometric means, so that one stall of the machine does not decide the result.
         for (row in rows) {
             n = count[row, 1]
-            ratio = sum[row, 2] / sum[row, 1]
+            mean = (sum[row, 2] - sum[row, 1]) / n
             squares = 0
-            for (i = 1; i <= n; i++) squares += (value[row, 2, i] - ratio * value[row, 1, i]) ^ 2
+            for (i = 1; i <= n; i++) squares += (logs[row, 2, i] - logs[row, 1, i] - mean) ^ 2
             printf "| %s | %.0f | %.0f | %.2f ± %.2f |\n",
-                row, sum[row, 2] / n, sum[row, 1] / n, ratio, 2 * sqrt(squares) / sum[row, 1]
+                row, exp(sum[row, 2] / n), exp(sum[row, 1] / n), exp(mean), 2 * exp(mean) * sqrt(squares) / n
         }
     }' "$results" | sort

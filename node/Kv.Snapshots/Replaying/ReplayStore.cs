@@ -6,17 +6,18 @@ using Kv.Store.Leases;
 
 namespace Kv.Snapshots;
 
-/// <summary>A member's store without the member. It applies entries with the node's own code, on the caller's thread.
-/// Changes of the membership are skipped, because a restore replaces it.</summary>
+/// <summary>A member's store without the member. It applies entries with the node's own code, on the caller's thread,
+/// while the previous batch is written. Changes of the membership are skipped, because a restore replaces it.</summary>
 public sealed class ReplayStore : IDisposable
 {
     private readonly Queue<Action> _compactionSteps = new();
     private readonly Applier _applier;
+    private Task _committing = Task.CompletedTask;
 
     /// <param name="clusterId">The archived cluster's, because some passwords are salted with it.</param>
     public ReplayStore(IDisk disk, string path, ulong clusterId)
     {
-        var backend = Backend.Open(disk, path, new BackendOptions { CommitLane = new Lane(work => work()) });
+        var backend = Backend.Open(disk, path, new BackendOptions { CommitLane = new Lane(BeginCommit) });
         try
         {
             var leases = new LeaseStore(backend, ttlMin: 0);
@@ -59,16 +60,30 @@ public sealed class ReplayStore : IDisposable
     /// <summary>Finishes any compaction, and writes everything to the file.</summary>
     public void Commit()
     {
+        // A commit may add a step when it ends.
         do
         {
-            while (_compactionSteps.TryDequeue(out Action? step))
+            for (EndCommit(); _compactionSteps.TryDequeue(out Action? step); EndCommit())
                 step();
             Parts.Backend.ForceCommit();
+            EndCommit();
         }
         while (!Parts.Kv.IsCompactionIdle);
     }
 
-    public void Dispose() => Parts.Backend.Dispose();
+    public void Dispose()
+    {
+        _committing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+        Parts.Backend.Dispose();
+    }
+
+    private void BeginCommit(Action commit)
+    {
+        EndCommit();
+        _committing = Task.Run(commit);
+    }
+
+    private void EndCommit() => _committing.GetAwaiter().GetResult();
 
     private sealed class Lane(Action<Action> post) : ILane
     {

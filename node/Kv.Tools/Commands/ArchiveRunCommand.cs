@@ -55,7 +55,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         // A member on the same machine goes first. It keeps its log while the archiver is behind.
-        ThreadPriorities.LowerPriority();
+        ThreadPriorities.LowerProcessPriority();
         var options = new ArchiverOptions
         {
             Interval = ReadDuration(parsed, _interval, most: TimeSpan.FromHours(1)),
