@@ -7,6 +7,8 @@ internal sealed class Follower(RaftState state)
     // Each append queues a write, even if it is empty. A stalled node drops further appends, and the leader resends.
     private const int StalledWritesMax = 1024;
 
+    private (ulong Term, ulong Index) _accepted;
+
     private RaftLog Log => state.Log;
 
     public void OnAppend(Message message)
@@ -30,8 +32,12 @@ internal sealed class Follower(RaftState state)
         if (Log.TryAppend(previous, entries, state.Dropped))
         {
             ulong last = message.Index + (ulong)entries.Length;
-            Log.TryCommit(Math.Min(message.Commit, last)); // later entries may not match
-            Accept(message.From, last);
+            bool commits = Log.TryCommit(Math.Min(message.Commit, last)); // later entries may not match
+
+            // Every write is followed by an append that only tells the commit index, and the response to it would
+            // repeat the last one. If that one was lost, the leader asks again, with no new commit index.
+            if (!commits || !entries.IsEmpty || _accepted != (state.Term, last))
+                Accept(message.From, last);
             return;
         }
 
@@ -99,7 +105,9 @@ internal sealed class Follower(RaftState state)
         return true;
     }
 
-    private void Accept(NodeId leader, ulong index) =>
+    private void Accept(NodeId leader, ulong index)
+    {
+        _accepted = (state.Term, index);
         state.Outbox.SendAfterPersist(new Message
         {
             Type = MessageType.AppendResponse,
@@ -108,6 +116,7 @@ internal sealed class Follower(RaftState state)
             Term = state.Term,
             Index = index,
         });
+    }
 
     /// <summary>Whether the indexes are consecutive, and the terms never decrease or exceed the leader's term.
     /// </summary>
