@@ -174,7 +174,7 @@ internal sealed class KeyIndex
     /// <summary>Continues compacting at <paramref name="revision"/>. For each key it keeps the latest revision at or
     /// before that one, unless that is an earlier tombstone, and drops all older ones. Returns whether any revision up
     /// to the compaction revision was kept.</summary>
-    public bool Compact(ref IndexScan scan, long revision, ref int budget)
+    public bool Compact(ref IndexScan scan, long revision, ref int budget, DroppedRevisions? dropped = null)
     {
         bool isAnyKept = false;
         while (budget > 0 && MoveNext(ref scan, out IndexLeaf leaf, out _, out _))
@@ -185,8 +185,11 @@ internal sealed class KeyIndex
                 budget -= leaf.Count;
                 for (int position = leaf.Count - 1; position >= 0; position--)
                 {
-                    if (leaf.Slots[position].HasPast)
-                        CompactAt(leaf, position, revision);
+                    if (!leaf.Slots[position].HasPast)
+                        continue;
+                    if (dropped is not null)
+                        NoteUpTo(leaf.Slots[position], revision, dropped);
+                    CompactAt(leaf, position, revision);
                 }
             }
 
@@ -384,6 +387,16 @@ internal sealed class KeyIndex
         }
 
         return false;
+    }
+
+    private void NoteUpTo(in KeySlot slot, long revision, DroppedRevisions dropped)
+    {
+        if (!slot.IsLive)
+            dropped.Add(slot.Main, slot.Sub);
+        if (slot.HoldsPut)
+            dropped.Add(slot.HeldPut.Main, slot.HeldPut.Sub);
+        if (slot.Past != KeySlot.NoPast)
+            _past[slot.Past].NoteUpTo(revision, dropped);
     }
 
     private void CompactAt(IndexLeaf leaf, int position, long revision)

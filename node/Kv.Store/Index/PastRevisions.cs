@@ -70,6 +70,12 @@ internal sealed class PastRevisions
         }
     }
 
+    public void NoteUpTo(long main, DroppedRevisions dropped)
+    {
+        for (int index = 0; index < _count && _entries[index].Main <= main; index++)
+            dropped.Add(_entries[index].Main, _entries[index].Sub);
+    }
+
     /// <summary>Whether the oldest revision is at or before <paramref name="main"/>.</summary>
     public bool BeginsBy(long main) => _entries[0].Main <= main;
 

@@ -20,6 +20,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     private readonly StoreFile _file = space.Backend.File;
     private readonly Queue<CompactionJob> _waiting = new();
     private readonly RowGroup _group = new();
+    private readonly DroppedRevisions _dropped = new();
 
     // Reused, because allocating a list of this size for each commit triggers full garbage collections.
     private readonly List<(Revision Revision, bool IsDelete)> _dead = [];
@@ -61,6 +62,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
         _hash = new RowHash();
         _isAnyKept = false;
         _deleted = 0;
+        _dropped.Clear();
         options.Observer?.OnStarting(_current.Revision);
         bool isDrained;
         lock (space.IndexLock)
@@ -74,7 +76,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
         var scan = new IndexScan(new KeyRange(_nextKey, KeyRange.All.End));
         int budget = IndexStepSlots;
         lock (space.IndexLock)
-            _isAnyKept |= _index.Compact(ref scan, _current!.Revision, ref budget);
+            _isAnyKept |= _index.Compact(ref scan, _current!.Revision, ref budget, _dropped);
 
         bool isDone = scan.IsDone;
         _nextKey = isDone ? [] : scan.Next.ToArray();
@@ -119,21 +121,15 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     private void Sort(StoreView view, CompactionJob job)
     {
         Span<bool> isKept = stackalloc bool[RowGroup.RowsMax];
-        lock (space.IndexLock)
-        {
-            for (int index = 0; index < _group.Count; index++)
-            {
-                (Revision revision, _, ValueSlice row) = _group.Rows[index];
-                isKept[index] = _index.Contains(RowGroup.KeyOf(view, row, revision), revision);
-            }
-        }
-
+        FindKept(view, isKept[.._group.Count]);
         bool isAnyDead = isKept[.._group.Count].Contains(false);
         for (int index = 0; index < _group.Count; index++)
         {
             (Revision revision, bool isDelete, ValueSlice row) = _group.Rows[index];
             bool isOld = revision.Main <= job.Previous;
             bool isPassed = isOld && ((_isAnyKept && !isKept[index]) || (isDelete && revision.Main == job.Previous));
+            if (job.KeepsHash && index + 1 < _group.Count)
+                CpuCache.Prefetch(view.Read(_group.Rows[index + 1].Value));
             if (job.KeepsHash && !isPassed)
                 _hash.Add(revision, isDelete, view.Read(row));
             if (!isKept[index])
@@ -144,6 +140,23 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
 
         Revision last = _group.Rows[_group.Count - 1].Revision;
         _nextRow = last with { Sub = last.Sub + 1 };
+    }
+
+    // The index has had every row since it was written or loaded, so only those that it has just dropped are missing.
+    private void FindKept(StoreView view, Span<bool> isKept)
+    {
+        for (int index = 0; index < isKept.Length; index++)
+            isKept[index] = !_dropped.MayContain(_group.Rows[index].Revision);
+        if (!isKept.Contains(false))
+            return;
+        lock (space.IndexLock)
+        {
+            for (int index = 0; index < isKept.Length; index++)
+            {
+                (Revision revision, _, ValueSlice row) = _group.Rows[index];
+                isKept[index] = isKept[index] || _index.Contains(RowGroup.KeyOf(view, row, revision), revision);
+            }
+        }
     }
 
     private void Prune(long? finished, Action next)

@@ -1,0 +1,32 @@
+namespace Kv.Store;
+
+/// <summary>The revisions that a compaction of the index may have dropped, and some others. Most rows of a store are
+/// not among them, and so need no lookup. The size is fixed, so a large compaction only needs more lookups.</summary>
+internal sealed class DroppedRevisions
+{
+    private const int Bits = 1 << 22;
+    private const int BitsPerWord = 64;
+
+    // Spreads the rows of one transaction. Those of consecutive transactions get consecutive bits.
+    private const long SubFactor = 0x9E3779B1;
+
+    private ulong[] _words = [];
+
+    public void Add(long main, long sub)
+    {
+        if (_words.Length == 0)
+            _words = new ulong[Bits / BitsPerWord];
+        int bit = BitOf(main, sub);
+        _words[bit / BitsPerWord] |= 1UL << bit;
+    }
+
+    public bool MayContain(Revision revision)
+    {
+        int bit = BitOf(revision.Main, revision.Sub);
+        return _words.Length > 0 && (_words[bit / BitsPerWord] & (1UL << bit)) != 0;
+    }
+
+    public void Clear() => Array.Clear(_words);
+
+    private static int BitOf(long main, long sub) => (int)(unchecked(main + (sub * SubFactor)) & (Bits - 1));
+}
