@@ -167,7 +167,7 @@ internal sealed record SimulationPlan
     };
 
     private static HostOptions DrawHosts(Random random, int electionTicks) => new(
-        new LogOptions(SegmentBytes: random.Next(4, 64) * 1024),
+        new LogOptions(SegmentBytes: random.Next(4, 64) * 1024) { ZeroedAheadBytes = 2048 },
         new CheckpointOptions((ulong)random.Next(10, 300), SegmentsMax: random.Next(1, 4), SnapFilesMax: 2),
         new ReplicaOptions(
             Tick, RequestTicksMax: 70, ReadRetryTicks: 5, (ulong)random.Next(1, 100))

@@ -57,7 +57,10 @@ internal sealed class OpenedMember : IDisposable
         MemberLanes lanes,
         NodeDiagnostics diagnostics)
     {
-        var logOptions = new LogOptions(Observer: new LogObserver(diagnostics.Metrics.Disk, diagnostics.Log));
+        var logOptions = new LogOptions(Observer: new LogObserver(diagnostics.Metrics.Disk, diagnostics.Log))
+        {
+            ZeroedAheadBytes = 128 * 1024,
+        };
         StorageSettings storage = configuration.Storage;
         MemberFiles files = storage.Files;
         LogSummary summary = logSummary ?? CreateLog(disk, files, configuration, joined, logOptions);

@@ -9,12 +9,20 @@ public sealed class LogWriter : IDisposable
 {
     private const int BufferedBytesMax = 1024 * 1024;
 
+    // Larger writes gain little from zeros ahead of them, and the disk would have to write twice as much.
+    private const int SmallWriteBytesMax = 8 * 1024;
+    private const int WritesAveraged = 16;
+
     private readonly OpenSegments _segments;
     private readonly RecordBuffer _records = new();
     private readonly LogMetadata _metadata;
     private readonly LogOptions _options;
     private LogState _state;
     private long _position;
+    private long _syncedTo;
+    private long _zeroedTo;
+    private long _usualWriteBytes;
+    private byte[]? _zeros;
     private bool _hasNewState;
     private bool _isAfterSync = true;
     private bool _isUsable = true;
@@ -84,6 +92,7 @@ public sealed class LogWriter : IDisposable
             {
                 _state = contents.State,
                 _position = end.Place.Offset,
+                _syncedTo = end.Place.Offset,
                 LastIndex = contents.LastIndex,
             };
             writer._records.Checksum = end.Checksum;
@@ -159,6 +168,7 @@ public sealed class LogWriter : IDisposable
 
         _isUsable = false; // stays false if a step below throws
         WriteGathered();
+        ZeroAhead();
         SyncFile(_segments.Current);
         _isAfterSync = true;
         NeedsSync = false;
@@ -220,6 +230,20 @@ public sealed class LogWriter : IDisposable
         _records.Clear();
     }
 
+    /// <summary>Preallocated blocks read as zeros, but the first write to each also changes the file's metadata, which
+    /// doubles the cost of that fsync. Real zeros pay that once for many blocks.</summary>
+    private void ZeroAhead()
+    {
+        _usualWriteBytes += (_position - _syncedTo - _usualWriteBytes) / WritesAveraged;
+        _syncedTo = _position;
+        int length = (int)Math.Min(_options.ZeroedAheadBytes, _options.SegmentBytes - _position);
+        if (length <= 0 || _position <= _zeroedTo || _usualWriteBytes > SmallWriteBytesMax)
+            return;
+        _zeros ??= new byte[_options.ZeroedAheadBytes];
+        _segments.Current.Write(_position, _zeros.AsSpan(0, length));
+        _zeroedTo = _position + length;
+    }
+
     /// <summary>Truncates the current segment and starts the next. The new segment gets its final name after its header
     /// is on disk.</summary>
     private void Cut()
@@ -234,7 +258,7 @@ public sealed class LogWriter : IDisposable
         next.Write(0, _records.Written);
         SyncFile(next);
         _segments.Adopt(new SegmentName(_segments.CurrentName.Sequence + 1, LastIndex + 1));
-        _position = _records.Count;
+        _position = _syncedTo = _zeroedTo = _records.Count;
         _records.Clear();
         _segments.TryReserve();
     }

@@ -17,7 +17,7 @@ public sealed class LogCrashTests
     {
         var random = new Random(seed);
         using var disk = NewDisk(random);
-        var log = new CrashingLog(disk, random, Small);
+        var log = new CrashingLog(disk, random, Small with { ZeroedAheadBytes = seed % 2 * 1500 });
         for (int life = 0; life < 6; life++)
         {
             OpenDespitePowerLoss(disk, log, random);
