@@ -31,6 +31,11 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private const long QuietBytesMax = 8 << 20;
     private const long TrimGainMin = 64 << 20;
 
+    // An idle member with a small heap is trimmed for less, because that takes only a few milliseconds.
+    private const long IdleBytesMax = 1 << 20;
+    private const long IdleHeapBytesMax = 32 << 20;
+    private const long IdleGainMin = 2 << 20;
+
     // Trimming moves the whole key index. With more keys, clients would notice the pause.
     private const long TrimKeysMax = 500_000;
 
@@ -149,16 +154,19 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private void TrimIfQuiet()
     {
         bool isQuiet = heap.AllocatedBytes - _allocated < QuietBytesMax;
+        bool isIdle = heap.AllocatedBytes - _allocated < IdleBytesMax && heap.UsedBytes < IdleHeapBytesMax;
         _allocated = heap.AllocatedBytes;
         long before = heap.CommittedBytes;
         _committedAfterTrim = Math.Min(_committedAfterTrim, before);
-        if (!isQuiet || before - _committedAfterTrim < TrimGainMin || keyCount() > TrimKeysMax)
+        long gain = before - _committedAfterTrim;
+        if (!isQuiet || gain < (isIdle ? IdleGainMin : TrimGainMin) || keyCount() > TrimKeysMax)
             return;
 
         TimeSpan start = Now;
         heap.Trim();
         heap.TrimNative();
         _committedAfterTrim = heap.CommittedBytes;
-        MemoryLog.Trimmed(log, before - _committedAfterTrim, heap.UsedBytes, Now - start);
+        if (gain >= TrimGainMin)
+            MemoryLog.Trimmed(log, before - _committedAfterTrim, heap.UsedBytes, Now - start);
     }
 }

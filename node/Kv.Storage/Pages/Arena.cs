@@ -3,13 +3,18 @@ using System.Runtime.InteropServices;
 namespace Kv.Storage.Pages;
 
 /// <summary>A bump allocator for one write transaction. It uses native memory, so its keys can be handled like keys in
-/// the mapped file, and the GC neither scans nor moves them. Memory up to a limit is kept for the next transaction.
-/// </summary>
+/// the mapped file, and the GC neither scans nor moves them. Memory up to a limit is kept for the next transaction,
+/// until the transactions have been small for a while.</summary>
 internal sealed unsafe class Arena(int chunkBytes, long keepBytesMax) : IDisposable
 {
+    private const int SmallPart = 8;
+    private const int SmallResetsMax = 32;
+
     private readonly List<Chunk> _chunks = [];
     private int _current = -1;
     private int _used;
+    private int _smallResets;
+    private bool _hasBeenLarge;
 
     /// <summary>Allocates uninitialized memory. Consecutive allocations are usually adjacent.</summary>
     public byte* Take(int bytes)
@@ -32,13 +37,17 @@ internal sealed unsafe class Arena(int chunkBytes, long keepBytesMax) : IDisposa
 
     public void Reset()
     {
+        bool isSmall = _current <= 0 && _used < chunkBytes / SmallPart;
+        _smallResets = isSmall && _hasBeenLarge ? _smallResets + 1 : 0;
+        bool releases = _smallResets > SmallResetsMax;
+        _hasBeenLarge = !releases && (_hasBeenLarge || !isSmall);
         long kept = 0;
         for (int index = 0; index < _chunks.Count; index++)
         {
             var chunk = _chunks[index];
 
             // Oversized chunks were allocated for one large value and are not reused.
-            bool keep = chunk.Bytes == chunkBytes && kept + chunk.Bytes <= keepBytesMax;
+            bool keep = !releases && chunk.Bytes == chunkBytes && kept + chunk.Bytes <= keepBytesMax;
             if (keep)
                 kept += chunk.Bytes;
             else

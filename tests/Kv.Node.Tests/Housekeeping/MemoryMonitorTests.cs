@@ -86,6 +86,17 @@ public sealed class MemoryMonitorTests
     }
 
     [Theory]
+    [InlineData(8, 0, 1)]
+    [InlineData(8, Megabyte / 10, 0)]
+    [InlineData(50, 0, 0)]
+    public void Only_an_idle_member_with_a_small_heap_returns_a_little(long liveMegabytes, long allocated, int trims)
+    {
+        (_heap.LiveBytes, _heap.GarbageBytes) = (liveMegabytes * Megabyte, 10 * Megabyte);
+        Pass(seconds: 60, allocated);
+        Assert.Equal(trims, _heap.Trims);
+    }
+
+    [Theory]
     [InlineData(0, 0)]
     [InlineData(Megabyte / 20, 2)]
     [InlineData(Megabyte, 4)]
