@@ -34,7 +34,7 @@ internal static class ServerHost
         WebApplicationBuilder builder =
             WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = "/" });
         builder.Services.AddSingleton<IHostLifetime, OwnedLifetime>();
-        AddKestrel(builder, options);
+        AddKestrel(builder);
         builder.Services.AddSingleton<IServer>(services => new MultiplexedServer(
             services.GetRequiredKeyedService<IServer>(HttpProtocols.Http1),
             [.. endPoints.Select(endPoint => AddPort(services, endPoint, options))],
@@ -62,7 +62,7 @@ internal static class ServerHost
     }
 
     // Kestrel must come from the container. Constructed directly, it cannot be given a memory pool.
-    private static void AddKestrel(WebApplicationBuilder builder, GrpcServerOptions options)
+    private static void AddKestrel(WebApplicationBuilder builder)
     {
         builder.WebHost.UseKestrelCore();
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(BlockPool.Instance);
@@ -70,7 +70,7 @@ internal static class ServerHost
         builder.Services.Remove(kestrel);
         builder.Services.AddKeyedSingleton(typeof(IServer), HttpProtocols.Http1, kestrel.ImplementationType!);
         builder.Services.AddSingleton<IConnectionListenerFactory, Http1ListenerFactory>();
-        builder.Services.Configure<SocketTransportOptions>(transport => Configure(transport, options));
+        builder.Services.Configure<SocketTransportOptions>(transport => Configure(transport));
         builder.Services.Configure<KestrelServerOptions>(settings => Configure(settings));
     }
 
@@ -84,9 +84,11 @@ internal static class ServerHost
         return port;
     }
 
-    private static void Configure(SocketTransportOptions transport, GrpcServerOptions options)
+    private static void Configure(SocketTransportOptions transport)
     {
-        transport.UnsafePreferInlineScheduling = options.RunInlineOnIoThreads;
+        // A flush sends on the caller's thread. The reader of a connection continues on the pool thread that has
+        // received its bytes, and the socket is not read again until it returns.
+        transport.UnsafePreferInlineScheduling = true;
         transport.CreateBoundListenSocket = Listen;
         transport.MaxReadBufferSize = ReadAheadBytes;
     }

@@ -66,7 +66,7 @@ public sealed class Checkpoints(
             ReportPurged(files.LogDirectory, writer.Purge(options.SegmentsMax, Hold?.Invoke()));
         ReportPurged(files.Directory, files.Purge(snapshot.Index, options.SnapFilesMax));
         Volatile.Write(ref _isUnderWay, false);
-        inbox.Post(ReplicaEvent.SnapshotTaken(snapshot.Index));
+        inbox.Post(ReplicaEvent.SnapshotTaken);
     }
 
     private void ReportPurged(string directory, int count)

@@ -39,7 +39,8 @@ public sealed class EntryApplier(
             ApplyEntries(batch.Output.Committed);
 
         // This returns the batch to the replica, which may reuse it immediately.
-        inbox.Post(ReplicaEvent.Applied(batch));
+        using (FollowUps.Collect())
+            inbox.Post(ReplicaEvent.Applied(batch));
     });
 
     /// <summary>Forces a commit so that the snapshot contains all applied entries. The apply thread does not wait for

@@ -24,7 +24,6 @@ public sealed class Replica
     private readonly SnapshotTransferTracker _sends;
     private readonly DiskMonitor _disk;
     private ulong _applied;
-    private ulong _compactTo;
     private HardState? _unwrittenState;
     private ulong _committedTerm;
     private ulong _ownTermStart;
@@ -58,8 +57,8 @@ public sealed class Replica
     /// <summary>Called on the Raft thread when another member's message conflicts with the local log.</summary>
     public Action<Contradiction>? Contradicted { get; init; }
 
-    /// <summary>Called on the Raft thread with the last index dropped from memory. A member that lacks that entry needs
-    /// a snapshot.</summary>
+    /// <summary>Called after each snapshot with the last index dropped from memory. A member that lacks that entry
+    /// needs a snapshot.</summary>
     public Action<ulong>? Compacted { get; init; }
 
     /// <summary>Called on the Raft thread when a disk stalls.</summary>
@@ -111,7 +110,7 @@ public sealed class Replica
                 OnConfApplied(replicaEvent.Number, (ConfChangeV2)replicaEvent.Subject!);
                 break;
             case EventKind.SnapshotTaken:
-                OnSnapshotTaken(replicaEvent.Number);
+                OnSnapshotTaken();
                 break;
             case EventKind.Transfer:
                 _raft.TransferLeader(new NodeId(replicaEvent.Number));
@@ -219,8 +218,8 @@ public sealed class Replica
         _reasons.OnTick();
         _pending.OnTick();
         _reads.OnTick(_raft);
-        if (_sends.Expire(_ticks))
-            Compact();
+        _sends.Expire(_ticks);
+        Compact();
     }
 
     private void CheckDisk()
@@ -241,13 +240,11 @@ public sealed class Replica
             _raft.Tick();
     }
 
-    private void OnSnapshotTaken(ulong index)
+    private void OnSnapshotTaken()
     {
-        ulong keep = _options.CatchUpEntries;
-        ulong tooMany = index > keep ? index - keep : 0;
-        ulong tooLarge = Math.Min(index, _raft.IndexBeforeLastBytes(_options.CatchUpBytesMax));
-        _compactTo = Math.Max(_compactTo, Math.Max(tooMany, tooLarge));
         Compact();
+        if (_raft.FirstIndex > 1)
+            Compacted?.Invoke(_raft.FirstIndex - 1);
     }
 
     private void OnSnapshotSent(NodeId to, bool isSuccess)
@@ -256,17 +253,18 @@ public sealed class Replica
         _raft.ReportSnapshot(to, isSuccess);
     }
 
-    // Entries that cannot be dropped yet are dropped later. Those kept for slow members go when the members catch up.
-    // Those that Raft does not yet know to be applied go with the next snapshot.
+    // Applied entries are needed only by members that lack them, because a snapshot is always taken of the current
+    // store. Those kept for slow members go when the members catch up.
     private void Compact()
     {
-        ulong index = IsLogFull ? _compactTo : Math.Min(_compactTo, _sends.OldestIndex ?? ulong.MaxValue);
+        ulong applied = _raft.Applied;
+        ulong tooMany = applied - Math.Min(applied, _options.CatchUpEntries);
+        ulong index = Math.Max(tooMany, _raft.IndexBeforeLastBytes(_options.CatchUpBytesMax));
+        if (!IsLogFull)
+            index = Math.Min(index, _sends.OldestIndex ?? ulong.MaxValue);
         if (_raft.LogBytes <= _options.SlowMemberBytesMax)
             index = Math.Min(index, _raft.SlowestMatch ?? ulong.MaxValue);
-        ulong first = _raft.FirstIndex;
-        _raft.Compact(Math.Min(index, _raft.Applied));
-        if (_raft.FirstIndex != first)
-            Compacted?.Invoke(_raft.FirstIndex - 1);
+        _raft.Compact(Math.Min(index, applied));
     }
 
     // A sole voter can campaign at once.

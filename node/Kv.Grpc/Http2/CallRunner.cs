@@ -44,6 +44,7 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
                 isHelped = true;
             }
 
+            FollowUps.HandOver();
             bool isAwaited = Run(stream);
             if (Environment.TickCount64 >= until || (isAwaited && ThreadPool.PendingWorkItemCount > PoolBacklogMax))
                 return false;

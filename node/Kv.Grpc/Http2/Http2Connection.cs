@@ -20,9 +20,9 @@ namespace Kv.Grpc.Http2;
     Justification = "An awaiter that is kept is asked once, after it has said that it is done.")]
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable",
     Justification = "The connection ends itself, and its session with it.")]
-internal sealed class Http2Connection : IThreadPoolWorkItem
+internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 {
-    // The size of one write to the socket transport. Each write costs a thread switch.
+    // The size of one write to the socket transport.
     private const int UnflushedMax = 256 * 1024;
 
     // After this long, a thread leaves the connection's remaining calls and serves other work first.
@@ -139,7 +139,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     public void Signal(Http2Stream stream, StreamSignals signals)
     {
         Raise(stream, signals);
-        Wake();
+        FollowUps.Add(this);
     }
 
     /// <summary>Like <see cref="Signal"/>, but the caller must run or wake the I/O loop.</summary>
@@ -169,7 +169,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         if (callBytes != 0)
             Slot.AddBytes(-callBytes);
         _calls.End(stream, call, answering);
-        Wake();
+        FollowUps.Add(this);
     }
 
     void IThreadPoolWorkItem.Execute()
@@ -177,6 +177,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Volatile.Write(ref _isQueued, 0);
         Work();
     }
+
+    void IFollowUp.RunHere() => RunWithoutCalls();
+
+    void IFollowUp.HandOver() => Wake();
 
     private static HttpConnectionFeature Ends(ConnectionContext connection)
     {
@@ -195,23 +199,35 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
     private void OnInput()
     {
         _isInputHere = true;
-        Work();
+        if (_calls.HasCallsToRun || FollowUps.IsPoolBusy)
+            Wake();
+        else
+            RunWithoutCalls();
     }
 
     private void OnFlushed()
     {
         _isFlushed = true;
-        Work();
+        Wake();
+    }
+
+    // For threads that have other duties. A handler may be slow.
+    private void RunWithoutCalls()
+    {
+        RunIoLoop(isBorrowed: true);
+        if (_calls.HasCallsToRun)
+            Wake();
     }
 
     private void Work()
     {
         long until = Environment.TickCount64 + TimeSliceMilliseconds;
+        using FollowUps.Scope followUps = FollowUps.Collect();
         bool hasTimeLeft;
         do
         {
             hasTimeLeft = _calls.Run(until);
-            RunIoLoop();
+            RunIoLoop(isBorrowed: false);
             if (!_calls.HasCallsToRun)
                 return;
         }
@@ -219,8 +235,9 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
         Wake();
     }
 
-    // The thread that raises the count from zero runs the I/O loop until the count is zero again.
-    private void RunIoLoop()
+    // The thread that raises the count from zero runs the I/O loop until the count is zero again. A borrowed thread
+    // takes one turn, and leaves the others to the thread pool.
+    private void RunIoLoop(bool isBorrowed)
     {
         if (Interlocked.Increment(ref _turnsWanted) != 1)
             return;
@@ -233,7 +250,9 @@ internal sealed class Http2Connection : IThreadPoolWorkItem
             if (_isOver)
                 ReleaseEndedCalls();
         }
-        while (Interlocked.Add(ref _turnsWanted, -seen) != 0);
+        while (!isBorrowed && Interlocked.Add(ref _turnsWanted, -seen) != 0);
+        if (isBorrowed && Interlocked.Exchange(ref _turnsWanted, 0) != seen)
+            Wake();
     }
 
     // Handlers can outlive the connection. Without this, the last of them would keep all its streams in memory.

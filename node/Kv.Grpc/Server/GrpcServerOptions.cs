@@ -35,10 +35,6 @@ public sealed record GrpcServerOptions
 
     public int StreamWindowBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>Runs socket continuations on the I/O thread. This saves a thread switch, but handlers must then never
-    /// block.</summary>
-    public bool RunInlineOnIoThreads { get; init; }
-
     /// <summary>Called before each call. A status other than OK rejects the call with that status. By default all calls
     /// are admitted.</summary>
     public Func<GrpcMethod, Status>? Admission { get; init; }

@@ -28,9 +28,6 @@ public sealed class PeerServer : IAsyncDisposable
         _server = new GrpcServer(new GrpcServerOptions
         {
             PlainHttp = site.AnswerAsync,
-
-            // The handlers never block, and running them inline saves a thread switch per batch.
-            RunInlineOnIoThreads = true,
             Faulted = (place, fault) =>
             {
                 PeerLog.Faulted(log, place, fault);

@@ -1,26 +1,22 @@
-using System.Threading.Tasks.Sources;
 using Kv.Raft;
 
 namespace Kv.Peers.Outbound;
 
 /// <summary>The outgoing queue of one stream. Any thread can enqueue, and a single consumer takes all messages at once,
-/// so batches grow with load. Waiting does not allocate, and the consumer never runs inline on a producer's thread.
-/// </summary>
-internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadPoolWorkItem
+/// so batches grow with load.</summary>
+internal sealed class MessageQueue(int messagesMax)
 {
     private const int Initial = 16;
 
     private readonly Lock _lock = new();
+    private readonly WakeSignal _signal = new();
     private Message[] _filling = new Message[Initial];
-    private ManualResetValueTaskSourceCore<bool> _wake;
     private int _count;
-    private bool _isWaiting;
     private bool _isHeartbeatDue;
     private bool _isClosed;
 
     public QueueOutcome TryAdd(Message message)
     {
-        bool wakes;
         lock (_lock)
         {
             if (_isClosed)
@@ -30,51 +26,30 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
             if (_count == _filling.Length)
                 Array.Resize(ref _filling, Math.Min(_filling.Length * 2, messagesMax));
             _filling[_count++] = message;
-            wakes = TakeWaiter();
         }
 
-        Wake(wakes);
+        _signal.Set();
         return QueueOutcome.Added;
     }
 
     /// <summary>Requests a link heartbeat, waking the consumer even if the queue is empty.</summary>
     public void AskHeartbeat()
     {
-        bool wakes;
         lock (_lock)
-        {
             _isHeartbeatDue = true;
-            wakes = TakeWaiter();
-        }
-
-        Wake(wakes);
+        _signal.Set();
     }
 
     /// <summary>Rejects further messages and wakes the consumer.</summary>
     public void Close()
     {
-        bool wakes;
         lock (_lock)
-        {
             _isClosed = true;
-            wakes = TakeWaiter();
-        }
-
-        Wake(wakes);
+        _signal.Set();
     }
 
-    /// <summary>Waits until there is work or the queue is closed. Only one waiter is allowed.</summary>
-    public ValueTask WaitAsync()
-    {
-        lock (_lock)
-        {
-            if (_count > 0 || _isHeartbeatDue || _isClosed)
-                return ValueTask.CompletedTask;
-            _wake.Reset();
-            _isWaiting = true;
-            return new ValueTask(this, _wake.Version);
-        }
-    }
+    /// <summary>Waits until there may be work, or the queue is closed. Only one waiter is allowed.</summary>
+    public ValueTask WaitAsync() => _signal.WaitAsync();
 
     /// <summary>Swaps the buffer for one that holds all <paramref name="count"/> queued messages. Returns false if the
     /// queue is closed and these are the last messages.</summary>
@@ -87,29 +62,6 @@ internal sealed class MessageQueue(int messagesMax) : IValueTaskSource, IThreadP
             (_filling, buffer) = (buffer.Length < Initial ? new Message[Initial] : buffer, _filling);
             return !_isClosed;
         }
-    }
-
-    void IThreadPoolWorkItem.Execute() => _wake.SetResult(true);
-
-    void IValueTaskSource.GetResult(short token) => _wake.GetResult(token);
-
-    ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _wake.GetStatus(token);
-
-    void IValueTaskSource.OnCompleted(
-        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _wake.OnCompleted(continuation, state, token, flags);
-
-    private bool TakeWaiter()
-    {
-        bool wasWaiting = _isWaiting;
-        _isWaiting = false;
-        return wasWaiting;
-    }
-
-    private void Wake(bool wakes)
-    {
-        if (wakes)
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 }
 

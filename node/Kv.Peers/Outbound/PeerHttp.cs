@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 
 namespace Kv.Peers.Outbound;
@@ -12,6 +13,7 @@ public sealed class PeerHttp : IDisposable
     private const int ProcessDigits = 32;
 
     private readonly HttpMessageInvoker _http;
+    private readonly HttpMessageInvoker _streams;
     private readonly (string Name, string Value)[] _identity;
 
     public PeerHttp(IPeerMember member, PeerTransportOptions options)
@@ -28,6 +30,7 @@ public sealed class PeerHttp : IDisposable
         if (options.Pod.Length > 0)
             _identity = [.. _identity, (PeerHeaders.Pod, options.Pod)];
         _http = new HttpMessageInvoker(CreateSockets(options.DialTimeout, options.Tls));
+        _streams = new HttpMessageInvoker(CreateSockets(options.DialTimeout, options.Tls, isPolled: true));
     }
 
     /// <summary>Tells this process from others that run on a copy of its data.</summary>
@@ -56,14 +59,23 @@ public sealed class PeerHttp : IDisposable
     public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
         _http.SendAsync(request, cancellationToken);
 
-    public void Dispose() => _http.Dispose();
+    /// <summary>Like <see cref="SendAsync"/>, but reads continue on the thread that polls the sockets. That saves a
+    /// thread switch per message, and the caller must never block.</summary>
+    public Task<HttpResponseMessage> OpenStreamAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+        _streams.SendAsync(request, cancellationToken);
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _streams.Dispose();
+    }
 
     /// <summary>Creates a handler for peer connections, which uses TLS for https URLs.</summary>
     public static SocketsHttpHandler CreateSockets(
-        TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls) => new()
+        TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls, bool isPolled = false) => new()
         {
             ConnectTimeout = dialTimeout,
-            ConnectCallback = (context, cancellationToken) => ConnectAsync(context, tls, cancellationToken),
+            ConnectCallback = (context, cancellationToken) => ConnectAsync(context, tls, isPolled, cancellationToken),
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,
@@ -87,16 +99,28 @@ public sealed class PeerHttp : IDisposable
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context,
         Func<string, SslClientAuthenticationOptions>? tls,
+        bool isPolled,
         CancellationToken cancellationToken)
     {
         (EndPoint address, string host) = PeerUrl.Locate(context.DnsEndPoint);
         var plain = new NetworkStream(await PeerConnector.ConnectAsync(address, cancellationToken), ownsSocket: true);
-        if (tls is null || context.InitialRequestMessage.RequestUri!.Scheme != Uri.UriSchemeHttps)
-            return plain;
+        bool isSecured = tls is not null && context.InitialRequestMessage.RequestUri!.Scheme == Uri.UriSchemeHttps;
+        Stream stream = isSecured ? await SecureAsync(plain, () => tls!(host), cancellationToken) : plain;
+        ContinueOnPollingThread(plain.Socket, isPolled);
+        return stream;
+    }
+
+    // The runtime's public switch is for all sockets of the process, and most of their readers may block.
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_PreferInlineCompletions")]
+    private static extern void ContinueOnPollingThread(Socket socket, bool value);
+
+    private static async Task<Stream> SecureAsync(
+        Stream plain, Func<SslClientAuthenticationOptions> options, CancellationToken cancellationToken)
+    {
         var secured = new SslStream(plain);
         try
         {
-            await secured.AuthenticateAsClientAsync(tls(host), cancellationToken);
+            await secured.AuthenticateAsClientAsync(options(), cancellationToken);
             return secured;
         }
         catch

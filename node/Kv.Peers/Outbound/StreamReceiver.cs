@@ -10,9 +10,13 @@ using Kv.Raft;
 namespace Kv.Peers.Outbound;
 
 /// <summary>Dials one of a peer's streams, reads its messages, and reconnects when the stream ends.</summary>
+[SuppressMessage("Reliability", "CA2012:Use ValueTasks correctly", Justification = "Each read is consumed once.")]
 internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitoredLink
 {
     private const int BufferBytes = 64 * 1024;
+
+    // A stream is read on the thread that polls all sockets. After this much without a wait, it leaves that thread.
+    private const int TurnBytesMax = 128 * 1024;
 
     // A restart, or members that start one after another, should not cause a warning.
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(5);
@@ -54,8 +58,9 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
                 PeerLog.Faulted(peer.Log, kind.Name, fault);
             }
 
+            // Whatever waits for this loop's end must not run on the thread that polls the sockets.
             await Task.Delay(peer.Options.RedialInterval, _time, cancellationToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         }
 
         peer.Transport.Watch.Remove(this);
@@ -126,7 +131,8 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         HttpResponseMessage? response = null;
         try
         {
-            response = await peer.Transport.Http.SendAsync(request, timeout.Token);
+            response = await peer.Transport.Http.OpenStreamAsync(request, timeout.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             if (await FindFaultAsync(response, timeout.Token) is not { } fault)
                 return response;
             throw new HttpRequestException(fault);
@@ -178,18 +184,14 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         try
         {
             await using CancellationTokenRegistration stopping = cancellationToken.Register(reader.CancelPendingRead);
+            ValueTask<ReadResult> reading = reader.ReadAsync(CancellationToken.None);
             while (true)
             {
-                ReadResult read = await reader.ReadAsync(CancellationToken.None);
-                if (read.IsCanceled)
-                    return cancellationToken.IsCancellationRequested ? "stopped" : "timed out reading from the peer";
-                Volatile.Write(ref _silentSince, _time.GetTimestamp());
-                ReadOnlySequence<byte> rest = read.Buffer;
-                if (!TryTake(decoder, ref rest))
-                    return "the peer violated the stream protocol";
-                if (read.IsCompleted)
-                    return "EOF";
-                reader.AdvanceTo(rest.Start, rest.End);
+                ReadResult read = await reading;
+                if (TakeArrived(reader, decoder, read, out reading) is { } end)
+                    return cancellationToken.IsCancellationRequested ? "stopped" : end;
+                if (reading.IsCompleted)
+                    await Task.Yield();
             }
         }
         finally
@@ -197,6 +199,30 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
             Volatile.Write(ref _reading, null);
             await reader.CompleteAsync();
         }
+    }
+
+    /// <summary>Delivers what has arrived as one batch. Returns why the stream has ended, or else null.</summary>
+    private string? TakeArrived(
+        PipeReader reader, IStreamDecoder decoder, ReadResult read, out ValueTask<ReadResult> next)
+    {
+        using FollowUps.Scope followUps = FollowUps.Collect();
+        next = default;
+        for (long taken = 0; !read.IsCanceled; read = next.Result)
+        {
+            Volatile.Write(ref _silentSince, _time.GetTimestamp());
+            ReadOnlySequence<byte> rest = read.Buffer;
+            if (!TryTake(decoder, ref rest))
+                return "the peer violated the stream protocol";
+            if (read.IsCompleted)
+                return "EOF";
+            taken += read.Buffer.Length - rest.Length;
+            reader.AdvanceTo(rest.Start, rest.End);
+            next = reader.ReadAsync(CancellationToken.None);
+            if (taken >= TurnBytesMax || !next.IsCompletedSuccessfully)
+                return null;
+        }
+
+        return "timed out reading from the peer";
     }
 
     /// <summary>Delivers all complete messages. Returns false if a frame is malformed.</summary>

@@ -96,7 +96,11 @@ internal sealed class StreamSession(PeerScope peer, StreamKind kind, Action abor
         for (int at = 0; at < batch.Length; at++)
         {
             _unflushed += _encoder.Write(output, batch.Span[at]);
-            if (_unflushed >= UnflushedBytesMax && !await FlushAsync(output))
+            if (_unflushed < UnflushedBytesMax)
+                continue;
+            if (FollowUps.IsRunning)
+                await Task.Yield(); // too much work for a borrowed thread
+            if (!await FlushAsync(output))
                 return false;
         }
 

@@ -135,6 +135,7 @@ public sealed class LogLane : ILog, IDisposable
         if (mustSync)
             _writer.Log.Sync();
         _observer?.OnWritten(batch);
+        using FollowUps.Scope followUps = FollowUps.Collect();
         foreach (RaftBatch raftBatch in batch)
             _inbox.Post(ReplicaEvent.Persisted(raftBatch));
     }

@@ -21,6 +21,7 @@ internal sealed class Completions : IThreadPoolWorkItem
 
     public void Execute()
     {
+        using FollowUps.Scope followUps = FollowUps.Collect();
         foreach (Proposal proposal in _settled)
             proposal.Tell();
     }

@@ -70,8 +70,8 @@ public readonly record struct ReplicaEvent
     public static ReplicaEvent ConfApplied(ulong index, ConfChangeV2 change) =>
         new(EventKind.ConfApplied, change, index);
 
-    /// <summary>A snapshot covers the log up to <paramref name="index"/>.</summary>
-    public static ReplicaEvent SnapshotTaken(ulong index) => new(EventKind.SnapshotTaken, null, index);
+    /// <summary>A snapshot is durable.</summary>
+    public static ReplicaEvent SnapshotTaken => new(EventKind.SnapshotTaken, null, 0);
 }
 
 internal enum EventKind

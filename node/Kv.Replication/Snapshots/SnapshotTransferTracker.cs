@@ -37,13 +37,12 @@ internal sealed class SnapshotTransferTracker(long keepTicks)
             _sends[to] = send with { Ended = now };
     }
 
-    /// <summary>Removes finished transfers whose retention has expired. Returns true if there were any.</summary>
-    public bool Expire(long now)
+    /// <summary>Removes finished transfers whose retention has expired.</summary>
+    public void Expire(long now)
     {
         if (_sends.Count == 0)
-            return false;
+            return;
 
-        int before = _sends.Count;
         foreach ((NodeId to, (ulong _, long? ended)) in _sends)
         {
             if (ended is { } end && now - end >= keepTicks)
@@ -51,7 +50,6 @@ internal sealed class SnapshotTransferTracker(long keepTicks)
         }
 
         NoteOldest();
-        return _sends.Count < before;
     }
 
     private void NoteOldest()

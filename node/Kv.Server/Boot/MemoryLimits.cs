@@ -19,7 +19,7 @@ internal static class MemoryLimits
     private const int CallsPart = 2;
     private const int BytesPart = 12;
 
-    // The Raft log in memory: the entries in progress, those since the last snapshot, and those kept for catching up.
+    // The Raft log in memory: the entries in progress, and those kept for catching up.
     private const int LogPart = 3;
     private const int SnapshotPart = 24;
     private const int SlowMemberPart = 6;

@@ -19,10 +19,11 @@ internal sealed class WatchSession
     private readonly GrpcCall _context;
     private readonly WatchStream _stream;
 
-    // Wake-up signals that hold at most one item: _ready when there may be responses to send, _room when requests may
-    // be read again.
-    private readonly Channel<bool> _ready = CreateSignal();
-    private readonly Channel<bool> _room = CreateSignal();
+    // _ready is set when there may be responses to send, and _room when requests may be read again.
+    private readonly WakeSignal _ready = new();
+    private readonly Channel<bool> _room = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+
     private int _isHeldBack;
 
     public WatchSession(WatchHub hub, Authorizer authorizer, WatchObserver observer, GrpcCall context)
@@ -30,7 +31,7 @@ internal sealed class WatchSession
         _authorizer = authorizer;
         _observer = observer;
         _context = context;
-        _stream = hub.OpenStream(() => _ready.Writer.TryWrite(true), context.ConnectionAccount());
+        _stream = hub.OpenStream(_ready.Set, context.ConnectionAccount());
     }
 
     /// <summary>Runs until the client cancels the call or sends a malformed request.</summary>
@@ -42,13 +43,13 @@ internal sealed class WatchSession
         // Wakes the write loop, which ends the call if the reading task failed. A continuation guarantees that the task
         // is already faulted when the loop checks it.
         _ = listening.ContinueWith(
-            _ => _ready.Writer.TryWrite(true),
+            _ => _ready.Set(),
             CancellationToken.None,
             TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
 
         // One registration is cheaper than one per wait.
-        using CancellationTokenRegistration waking = ended.Token.Register(() => _ready.Writer.TryWrite(true));
+        using CancellationTokenRegistration waking = ended.Token.Register(_ready.Set);
         try
         {
             while (true)
@@ -70,7 +71,7 @@ internal sealed class WatchSession
                 if (listening.IsFaulted)
                     await listening;
                 ended.Token.ThrowIfCancellationRequested();
-                await _ready.Reader.ReadAsync(CancellationToken.None);
+                await _ready.WaitAsync();
             }
         }
         catch (OperationCanceledException) when (_context.CancellationToken.IsCancellationRequested)
@@ -95,9 +96,6 @@ internal sealed class WatchSession
 
         GrpcErrors.ThrowIfRefused(output.Error);
     }
-
-    private static Channel<bool> CreateSignal() => Channel.CreateBounded<bool>(
-        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
     private async Task ListenAsync(IAsyncStreamReader<WatchRequest> requests, CancellationToken cancellationToken)
     {

@@ -85,7 +85,7 @@ internal static class FlagList
         Count("snapshot-count", "10000",
             "Number of applied entries between Raft snapshots. A snapshot allows older log entries to be discarded."),
         Count("snapshot-catchup-entries", "5000",
-            "Number of entries kept in memory after a snapshot, so that slow followers can catch up."),
+            "Number of applied entries kept in memory, so that slow followers can catch up."),
         Count("max-snapshots", "5", "Number of Raft snapshot files to keep; 0 keeps all."),
         Count("max-wals", "5", "Number of WAL files to keep; 0 keeps all."),
         Text("data-marker", "",

@@ -7,8 +7,13 @@ internal sealed class Delivery(WatchCounters counters)
     // Smaller deliveries are limited by the streams' own buffers.
     private const long ChargedCostMin = 16 * 1024;
 
+    // The hub's thread sends so little itself, which saves waking the thread pool.
+    private const long SentCostMax = 128 * 1024;
+    private const int SentStreamsMax = 3;
+
     private readonly List<WatchStream> _toWake = [];
     private readonly List<WatchStream> _served = [];
+    private bool _isBulky;
 
     public List<Watcher> Refused { get; } = [];
 
@@ -20,6 +25,9 @@ internal sealed class Delivery(WatchCounters counters)
         foreach (WatchGroup group in groups)
         {
             ReadOnlySpan<PendingEvent> events = group.Staged.Events;
+            _isBulky |= group.Staged.Cost > SentCostMax;
+            foreach (PendingEvent pending in events)
+                _isBulky |= pending.IsStreamed;
             foreach (Watcher member in group.Members)
             {
                 if (member.Next < from)
@@ -45,9 +53,12 @@ internal sealed class Delivery(WatchCounters counters)
 
     public void WakeConsumers()
     {
+        bool sendsHere = !_isBulky && _toWake.Count is > 0 and <= SentStreamsMax;
+        using FollowUps.Scope followUps = sendsHere ? FollowUps.Collect() : default;
         foreach (WatchStream stream in _toWake)
             stream.Wake();
         _toWake.Clear();
+        _isBulky = false;
     }
 
     private void DeliverFrom(Watcher watcher, ReadOnlySpan<PendingEvent> events, long headerRevision)

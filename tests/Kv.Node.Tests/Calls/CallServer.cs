@@ -235,10 +235,9 @@ internal sealed class CallServer : IAsyncDisposable
     // Returns the next event that a call posted to the replica.
     private Task<object?> NextAsync() => Task.Run(() =>
     {
-        ReplicaEvent[] buffer = [];
         while (_asked.Count == 0)
         {
-            ReadOnlySpan<ReplicaEvent> taken = _inbox.Take(ref buffer, Eventually.Deadline);
+            ReadOnlySpan<ReplicaEvent> taken = _inbox.Take(Eventually.Deadline);
             Assert.False(taken.IsEmpty, "Nobody asks for anything.");
             foreach (ReplicaEvent replicaEvent in taken)
                 _asked.Enqueue(replicaEvent);

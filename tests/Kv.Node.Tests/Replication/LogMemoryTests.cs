@@ -28,6 +28,20 @@ public sealed class LogMemoryTests
     }
 
     [Fact]
+    public void Applied_entries_leave_the_memory_without_waiting_for_a_snapshot()
+    {
+        using var disk = new SimulatedDisk(new Random(1));
+        using var member = SteppedMember.Start(disk, MemberSetup.Lone with { SnapshotEntries = 1_000_000 });
+        for (int put = 0; put < 50; put++)
+            member.Put($"key{put}", new string('x', 1000));
+
+        member.Inbox.Post(ReplicaEvent.Tick);
+        member.RunUntilIdle();
+
+        Assert.InRange(member.LogBytes, 5 * 1000, 6 * 1000); // the five for catching up
+    }
+
+    [Fact]
     public void A_follower_with_a_full_log_takes_entries_only_as_fast_as_it_applies_them()
     {
         using var disk = new SimulatedDisk(new Random(1));

@@ -14,7 +14,9 @@ internal sealed record MemberSetup(ulong Id, IReadOnlyList<ClusterMember> Founde
 
     public ulong SnapshotEntries { get; init; } = 20;
 
-    /// <summary>The byte limit on entries between two snapshots, and on entries kept from before a snapshot.</summary>
+    public ulong CatchUpEntries { get; init; } = 5;
+
+    /// <summary>The byte limit on entries between two snapshots, and on applied entries in memory.</summary>
     public long LogBytesMax { get; init; } = 1024 * 1024;
 
     /// <summary>See <see cref="ReplicaOptions.LogBytesMax"/>.</summary>

@@ -12,7 +12,7 @@ public sealed class MembershipTests
     [Fact]
     public void A_learner_joins_by_the_log_and_is_promoted_and_removed()
     {
-        using var cluster = new SteppedCluster();
+        using var cluster = new SteppedCluster(adjust: (setup, _) => setup with { CatchUpEntries = 20 });
         cluster.Put(cluster.Elect(), "a", "1");
         Join(cluster, throughFollower: false);
         Assert.Equal(0, cluster.Network.SnapshotsSent);

@@ -27,7 +27,6 @@ internal sealed class SteppedMember : IDisposable
     private readonly RequestIds _ids;
     private readonly Proposer _proposer;
     private readonly LogWriter _log;
-    private ReplicaEvent[] _events = new ReplicaEvent[1];
 
     private SteppedMember(
         IDisk disk, MemberFiles files, MemberSetup setup, Backend backend, OpenedLog opened)
@@ -51,7 +50,7 @@ internal sealed class SteppedMember : IDisposable
         _raft = new RaftNode(
             new RaftOptions { Id = Id, Random = new Random(unchecked((int)Id.Value + setup.Life)) }, opened.State);
         var options = new ReplicaOptions(
-            TimeSpan.FromMilliseconds(100), RequestTicksMax: 70, ReadRetryTicks: 5, CatchUpEntries: 5)
+            TimeSpan.FromMilliseconds(100), RequestTicksMax: 70, ReadRetryTicks: 5, setup.CatchUpEntries)
         {
             SlowMemberBytesMax = SlowMemberBytesMax,
             CatchUpBytesMax = setup.LogBytesMax,
@@ -225,7 +224,7 @@ internal sealed class SteppedMember : IDisposable
     /// <summary>Processes the queued events. Returns false if there were none.</summary>
     public bool Step()
     {
-        ReadOnlySpan<ReplicaEvent> events = Inbox.Take(ref _events, TimeSpan.Zero);
+        ReadOnlySpan<ReplicaEvent> events = Inbox.Take(TimeSpan.Zero);
         _replica.Handle(events);
         return !events.IsEmpty;
     }

@@ -111,8 +111,7 @@ public sealed class WriteBacklogTests
 
         Assert.False(inbox.TryPost(ReplicaEvent.Nothing));
         Assert.False(inbox.TryPostMessage(ReplicaEvent.Nothing));
-        ReplicaEvent[] buffer = [];
-        Assert.Equal(4, inbox.Take(ref buffer, TimeSpan.Zero).Length);
+        Assert.Equal(4, inbox.Take(TimeSpan.Zero).Length);
         Assert.True(inbox.TryPost(ReplicaEvent.Nothing));
         Assert.True(inbox.TryPostMessage(ReplicaEvent.Nothing));
     }

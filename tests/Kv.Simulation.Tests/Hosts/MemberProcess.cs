@@ -21,7 +21,6 @@ internal sealed class MemberProcess : Process
     private readonly ReplicaEvent[] _tick = [ReplicaEvent.Tick];
     private readonly List<SimulatedLane> _lanes = [];
     private readonly AppliedMembership _membership;
-    private ReplicaEvent[] _events = new ReplicaEvent[16];
     private bool _isTurnPlanned;
     private bool _isRetiring;
 
@@ -166,7 +165,7 @@ internal sealed class MemberProcess : Process
     private void Turn()
     {
         _isTurnPlanned = false;
-        Handle(Member.Inbox.Take(ref _events, TimeSpan.Zero));
+        Handle(Member.Inbox.Take(TimeSpan.Zero));
     }
 
     private void Tick()

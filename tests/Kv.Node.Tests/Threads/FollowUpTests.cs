@@ -1,0 +1,150 @@
+using Kv.Replication;
+
+namespace Kv.Node.Tests.Threads;
+
+/// <summary>These tests run alone, because other tests would give the thread pool a backlog.</summary>
+[CollectionDefinition(nameof(FollowUpTests), DisableParallelization = true)]
+[Collection(nameof(FollowUpTests))]
+public sealed class FollowUpTests
+{
+    private readonly List<string> _done = [];
+
+    [Fact]
+    public void Work_runs_once_at_the_end_of_the_outermost_scope_and_is_handed_over_elsewhere()
+    {
+        var second = new Work(this, "second");
+        var first = new Work(this, "first", () => FollowUps.Add(second));
+
+        using (FollowUps.Collect())
+        {
+            using (FollowUps.Collect())
+                FollowUps.Add(first);
+            FollowUps.Add(first);
+            Assert.Empty(_done);
+        }
+
+        FollowUps.Add(first);
+        Assert.Equal(["ran first", "ran second", "handed over first"], _done);
+    }
+
+    [Fact]
+    public void Work_that_keeps_causing_more_cannot_keep_the_thread()
+    {
+        Work? endless = null;
+        endless = new Work(this, "it", () => FollowUps.Add(endless!));
+
+        using (FollowUps.Collect())
+            FollowUps.Add(endless);
+
+        Assert.Equal([.. Enumerable.Repeat("ran it", 8), "handed over it"], _done);
+    }
+
+    [Fact]
+    public void No_work_waits_for_slow_work_or_is_lost_after_an_exception()
+    {
+        Assert.Throws<IOException>(() =>
+        {
+            using FollowUps.Scope followUps = FollowUps.Collect();
+            FollowUps.Add(new Work(this, "early"));
+            FollowUps.HandOver();
+            FollowUps.Add(new Work(this, "faulty", () => throw new IOException()));
+            FollowUps.Add(new Work(this, "late"));
+        });
+
+        Assert.Equal(["handed over early", "ran faulty", "handed over late"], _done);
+        Assert.False(FollowUps.IsRunning);
+    }
+
+    [Fact]
+    public async Task A_woken_consumer_leaves_the_borrowed_thread_if_it_has_more_to_do()
+    {
+        var signal = new WakeSignal();
+        Task<(bool, bool)> consumer = ConsumeAsync();
+
+        using (FollowUps.Collect())
+            signal.Set();
+
+        Assert.Equal((true, false), await consumer.WaitAsync(Eventually.Deadline));
+
+        async Task<(bool, bool)> ConsumeAsync()
+        {
+            await signal.WaitAsync().ConfigureAwait(false);
+            bool wasBorrowed = FollowUps.IsRunning;
+            signal.Set();
+            await signal.WaitAsync().ConfigureAwait(false);
+            return (wasBorrowed, FollowUps.IsRunning);
+        }
+    }
+
+    /// <summary>With the long timeout, a lost wake-up stops the test. With the short one, the consumer often wakes up
+    /// during another thread's turn.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(600_000)]
+    public void An_inbox_has_one_turn_at_a_time_and_keeps_each_threads_events_in_order(int timeoutMilliseconds)
+    {
+        const int Producers = 3;
+        const ulong Rounds = 3000;
+        using var inbox = new Inbox(requestsMax: 10);
+        ulong[] last = new ulong[Producers];
+        (int inTurn, int faults, int borrowed, int count) = (0, 0, 0, 0);
+        inbox.StandIn = events =>
+        {
+            borrowed++;
+            Handle(events);
+        };
+        Thread[] threads = [.. Enumerable.Range(0, Producers).Select(each => Start(() => Produce((ulong)each)))];
+        Thread consumer = Start(() =>
+        {
+            while (Volatile.Read(ref count) < Producers * (int)Rounds)
+                Handle(inbox.Take(TimeSpan.FromMilliseconds(timeoutMilliseconds)));
+        });
+
+        Assert.All(threads, thread => Assert.True(thread.Join(Eventually.Deadline)));
+        inbox.Post(ReplicaEvent.Nothing);
+        Assert.True(consumer.Join(Eventually.Deadline));
+        Assert.Equal(0, faults);
+        Assert.NotEqual(0, borrowed);
+
+        void Produce(ulong producer)
+        {
+            for (ulong round = 1; round <= Rounds; round++)
+            {
+                using (FollowUps.Collect())
+                    inbox.Post(ReplicaEvent.SkipTicks((int)((round * Producers) + producer)));
+                SpinWait.SpinUntil(() => Volatile.Read(ref last[producer]) == round);
+            }
+        }
+
+        void Handle(ReadOnlySpan<ReplicaEvent> events)
+        {
+            Interlocked.Add(ref faults, Interlocked.Exchange(ref inTurn, 1));
+            foreach (ReplicaEvent each in events.ToArray().Where(each => each.Number > 0))
+            {
+                (ulong round, ulong producer) = Math.DivRem(each.Number, Producers);
+                Interlocked.Increment(ref count);
+                Interlocked.Add(ref faults, Interlocked.Exchange(ref last[producer], round) + 1 == round ? 0 : 1);
+            }
+
+            Volatile.Write(ref inTurn, 0);
+        }
+    }
+
+    private static Thread Start(ThreadStart work)
+    {
+        var thread = new Thread(work) { IsBackground = true };
+        thread.Start();
+        return thread;
+    }
+
+    private sealed class Work(FollowUpTests test, string name, Action? then = null) : IFollowUp
+    {
+        public void RunHere()
+        {
+            test._done.Add($"ran {name}");
+            then?.Invoke();
+        }
+
+        public void HandOver() => test._done.Add($"handed over {name}");
+    }
+}
