@@ -3,6 +3,7 @@ using System.Net;
 using Kv.Benchmarks.Kubernetes;
 using Kv.Benchmarks.Loads;
 using Kv.Benchmarks.Measurements;
+using static Kv.Benchmarks.Options.NumberOption;
 
 namespace Kv.Benchmarks;
 
@@ -72,9 +73,6 @@ public sealed class CommandLine
         root.Add(Collector());
         return root;
     }
-
-    private static Option<int> Number(string name, int value, string description) =>
-        new(name) { Description = description, DefaultValueFactory = _ => value };
 
     private IEnumerable<Option> Options =>
     [

@@ -168,21 +168,6 @@ run_values() {
     scenario=values-range h2load_measure /etcdserverpb.KV/Range "$data/range.frame" 4 4 200 1000
 }
 
-# Runs a command under 100 puts a second. The load stops at the end of its input.
-measure_during() { # name, command
-    local name=$1 start
-    shift
-    {
-        sleep 2
-        start=$(date +%s%N)
-        "$@" > /dev/null
-        note "${name}_ms" $((($(date +%s%N) - start) / 1000000))
-        sleep 0.5
-    } | kv_bench put --rate 100 --clients 50 --warmup 1.5 --duration 590 --until-input-ends
-    note "${name}_put_p99_us" "$(told p99_us)"
-    note "${name}_put_max_us" "$(told max_us)"
-}
-
 # Two values fill a page. The keys are random, so that the overwritten half is spread over all pages.
 flags_upkeep() { use_store $((STORE_MIB * 320)) $((STORE_MIB * 512)) 1700 512; }
 run_upkeep() {

@@ -25,6 +25,7 @@ cgroup=              # if set, member N runs in the cgroup $cgroup-N
 leader=1
 initial=
 : "${scheme:=http}"  # of the client and peer URLs
+: "${STEP_SECONDS:=590}"
 
 finish() {
     stop_servers
@@ -73,8 +74,8 @@ start_member() { # ours|etcd, number
 }
 
 await_member() { # number
-    local tries
-    for tries in $(seq 1 6000); do
+    local until=$((SECONDS + STEP_SECONDS))
+    while [ "$SECONDS" -lt "$until" ]; do
         if curl -s -o /dev/null --max-time 5 -f "$(http_of "$1")/health"; then return 0; fi
         kill -0 "${pids[$1]}" 2>/dev/null || break
         sleep 0.02
@@ -139,14 +140,29 @@ memory() { awk -v name="$1:" '$1 == name { printf "%.0f\n", $2 * 1024 }' "/proc/
 note() { echo "$scenario $column $1 $2" >> "$results"; } # metric value
 
 kv_bench() {
-    timeout 600 "${bench[@]}" "$@" --endpoints "http://$(client_of "$leader")" --pid "${pids[$leader]}" \
+    timeout $((STEP_SECONDS + 10)) "${bench[@]}" "$@" --endpoints "http://$(client_of "$leader")" --pid "${pids[$leader]}" \
         > "$data/out" || { echo "kv-bench $*:" >&2; cat "$data/out" >&2; exit 1; }
 }
 told() { awk -v name="$1" '$1 == name { print $2 }' "$data/out"; }
 
-ctl() { "${etcd}ctl" --endpoints "$(client_of "$leader")" --command-timeout 590s "$@"; }
+ctl() { "${etcd}ctl" --endpoints "$(client_of "$leader")" --command-timeout "${STEP_SECONDS}s" "$@"; }
 revision() { metric "$leader" etcd_debugging_mvcc_current_revision; }
 compact() { ctl compaction --physical "$(revision)" > /dev/null; }
+
+# Runs a command under 100 puts a second. The load stops at the end of its input.
+measure_during() { # name, command
+    local name=$1 start
+    shift
+    {
+        sleep 2
+        start=$(date +%s%N)
+        "$@" > /dev/null
+        note "${name}_ms" $((($(date +%s%N) - start) / 1000000))
+        sleep 0.5
+    } | kv_bench put --rate 100 --clients 50 --warmup 1.5 --duration "$STEP_SECONDS" --until-input-ends
+    note "${name}_put_p99_us" "$(told p99_us)"
+    note "${name}_put_max_us" "$(told max_us)"
+}
 
 h2load_run() { # method, frame
     # Servers run for months, so warm-up costs (compiling, growing) are not measured on either side.

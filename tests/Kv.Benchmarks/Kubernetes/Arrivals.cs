@@ -28,13 +28,23 @@ public sealed class Arrivals(int seed)
     {
         long began = Stopwatch.GetTimestamp();
         using var never = new ManualResetEventSlim(initialState: false, spinCount: 0);
-        while (_next.TryDequeue(out Source? source, out double due) && due < duration.TotalSeconds && !givesUp())
+        while (_next.TryPeek(out _, out double due) && due < duration.TotalSeconds && !givesUp())
         {
             double early = due - Stopwatch.GetElapsedTime(began).TotalSeconds;
             if (early > 0)
                 never.Wait((int)Math.Ceiling(early * 1000));
+            StartUpTo(Math.Min(Stopwatch.GetElapsedTime(began).TotalSeconds, duration.TotalSeconds), began);
+        }
+    }
+
+    // The calls that are due together share their writes to the sockets.
+    private void StartUpTo(double now, long began)
+    {
+        using FollowUps.Scope followUps = FollowUps.Collect();
+        while (_next.TryPeek(out Source? source, out double due) && due <= now)
+        {
             source.Start(source.Count++, began + (long)(due * Stopwatch.Frequency));
-            _next.Enqueue(source, due + source.Gap());
+            _next.DequeueEnqueue(source, due + source.Gap());
         }
     }
 

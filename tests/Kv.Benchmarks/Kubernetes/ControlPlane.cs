@@ -13,8 +13,8 @@ public sealed class ControlPlane(Profile profile, StoreClient store, int warmupW
 
     private static readonly ByteString CompactionKey = ByteString.CopyFromUtf8($"{ObjectType.Root}compact_rev_key");
 
-    private readonly KV.KVClient _kv = store.ConnectKv()[0];
-    private readonly Lease.LeaseClient _leases = new(store.Connect()[0]);
+    private readonly KV.KVClient _kv = store.Kv;
+    private readonly Lease.LeaseClient _leases = store.Leases;
     private readonly Lock _lock = new();
     private (Task<long>? Id, int Keys, int Seconds) _lease;
     private int _events = FirstNewEvent;
@@ -69,8 +69,8 @@ public sealed class ControlPlane(Profile profile, StoreClient store, int warmupW
     }
 
     /// <param name="seconds">The event's life.</param>
-    public async Task AddEventAsync(int seconds, CancellationToken cancellationToken) =>
-        await Events.CreateAsync(Interlocked.Increment(ref _events), await LeaseAsync(1, seconds), cancellationToken);
+    public async Task AddEventAsync(int seconds) =>
+        await Events.CreateAsync(Interlocked.Increment(ref _events), await LeaseAsync(1, seconds));
 
     public async Task CompactAsync(long revision, CancellationToken cancellationToken)
     {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Grpc.Client;
+using static Kv.Benchmarks.Options.NumberOption;
 
 namespace Kv.Benchmarks.Kubernetes;
 
@@ -26,13 +27,13 @@ public sealed class NodesCarriedCommand
     private readonly Option<FileInfo> _authority = File("--cacert", "The CA of the members' certificates.");
     private readonly Option<FileInfo> _certificate = File("--cert", "The client's certificate.");
     private readonly Option<FileInfo> _key = File("--key", "The client's key.");
-    private readonly Option<int> _pods = Number("--pods-per-node", 9, 0, 250, "0 means heartbeats only.");
-    private readonly Option<int> _first = Number("--nodes", 1000, 1, NodesMax, "The size of the first trial.");
+    private readonly Option<int> _pods = Number("--pods-per-node", 9, "0 means heartbeats only.", 0, 250);
+    private readonly Option<int> _first = Number("--nodes", 1000, "The size of the first trial.", 1, NodesMax);
     private readonly Option<bool> _once = new("--once") { Description = "Run only the first trial." };
-    private readonly Option<int> _seconds = Number("--seconds", 30, 1, 86_400, "The length of each trial.");
+    private readonly Option<int> _seconds = Number("--seconds", 30, "The length of each trial.", 1, 86_400);
 
     private readonly Option<int> _warmup = Number(
-        "--warmup-writes", 16_000, 0, 1_000_000, "Small writes that follow the creation of objects.");
+        "--warmup-writes", 16_000, "Small writes that follow the creation of objects.", 0, 1_000_000);
 
     public Command Build()
     {
@@ -105,16 +106,4 @@ public sealed class NodesCarriedCommand
 
     private static Option<FileInfo> File(string name, string description) =>
         new Option<FileInfo>(name) { Description = description }.AcceptExistingOnly();
-
-    private static Option<int> Number(string name, int value, int least, int most, string description) => new(name)
-    {
-        Description = description,
-        DefaultValueFactory = _ => value,
-        CustomParser = given =>
-        {
-            if (!int.TryParse(given.Tokens[0].Value, out int number) || number < least || number > most)
-                given.AddError($"{name} must be a number from {least} to {most}.");
-            return number;
-        },
-    };
 }

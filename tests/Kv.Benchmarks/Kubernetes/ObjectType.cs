@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Benchmarks.Lean;
 
 namespace Kv.Benchmarks.Kubernetes;
 
@@ -17,17 +18,16 @@ public sealed class ObjectType
 
     private readonly string _name;
     private readonly byte[] _value;
-    private readonly KV.KVClient[] _servers;
+    private readonly StoreClient _store;
     private long[] _revisions = [];
 
     public ObjectType(string name, int valueBytes, StoreClient store)
     {
-        (_name, _value, Connections) = (name, new byte[valueBytes], store.Connect());
-        _servers = [.. Connections.Select(each => new KV.KVClient(each))];
+        (_name, _value, _store, Connections) = (name, new byte[valueBytes], store, store.Connect());
         new Random(valueBytes).NextBytes(_value);
     }
 
-    public CallInvoker[] Connections { get; }
+    public IReadOnlyList<LeanConnection> Connections { get; }
 
     public ByteString Start => ByteString.CopyFromUtf8($"{Root}{_name}/");
 
@@ -48,13 +48,13 @@ public sealed class ObjectType
         {
             long lease = grant is null ? 0 : await grant(group.Length);
             var puts = new TxnRequest { Success = { group.Select(index => Put(KeyOf(index), _value, lease)) } };
-            TxnResponse done = await _servers[0].TxnAsync(puts, cancellationToken: token);
+            TxnResponse done = await _store.Kv.TxnAsync(puts, cancellationToken: token);
             _revisions.AsSpan(group[0], group.Length).Fill(done.Header.Revision);
         });
     }
 
     /// <summary>Updates or deletes an object, or creates it if it is missing.</summary>
-    public async Task WriteAsync(int index, bool deletes, long due, CancellationToken cancellationToken)
+    public async Task WriteAsync(int index, bool deletes, long due)
     {
         ByteString key = KeyOf(index);
         for (int conflicts = 0; conflicts < ConflictsMax; conflicts++)
@@ -66,7 +66,7 @@ public sealed class ObjectType
                 : Put(key, Stamp(due), lease: 0));
             if (revision != 0 || conflicts > 0)
                 txn.Failure.Add(new RequestOp { RequestRange = new RangeRequest { Key = key } });
-            TxnResponse done = await ServerOf(index).TxnAsync(txn, cancellationToken: cancellationToken);
+            TxnResponse done = await SendAsync(index, txn);
             if (done.Succeeded)
             {
                 _revisions[index] = isDeletion ? 0 : done.Header.Revision;
@@ -81,18 +81,18 @@ public sealed class ObjectType
     }
 
     /// <summary>Creates an object that is never written again.</summary>
-    public async Task CreateAsync(int index, long lease, CancellationToken cancellationToken)
+    public async Task CreateAsync(int index, long lease)
     {
         ByteString key = KeyOf(index);
         TxnRequest txn = Guard(key, revision: 0, Put(key, _value, lease));
-        if (!(await ServerOf(index).TxnAsync(txn, cancellationToken: cancellationToken)).Succeeded)
+        if (!(await SendAsync(index, txn)).Succeeded)
             throw new RpcException(new Status(StatusCode.Aborted, $"{key.ToStringUtf8()} exists already"));
     }
 
-    public Task<RangeResponse> GetAsync(int index, CancellationToken cancellationToken) => ServerOf(index)
-        .RangeAsync(new RangeRequest { Key = KeyOf(index) }, cancellationToken: cancellationToken).ResponseAsync;
+    public Task<RangeResponse> GetAsync(int index) => ServerOf(index)
+        .CallAsync("/etcdserverpb.KV/Range", new RangeRequest { Key = KeyOf(index) }, RangeResponse.Parser);
 
-    public Task<RangeResponse> CountAsync(CancellationToken cancellationToken) => _servers[0].RangeAsync(
+    public Task<RangeResponse> CountAsync(CancellationToken cancellationToken) => _store.Kv.RangeAsync(
         new RangeRequest { Key = Start, RangeEnd = End, CountOnly = true },
         cancellationToken: cancellationToken).ResponseAsync;
 
@@ -103,7 +103,7 @@ public sealed class ObjectType
         for (bool hasMore = true; hasMore && count > 0; count -= Profile.PageKeys)
         {
             page.Limit = Math.Min(count, Profile.PageKeys);
-            RangeResponse read = await _servers[^1].RangeAsync(page, cancellationToken: cancellationToken);
+            RangeResponse read = await _store.Lists.RangeAsync(page, cancellationToken: cancellationToken);
             page.Revision = page.Revision == 0 ? read.Header.Revision : page.Revision;
             hasMore = read.More;
             if (hasMore)
@@ -129,7 +129,10 @@ public sealed class ObjectType
         return value;
     }
 
-    private KV.KVClient ServerOf(int index) => _servers[index % _servers.Length];
+    private Task<TxnResponse> SendAsync(int index, TxnRequest txn) =>
+        ServerOf(index).CallAsync("/etcdserverpb.KV/Txn", txn, TxnResponse.Parser);
+
+    private LeanConnection ServerOf(int index) => Connections[index % Connections.Count];
 
     // Names are spread over the key space, as generated ones are.
     private ByteString KeyOf(int index) => ByteString.CopyFromUtf8(

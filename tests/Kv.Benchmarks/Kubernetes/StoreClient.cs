@@ -1,28 +1,54 @@
 using Etcdserverpb;
-using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Benchmarks.Lean;
 using Kv.Grpc.Client;
 
 namespace Kv.Benchmarks.Kubernetes;
 
 /// <summary>Opens the connections of the API servers. Each server has its own member, if there are enough.</summary>
-/// <param name="options">Creates the options of one connection.</param>
-public sealed class StoreClient(IReadOnlyList<string> endpoints, Func<GrpcChannelOptions> options) : IDisposable
+public sealed class StoreClient : IDisposable
 {
-    private readonly List<ClientChannel> _channels = [];
+    private readonly IReadOnlyList<string> _endpoints;
+    private readonly Func<GrpcChannelOptions> _options;
+    private readonly List<IDisposable> _opened = [];
+
+    /// <param name="options">Creates the options of one connection.</param>
+    public StoreClient(IReadOnlyList<string> endpoints, Func<GrpcChannelOptions> options)
+    {
+        (_endpoints, _options) = (endpoints, options);
+        ClientChannel first = OpenChannel(server: 0);
+        Kv = new KV.KVClient(first.CreateCallInvoker());
+        Leases = new Lease.LeaseClient(first.CreateCallInvoker());
+        Lists = new KV.KVClient(OpenChannel(Profile.ApiServers - 1).CreateCallInvoker());
+    }
+
+    /// <summary>For the calls that are large or rare.</summary>
+    public KV.KVClient Kv { get; }
+
+    public KV.KVClient Lists { get; }
+
+    public Lease.LeaseClient Leases { get; }
 
     /// <summary>Opens one connection for each API server, as Kubernetes does for each type.</summary>
-    public CallInvoker[] Connect() => [.. Enumerable.Range(0, Profile.ApiServers).Select(Open)];
+    public LeanConnection[] Connect() => [.. Enumerable.Range(0, Profile.ApiServers).Select(Open)];
 
-    public KV.KVClient[] ConnectKv() => [.. Connect().Select(each => new KV.KVClient(each))];
+    public void Dispose() => _opened.ForEach(each => each.Dispose());
 
-    public void Dispose() => _channels.ForEach(channel => channel.Dispose());
-
-    private CallInvoker Open(int server)
+    private LeanConnection Open(int server)
     {
-        GrpcChannelOptions own = options();
+        using HttpMessageHandler? handler = _options().HttpHandler;
+        var connection = new LeanConnection(
+            new Uri(_endpoints[server % _endpoints.Count]), (handler as SocketsHttpHandler)?.SslOptions ?? new());
+        _opened.Add(connection);
+        return connection;
+    }
+
+    private ClientChannel OpenChannel(int server)
+    {
+        GrpcChannelOptions own = _options();
         own.MaxReceiveMessageSize = null;
-        _channels.Add(new ClientChannel(endpoints[server % endpoints.Count], own));
-        return _channels[^1].CreateCallInvoker();
+        var channel = new ClientChannel(_endpoints[server % _endpoints.Count], own);
+        _opened.Add(channel);
+        return channel;
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Grpc.Core;
+using Kv.Benchmarks.Lean;
 using Kv.Benchmarks.Measurements;
 
 namespace Kv.Benchmarks.Kubernetes;
@@ -32,7 +33,7 @@ public sealed class Trial(ControlPlane plane, int nodes, TimeSpan duration, IRea
             TrialResult result = await MeasureAsync(Plan(revision, end.Token));
             await CheckWatchesAsync(end.Token);
             await end.CancelAsync();
-            await Task.WhenAll(_watchers.Select(each => each.Reading));
+            _watchers.ForEach(each => each.Dispose());
             _watchers.ForEach(each => result.Delays.Add(each.Delays));
             return result with { Fault = _fault };
         }
@@ -47,10 +48,10 @@ public sealed class Trial(ControlPlane plane, int nodes, TimeSpan duration, IRea
         foreach (ObjectType type in (ObjectType[])[plane.Heartbeats, plane.Nodes, plane.Pods, .. plane.Quiet])
         {
             type.Written = new RevisionSum();
-            foreach (CallInvoker connection in type.Connections)
+            foreach (LeanConnection connection in type.Connections)
             {
-                _watchers.Add(new TypeWatcher(type, connection, token));
-                await _watchers[^1].StartAsync(revision);
+                _watchers.Add(new TypeWatcher(type, connection));
+                await _watchers[^1].StartAsync(revision).WaitAsync(token);
             }
         }
     }
@@ -62,19 +63,19 @@ public sealed class Trial(ControlPlane plane, int nodes, TimeSpan duration, IRea
             arrivals.AddRandom(nodes * perNode, (number, due) => _ = TrackAsync(write(number, due), due));
         void Read(Task read) => _ = TrackAsync(read, due: null);
 
-        Write(Profile.HeartbeatsPerSecond, (n, due) => plane.Heartbeats.WriteAsync(n % nodes, false, due, token));
-        Write(_profile.StatusesPerSecond, (n, due) => plane.Nodes.WriteAsync(n % nodes, false, due, token));
-        Write(_profile.PodWritesPerSecond, (n, due) => WritePodAsync(n, due, token));
+        Write(Profile.HeartbeatsPerSecond, (n, due) => plane.Heartbeats.WriteAsync(n % nodes, false, due));
+        Write(_profile.StatusesPerSecond, (n, due) => plane.Nodes.WriteAsync(n % nodes, false, due));
+        Write(_profile.PodWritesPerSecond, (n, due) => WritePodAsync(n, due));
 
         // In a short trial, events live for a short time, so that they expire at the rate at which they are made.
         int life = (int)Math.Clamp(duration.TotalSeconds / 4, 5, Profile.EventSeconds);
-        Write(_profile.EventsPerSecond, (_, _) => plane.AddEventAsync(life, token));
+        Write(_profile.EventsPerSecond, (_, _) => plane.AddEventAsync(life));
         plane.EndLease();
         arrivals.AddPeriodic(TimeSpan.FromSeconds(Math.Min(life / 2, 60)), (_, _) => plane.EndLease());
 
         int pods = nodes * _profile.PodsPerNode;
-        arrivals.AddRandom(nodes * _profile.GetsPerSecond, (n, _) => Read(plane.Pods.GetAsync(n % pods, token)));
-        arrivals.AddPeriodic(TimeSpan.FromSeconds(1), (n, _) => Read(ReadFromCacheAsync(n, token)));
+        arrivals.AddRandom(nodes * _profile.GetsPerSecond, (n, _) => Read(plane.Pods.GetAsync(n % pods)));
+        arrivals.AddPeriodic(TimeSpan.FromSeconds(1), (n, _) => Read(ReadFromCacheAsync(n)));
         arrivals.AddPeriodic(Profile.CountPeriod, (_, _) => Read(plane.Events.CountAsync(token)));
         arrivals.AddOnce(duration * 0.7, (_, _) => Read(ListAsync(token)));
         for (TimeSpan at = Min(duration, CompactionPeriod) * 0.4; at < duration; at += CompactionPeriod)
@@ -83,7 +84,7 @@ public sealed class Trial(ControlPlane plane, int nodes, TimeSpan duration, IRea
 
         async Task CompactAsync()
         {
-            long now = (await plane.Heartbeats.GetAsync(0, token)).Header.Revision;
+            long now = (await plane.Heartbeats.GetAsync(0)).Header.Revision;
             await plane.CompactAsync(Interlocked.Exchange(ref revision, now), token);
         }
     }
@@ -91,19 +92,19 @@ public sealed class Trial(ControlPlane plane, int nodes, TimeSpan duration, IRea
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     // The pods of a group take their steps in turn, each about a second after its last.
-    private Task WritePodAsync(int number, long due, CancellationToken token)
+    private Task WritePodAsync(int number, long due)
     {
         int size = Math.Max(1, (int)(nodes * _profile.PodWritesPerSecond));
         (int round, int member) = Math.DivRem(number, size);
         (int group, int step) = Math.DivRem(round, Profile.WritesPerPod);
-        return plane.Pods.WriteAsync(((group * size) + member) % (nodes * _profile.PodsPerNode), step == 0, due, token);
+        return plane.Pods.WriteAsync(((group * size) + member) % (nodes * _profile.PodsPerNode), step == 0, due);
     }
 
     // An API server asks for the revision, and then for the progress of its watch.
-    private async Task ReadFromCacheAsync(int number, CancellationToken token)
+    private async Task ReadFromCacheAsync(int number)
     {
-        await plane.Heartbeats.GetAsync(number % nodes, token);
-        await _watchers[number % _watchers.Count].AskForProgressAsync();
+        await plane.Heartbeats.GetAsync(number % nodes);
+        _watchers[number % _watchers.Count].AskForProgress();
     }
 
     // A trial that is shorter than the period of lists reads its share of one.

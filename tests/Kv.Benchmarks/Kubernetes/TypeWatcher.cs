@@ -1,9 +1,8 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Diagnostics;
 using Etcdserverpb;
-using Google.Protobuf;
 using Grpc.Core;
+using Kv.Benchmarks.Lean;
 using Kv.Benchmarks.Measurements;
 using Kv.Wire;
 
@@ -13,27 +12,23 @@ namespace Kv.Benchmarks.Kubernetes;
 public sealed class TypeWatcher : IDisposable
 {
     private readonly ObjectType _type;
-    private readonly AsyncDuplexStreamingCall<WatchRequest, object> _call;
+    private readonly LeanConnection _connection;
+    private readonly LeanCall _call;
     private readonly RevisionSum _seen = new();
+    private readonly TaskCompletionSource _created = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _lock = new();
     private long _revision;
+    private bool _isOver;
 
-    public TypeWatcher(ObjectType type, CallInvoker connection, CancellationToken cancellationToken)
+    public TypeWatcher(ObjectType type, LeanConnection connection)
     {
-        _type = type;
-        var method = new Method<WatchRequest, object>(
-            MethodType.DuplexStreaming,
-            "etcdserverpb.Watch",
-            "Watch",
-            Marshallers.Create<WatchRequest>(request => request.ToByteArray(), WatchRequest.Parser.ParseFrom),
-            Marshallers.Create<object>((_, _) => throw new NotSupportedException(), Take));
-        _call = connection.AsyncDuplexStreamingCall(method, null, new(cancellationToken: cancellationToken));
+        (_type, _connection) = (type, connection);
+        _call = new LeanCall(Take, OnEnded);
     }
 
-    /// <summary>The times from when writes were due until their events arrived. Read it after <see cref="Reading"/>.
+    /// <summary>The times from when writes were due until their events arrived. Read it after <see cref="Dispose"/>.
     /// </summary>
     public LatencyHistogram Delays { get; } = new();
-
-    public Task Reading { get; private set; } = Task.CompletedTask;
 
     /// <summary>Whether the events so far are those of the acknowledged writes.</summary>
     public bool HasAll => _seen.Value == _type.Written.Value;
@@ -41,7 +36,7 @@ public sealed class TypeWatcher : IDisposable
     public bool IsOutOfOrder { get; private set; }
 
     /// <summary>Returns when the watch exists.</summary>
-    public async Task StartAsync(long revision)
+    public Task StartAsync(long revision)
     {
         var create = new WatchCreateRequest
         {
@@ -51,33 +46,36 @@ public sealed class TypeWatcher : IDisposable
             PrevKv = true,
             ProgressNotify = true,
         };
-        await _call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create });
-        await _call.ResponseStream.MoveNext();
-        Reading = ReadAsync();
+        _connection.Begin(_call, "/etcdserverpb.Watch/Watch", new WatchRequest { CreateRequest = create }, false);
+        return _created.Task;
     }
 
-    public Task AskForProgressAsync() =>
-        _call.RequestStream.WriteAsync(new WatchRequest { ProgressRequest = new WatchProgressRequest() });
+    public void AskForProgress() =>
+        _connection.Continue(_call, new WatchRequest { ProgressRequest = new WatchProgressRequest() });
 
-    public void Dispose() => _call.Dispose();
-
-    private async Task ReadAsync()
+    public void Dispose()
     {
-        try
+        lock (_lock)
+            _isOver = true;
+        _connection.Abort(_call);
+    }
+
+    // If the watch existed and the trial is not over, events will be missing.
+    private void OnEnded(string? fault) =>
+        _created.TrySetException(new RpcException(new Status(StatusCode.Unknown, fault ?? "a watch was refused")));
+
+    private void Take(ReadOnlySpan<byte> message)
+    {
+        _created.TrySetResult();
+        lock (_lock)
         {
-            while (await _call.ResponseStream.MoveNext())
-                continue;
-        }
-        catch (RpcException)
-        {
-            // The trial is over. If it is not, events will be missing.
+            if (!_isOver)
+                TakeEvents(new ProtoReader(message));
         }
     }
 
-    private TypeWatcher Take(DeserializationContext context)
+    private void TakeEvents(ProtoReader response)
     {
-        ReadOnlySequence<byte> payload = context.PayloadAsReadOnlySequence();
-        var response = new ProtoReader(payload.IsSingleSegment ? payload.FirstSpan : payload.ToArray());
         while (response.MoveNext())
         {
             if (response.Field != WatchResponse.EventsFieldNumber)
@@ -89,8 +87,6 @@ public sealed class TypeWatcher : IDisposable
                     TakeKeyValue(new ProtoReader(change.Span()));
             }
         }
-
-        return this;
     }
 
     private void TakeKeyValue(ProtoReader pair)

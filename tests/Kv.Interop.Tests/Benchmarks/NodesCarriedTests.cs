@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Etcdserverpb;
 using Google.Protobuf;
+using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Benchmarks.Kubernetes;
 using Kv.Interop.Tests.Clusters;
@@ -38,13 +39,13 @@ public sealed class NodesCarriedTests
         using var store = new StoreClient([$"{cluster.Nodes["m1"].Url}"], () => new GrpcChannelOptions());
         var type = new ObjectType("pods", valueBytes: 100, store);
         await type.FillAsync(1, grant: null, Token); // revision 2
-        await type.WriteAsync(0, deletes: false, due: 0, Token);
-        using var whole = new TypeWatcher(type, type.Connections[0], Token);
-        using var late = new TypeWatcher(type, type.Connections[1], Token);
+        await type.WriteAsync(0, deletes: false, due: 0);
+        using var whole = new TypeWatcher(type, type.Connections[0]);
+        using var late = new TypeWatcher(type, type.Connections[1]);
         await whole.StartAsync(revision: 2);
         await late.StartAsync(revision: 3);
 
-        await type.WriteAsync(0, deletes: false, due: 0, Token);
+        await type.WriteAsync(0, deletes: false, due: 0);
 
         await cluster.UntilAsync("the events arrive", () => Task.FromResult(whole.HasAll && late.Delays.Count == 1));
         Assert.False(late.HasAll);
@@ -57,12 +58,44 @@ public sealed class NodesCarriedTests
         using var store = new StoreClient([$"{cluster.Nodes["m1"].Url}"], () => new GrpcChannelOptions());
         var type = new ObjectType("pods", valueBytes: 100, store);
         await type.FillAsync(1, grant: null, Token);
-        ByteString key = (await type.GetAsync(0, Token)).Kvs[0].Key;
-        await store.ConnectKv()[0].PutAsync(new PutRequest { Key = key }, cancellationToken: Token);
+        ByteString key = (await type.GetAsync(0)).Kvs[0].Key;
+        await store.Kv.PutAsync(new PutRequest { Key = key }, cancellationToken: Token);
 
-        await type.WriteAsync(0, deletes: true, due: 0, Token);
+        await type.WriteAsync(0, deletes: true, due: 0);
 
-        Assert.Empty((await type.GetAsync(0, Token)).Kvs);
+        Assert.Empty((await type.GetAsync(0)).Kvs);
+    }
+
+    [Fact]
+    public async Task A_refused_write_and_a_lost_connection_are_failures()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Ours]);
+        using var store = new StoreClient([$"{cluster.Nodes["m1"].Url}"], () => new GrpcChannelOptions());
+        var type = new ObjectType("events", valueBytes: 100, store);
+
+        RpcException refused = await Assert.ThrowsAsync<RpcException>(() => type.CreateAsync(0, lease: 7));
+        await type.CreateAsync(0, lease: 0);
+        type.Connections[0].Dispose();
+
+        Assert.Equal("/etcdserverpb.KV/Txn was refused", refused.Status.Detail);
+        await Assert.ThrowsAsync<RpcException>(() => type.GetAsync(0));
+    }
+
+    [Fact]
+    public async Task Calls_beyond_the_flow_control_windows_wait_and_all_their_events_arrive()
+    {
+        const int Objects = 2000; // 20 MB to each side
+        await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Etcd35]);
+        using var store = new StoreClient([$"{cluster.Nodes["m1"].Url}"], () => new GrpcChannelOptions());
+        var type = new ObjectType("pods", Profile.ObjectBytes, store);
+        await type.FillAsync(Objects, grant: null, Token);
+        using var watcher = new TypeWatcher(type, type.Connections[0]);
+        await watcher.StartAsync((await type.GetAsync(0)).Header.Revision);
+
+        await Task.WhenAll(Enumerable.Range(0, Objects).Select(index => type.WriteAsync(index, false, due: 0)));
+
+        await cluster.UntilAsync("the events arrive", () => Task.FromResult(watcher.HasAll));
+        Assert.Equal(Objects, watcher.Delays.Count);
     }
 
     [Theory]
