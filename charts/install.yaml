@@ -2051,7 +2051,7 @@ spec:
                     whenDeleted: Retain
                 properties:
                   quota:
-                    description: Database size at which the cluster starts to reject writes, such as 2Gi. Defaults to 75% of the volume size, up to 8Gi.
+                    description: Database size at which the cluster starts to reject writes, such as 2Gi. Defaults to 75% of the volume size, up to 32Gi.
                     type: string
                     minLength: 1
                     maxLength: 20

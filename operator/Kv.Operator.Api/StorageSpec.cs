@@ -37,7 +37,7 @@ public sealed class StorageSpec : ApiModel
     [Length(1, 20)]
     [Description(
         "Database size at which the cluster starts to reject writes, such as 2Gi. Defaults to 75% of the volume " +
-        "size, up to 8Gi.")]
+        "size, up to 32Gi.")]
     public string? Quota { get; set; }
 
     [Default]

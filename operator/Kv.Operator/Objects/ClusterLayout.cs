@@ -14,7 +14,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     public const int PeerPort = 2380;
     public const int MetricsPort = 2381;
 
-    private const long QuotaMax = 8L << 30;
+    private const long QuotaMax = 32L << 30;
+    private const long FormerQuotaMax = 8L << 30;
 
     public V1KvCluster Cluster => cluster;
 
@@ -98,9 +99,15 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// been expanded.</summary>
     public long QuotaBytes => Spec.Storage.Quota is { } quota
         ? new ExactQuantity(quota).RoundUp()
-        : cluster.Status?.DefaultQuota ?? DefaultQuotaOf(VolumeBytes);
+        : cluster.Status?.DefaultQuota ?? DefaultQuotaBytes;
 
-    public static long DefaultQuotaOf(long volumeBytes) => Math.Min(QuotaMax, volumeBytes / 4 * 3);
+    /// <summary>A cluster that has run with the cap of earlier releases keeps it, because a new quota would restart its
+    /// members. The first release did not record the quota.</summary>
+    public long DefaultQuotaBytes => Math.Min(
+        cluster.Status is { DefaultQuota: FormerQuotaMax } or { DefaultQuota: null, ClusterId.Length: > 0 }
+            ? FormerQuotaMax
+            : QuotaMax,
+        VolumeBytes / 4 * 3);
 
     public string TlsSecretOf(string user) => $"{Name}-user-{user}-tls";
 

@@ -131,7 +131,7 @@ public static class StatusReport
             [.. observation.Observed.Volumes.Where(volume => volume is { IsOurs: true, IsRetained: false })];
         bool haveGrown = volumes.All(volume => volume.CapacityBytes >= layout.VolumeBytes);
         return before is null || (haveGrown && volumes.Length > 0)
-            ? Math.Max(before ?? 0, ClusterLayout.DefaultQuotaOf(layout.VolumeBytes)) // volumes do not shrink
+            ? Math.Max(before ?? 0, layout.DefaultQuotaBytes) // volumes do not shrink
             : before;
     }
 

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -38,6 +39,22 @@ public sealed class StorageChangeTests
 
         Assert.True(harness.Cluster.Status.DefaultQuota > quota);
         Assert.Equal(2, harness.Invariants.CreatedOf<V1Pod>());
+    }
+
+    [Theory]
+    [InlineData(null, null, 32)]
+    [InlineData("8d4c7f2a91be03d5", 3, 32)]
+    [InlineData("8d4c7f2a91be03d5", 8, 8)]
+    [InlineData("8d4c7f2a91be03d5", null, 8)]
+    public void A_cluster_at_the_former_cap_of_the_quota_stays_there(string? id, int? recordedGib, long expectedGib)
+    {
+        var cluster = new V1KvCluster
+        {
+            Spec = new KvClusterSpec { Storage = new StorageSpec { Size = "100Gi" } },
+            Status = new KvClusterStatus { ClusterId = id, DefaultQuota = (long?)recordedGib << 30 },
+        };
+
+        Assert.Equal(expectedGib << 30, new ClusterLayout(cluster, new OperatorDefaults()).DefaultQuotaBytes);
     }
 
     [Theory]
