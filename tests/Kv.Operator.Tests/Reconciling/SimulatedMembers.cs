@@ -280,8 +280,13 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             if (!_members[index].IsLearner)
                 throw new MemberCallException("etcdserver: can only promote a learner member");
             Demand(HasOneView(), "a promotion while another change is under way");
+            bool hadQuorum = HasQuorum(); // voters whose pods were just deleted still serve, but do not count
             _members[index] = _members[index] with { IsLearner = false };
-            Demand(HasQuorum(), "a promotion that costs the quorum");
+            Demand(!hadQuorum || HasQuorum(), "a promotion that costs the quorum");
+
+            // A learner that runs has caught up, also with the writes from before it joined.
+            if (_lastWrite > 0 && HostOf(_members[index]) is var host && Answers(host) && ClaimOf(host) is { } claim)
+                _writes[claim.Uid()] = (_clusterId, _lastWrite);
         });
 
     public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken) =>
