@@ -4,7 +4,7 @@
 #
 #   tests/Kv.Benchmarks/compare-large.sh [restart] [snapshot] [learner] [upkeep]
 #
-# Settings: STORE_GIB (32), STORES (a directory that keeps the store for later runs; etcd's "upkeep" uses it up), and
+# Settings: STORE_GIB (32), STORES (a directory that keeps the store for later runs; "upkeep" uses it up), and
 #           those of measure.sh
 set -euo pipefail
 
@@ -95,7 +95,7 @@ for side in "${sides[@]}"; do
     column=$([ "$side" = ours ] && echo first || echo second)
     use "$store"
     for step in "${steps[@]}"; do
-        if [ "$step" = upkeep ] && [ "$side" = ours ]; then # etcd needs the history too
+        if [ "$step" = upkeep ] && [ "$side" != "${sides[-1]}" ]; then # the next side needs the history too
             stop_servers
             cp -r "$store" "$data/copy"
             use "$data/copy"

@@ -5,7 +5,8 @@
 #   tests/Kv.Benchmarks/nodes-carried.sh [heartbeats] [pods9] [pods30] [same] [idle]
 #
 # "same" runs one trial of SAME (2000) nodes with 9 pods each, to compare CPU and memory. "idle" compares idle members.
-# Settings: TRIAL_SECONDS (30), FIRST (the size of the first trial), KV_ETCD (another etcd), and those of measure.sh
+# Settings: TRIAL_SECONDS (30), FIRST (the size of the first trial; a second number is for etcd), KV_ETCD (another etcd),
+#           and those of measure.sh
 set -euo pipefail
 
 : "${TRIAL_SECONDS:=30}" "${SAME:=2000}" "${PAIRS:=3}"
@@ -43,7 +44,9 @@ search() { # pods per node, options
 }
 
 carried() { # pods per node, first size
-    search "$1" --nodes "${FIRST:-$2}"
+    local first=${FIRST:-$2}
+    if [ "$side" = ours ]; then first=${first% *}; else first=${first#* }; fi
+    search "$1" --nodes "$first"
     note nodes "$(told nodes_carried)"
 }
 
