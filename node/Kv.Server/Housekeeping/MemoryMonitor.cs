@@ -24,6 +24,9 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private const int UrgentSpacing = 3;
     private const int SweepPart = 4;
 
+    // Twice the young generation, whose garbage also counts as growth.
+    private const long SweepGrowthMin = 32 << 20;
+
     // A container also pays for the memory outside the heap, which matters once the heap has taken this share.
     private const double NativeTrimShare = 0.5;
 
@@ -52,6 +55,7 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private TimeSpan _nextSweep = SweepInterval;
     private long _allocated;
     private long _allocatedAtSweep;
+    private long _usedAfterSweep = long.MaxValue;
     private long _committedAfterTrim;
     private long _rejected;
     private long _usedByOthers;
@@ -87,6 +91,7 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         UpdateFullness();
         if (Now >= _nextNativeTrim)
             TrimNativeIfTight();
+        SweepIfGrown();
         if (Now >= _nextSweep)
             Sweep();
         if (Now < _nextReview)
@@ -129,6 +134,17 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         _nextNativeTrim = Now + NativeTrimInterval;
         if (heap.CommittedBytes > heap.LimitBytes * NativeTrimShare)
             heap.TrimNative();
+    }
+
+    // The runtime lets the old generation double between its collections, and is slow to return what a peak took.
+    private void SweepIfGrown()
+    {
+        long used = heap.UsedBytes;
+        _usedAfterSweep = Math.Min(_usedAfterSweep, used);
+        if (used - _usedAfterSweep < Math.Max(SweepGrowthMin, _usedAfterSweep / SweepPart))
+            return;
+        _usedAfterSweep = used;
+        heap.CollectInBackground();
     }
 
     // Under a light load, the runtime lets old garbage pile up for many minutes. The cost of a collection grows with

@@ -108,6 +108,20 @@ public sealed class MemoryMonitorTests
     }
 
     [Theory]
+    [InlineData(40, 31, 0)]
+    [InlineData(40, 33, 1)]
+    [InlineData(400, 99, 0)]
+    [InlineData(400, 101, 1)]
+    public void A_heap_that_has_grown_by_a_quarter_is_collected(long liveMegabytes, long added, int collections)
+    {
+        _heap.LiveBytes = liveMegabytes * Megabyte;
+        Pass(seconds: 1);
+        _heap.LiveBytes += added * Megabyte;
+        Pass(seconds: 1);
+        Assert.Equal(collections, _heap.BackgroundCollections);
+    }
+
+    [Theory]
     [InlineData(400, 0)]
     [InlineData(600, 10)]
     public void Native_memory_is_returned_every_second_while_the_heap_is_large(long liveMegabytes, int trims)
