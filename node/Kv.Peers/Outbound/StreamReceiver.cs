@@ -207,7 +207,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
     {
         using FollowUps.Scope followUps = FollowUps.Collect();
         next = default;
-        for (long taken = 0; !read.IsCanceled; read = next.Result)
+        for (long arrived = 0, left = 0; !read.IsCanceled; read = next.Result)
         {
             Volatile.Write(ref _silentSince, _time.GetTimestamp());
             ReadOnlySequence<byte> rest = read.Buffer;
@@ -215,10 +215,11 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
                 return "the peer violated the stream protocol";
             if (read.IsCompleted)
                 return "EOF";
-            taken += read.Buffer.Length - rest.Length;
+            arrived += read.Buffer.Length - left;
+            left = rest.Length;
             reader.AdvanceTo(rest.Start, rest.End);
             next = reader.ReadAsync(CancellationToken.None);
-            if (taken >= TurnBytesMax || !next.IsCompletedSuccessfully)
+            if (arrived >= TurnBytesMax || !next.IsCompletedSuccessfully)
                 return null;
         }
 
