@@ -16,6 +16,31 @@ public static class Etcdctl
         return await RunAsync(ProcessTerminal.RestoreBytes(arguments), terminal);
     }
 
+    /// <summary>Runs a command line inside another program, on any operating system.</summary>
+    /// <param name="variables">Take the place of the environment.</param>
+    public static async Task<int> RunEmbeddedAsync(
+        string[] arguments,
+        IReadOnlyDictionary<string, string> variables,
+        ICertificateReader certificates,
+        OfflineCommands offline,
+        CancellationToken cancellationToken)
+    {
+        using var terminal = new ConsoleTerminal(variables, certificates, offline, cancellationToken);
+
+        // A command may block on its input before it first awaits anything.
+        Task<int> running = Task.Factory.StartNew(
+            () => RunAsync(arguments, terminal), default, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+            .Unwrap();
+        try
+        {
+            return await running.WaitAsync(cancellationToken);
+        }
+        catch (OperationCanceledException) when (terminal.IsTrapping)
+        {
+            return await running;
+        }
+    }
+
     internal static async Task<int> RunAsync(string[] arguments, Terminal terminal)
     {
         try

@@ -44,7 +44,8 @@ internal static class SnapshotCommand
             Verify(file);
             file.Flush(flushToDisk: true);
             File.Move(file.Name, path, overwrite: true);
-            new RealDisk().SyncDirectory(Path.GetDirectoryName(file.Name)!);
+            if (OperatingSystem.IsLinux())
+                new RealDisk().SyncDirectory(Path.GetDirectoryName(file.Name)!);
         }
         catch (Exception failure) when (
             failure is CommandException or IOException or UnauthorizedAccessException or OperationCanceledException)
@@ -67,14 +68,16 @@ internal static class SnapshotCommand
             if (File.Exists(path))
                 File.Open(path, FileMode.Open, FileAccess.Read, FileShare.None).Dispose();
             File.Delete(path);
-            return new FileStream(path, new FileStreamOptions
+            var options = new FileStreamOptions
             {
                 Mode = FileMode.CreateNew,
                 Access = FileAccess.ReadWrite,
                 Share = FileShare.None,
                 BufferSize = 0,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            });
+            };
+            if (!OperatingSystem.IsWindows())
+                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+            return new FileStream(path, options);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

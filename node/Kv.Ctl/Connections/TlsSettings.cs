@@ -14,10 +14,12 @@ internal sealed class TlsSettings
     private readonly TrustAnchors? _anchors;
     private readonly SslStreamCertificateContext? _identity;
     private readonly bool _forbidsPlainText;
+    private readonly string? _usualName;
 
     public TlsSettings(Arguments flags, CredentialFlags names, ICertificateReader files)
     {
         _forbidsPlainText = !flags.IsOn(names.PlainText);
+        _usualName = files.ServerName;
         (string? certificate, string? key) = (PathOf(flags, names.Certificate), PathOf(flags, names.Key));
         if (certificate is null != key is null)
         {
@@ -52,7 +54,7 @@ internal sealed class TlsSettings
 
         // Throwing, unlike returning false, brings the reason into the error message.
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-            FindFault(ServerName ?? host, certificate as X509Certificate2, chain, errors) is { } fault
+            FindFault(ServerName ?? _usualName ?? host, certificate as X509Certificate2, chain, errors) is { } fault
                 && !SkipsVerification ? throw new AuthenticationException(fault) : true,
     };
 
