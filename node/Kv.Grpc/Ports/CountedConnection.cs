@@ -16,6 +16,9 @@ internal sealed class CountedConnection : WrappedConnection
         Features.Set(_slot);
     }
 
+    /// <summary>Called after the socket has been closed.</summary>
+    public Action? OnClosed { get; set; }
+
     public override async ValueTask DisposeAsync()
     {
         try
@@ -25,6 +28,9 @@ internal sealed class CountedConnection : WrappedConnection
         finally
         {
             _slot.Release();
+            Action? closed = OnClosed;
+            OnClosed = null;
+            closed?.Invoke();
         }
     }
 }

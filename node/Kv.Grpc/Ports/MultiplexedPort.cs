@@ -119,7 +119,7 @@ internal sealed class MultiplexedPort(
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a connection: whatever its first bytes lead to ends it and no other.")]
-    private async Task DetectProtocolAsync(ConnectionContext accepted)
+    private async Task DetectProtocolAsync(CountedConnection accepted)
     {
         ConnectionContext connection = accepted;
         try
@@ -131,6 +131,8 @@ internal sealed class MultiplexedPort(
             bool isHttp2 = connection is SecuredConnection secured
                 ? await DetectTlsProtocolAsync(secured, timeout.Token)
                 : await FirstBytes.AreHttp2Async(connection.Transport.Input, timeout.Token);
+            if (settings is { Tls: not null, AllowsClearText: true } && accepted.RemoteEndPoint is IPEndPoint remote)
+                accepted.OnClosed = settings.Users?.Enter(remote.Address, hasTls: connection is SecuredConnection);
             await (isHttp2 ? _http2 : _http1).Writer.WriteAsync(connection, _stop.Token);
         }
         catch (AuthenticationException)

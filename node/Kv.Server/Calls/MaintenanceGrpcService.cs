@@ -25,10 +25,10 @@ internal sealed class MaintenanceGrpcService(
     Quota quota,
     Authorizer authorizer,
     ResponseHeaders headers,
+    StatusHeaders extras,
     string version) : Maintenance.MaintenanceBase
 {
     private const int SnapshotPieceBytes = 64 * 1024;
-    private const string ReleaseHeader = "kv-release";
 
     private readonly OneAtATime _hashes = new();
     private readonly OneAtATime _defragmentations = new();
@@ -49,10 +49,8 @@ internal sealed class MaintenanceGrpcService(
     public override async Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
     {
         authorizer.RequireUser(context);
-
-        // Only a caller that asks gets the release, so that all others see etcd's headers.
-        if (context is GrpcCall call && call.TryGetHeader(ReleaseHeader, out _))
-            await context.WriteResponseHeadersAsync(new() { { ReleaseHeader, NodeVersions.Release } });
+        if (context is GrpcCall call && extras.For(call) is { Count: > 0 } asked)
+            await context.WriteResponseHeadersAsync(asked);
         ReplicaView view = leadership.View;
         TermView now = view.Now;
         var response = new StatusResponse

@@ -13,6 +13,7 @@ public sealed class RequestMetrics
     private readonly HistogramFamily _request;
     private readonly ScalarFamily<Counter> _requests;
     private readonly ConcurrentDictionary<(bool IsStream, string Version), Counter> _byVersion = new();
+    private readonly ConcurrentDictionary<string, OutcomeHistogram> _byType = new();
 
     // Caches the last lookup, because nearly all calls report the same client version.
     private volatile KnownClient? _lastUnary;
@@ -49,7 +50,11 @@ public sealed class RequestMetrics
     /// <summary>Returns the request latency histogram of a method. Cache the result.</summary>
     /// <param name="type">The method, such as <c>Put</c> or <c>Range</c>.</param>
     public OutcomeHistogram RequestOf(string type) =>
-        new(outcome => _request.With(type, outcome));
+        _byType.GetOrAdd(type, new OutcomeHistogram(outcome => _request.With(type, outcome)));
+
+    /// <summary>The latencies of those methods that have succeeded at least once.</summary>
+    public IEnumerable<HistogramReading> ReadSucceeded(params string[] types) =>
+        types.Select(type => _byType.GetValueOrDefault(type)?.ReadSucceeded()).OfType<HistogramReading>();
 
     /// <summary>Counts a request under the <paramref name="version"/> that the client reported, if any.</summary>
     public void CountClient(bool isStream, string? version)
@@ -85,6 +90,8 @@ public sealed class OutcomeHistogram(Func<string, Histogram> make)
 {
     private Histogram? _succeeded;
     private Histogram? _failed;
+
+    public HistogramReading? ReadSucceeded() => _succeeded?.Read();
 
     public void Observe(TimeSpan elapsed, bool hasSucceeded) =>
         (hasSucceeded ? _succeeded ??= make("true") : _failed ??= make("false")).Observe(elapsed);

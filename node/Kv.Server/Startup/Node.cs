@@ -286,7 +286,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         await ServeMetricsAsync(member, replicated, services, metrics, site);
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (!ListensWhenReady)
-            await BindClientPortsAsync(server, site, member, services.Budget, ready.Task);
+            await BindClientPortsAsync(server, site, member, services, ready.Task);
         var publisher = new MemberPublisher(
             services.Log, replicated.View, member.Store.Members, member.MemberId, configuration.Member);
         await publisher.PublishAsync(_stop.Token);
@@ -305,7 +305,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             Log.DisabledQuota(log, QuotaName);
         ready.SetResult();
         if (ListensWhenReady)
-            await BindClientPortsAsync(server, site, member, services.Budget, ready.Task);
+            await BindClientPortsAsync(server, site, member, services, ready.Task);
         Log.ReadyToServe(log);
         foreach (NodeUrl url in configuration.Member.ListenClientUrls)
             LogServing(url, plainToo: configuration.Member.ListenClientHttpUrls.Count == 0);
@@ -313,8 +313,9 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     }
 
     private async Task BindClientPortsAsync(
-        GrpcServer server, MonitoringEndpoints site, OpenedMember member, CallBudget budget, Task ready)
+        GrpcServer server, MonitoringEndpoints site, OpenedMember member, NodeServices services, Task ready)
     {
+        CallBudget budget = services.Budget;
         MemberSettings self = configuration.Member;
         var gateway = configuration.Http.HasGateway
             ? new JsonGateway(server.Local, configuration.Limits.MessageBytesMax, _stopJsonStreams.Token)
@@ -324,7 +325,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             server.SetPlainHttpHandler(clients.AnswerAsync);
         await server.StartAsync(
             ListenEndPoints.Of(self.ListenClientUrls, _tls.Clients)
-                .Select(port => port with { Ready = ready, Quota = _quotas.Clients }),
+                .Select(port => port with { Ready = ready, Quota = _quotas.Clients, Users = services.Clients }),
             _stop.Token);
         await _plainServers.ServeAsync(
             self.ListenClientHttpUrls, _tls.Clients, ready, clients.AnswerAsync, budget, _quotas.Clients, _stop.Token);

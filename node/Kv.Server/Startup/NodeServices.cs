@@ -124,6 +124,8 @@ internal sealed class NodeServices
 
     public CallBudget Budget { get; }
 
+    public PortUsers Clients { get; } = new(TimeProvider.System);
+
     /// <summary>The components that serve peer requests.</summary>
     public PeerServices ForPeers => new(Health, _authorizer, _reconfiguration, _leases, StoreMaintenance, Reads);
 
@@ -149,6 +151,7 @@ internal sealed class NodeServices
             Quota,
             _authorizer,
             _headers,
+            new StatusHeaders(Clients, _diagnostics.Metrics.Requests),
             _configuration.Member.AnnouncedVersion)));
         server.Add(Auth.BindService(new AuthGrpcService(
             Log, Reads, store.Auth, _authorizer, _headers, _logins)));

@@ -100,8 +100,8 @@ internal sealed class PeerNetwork : IAsyncDisposable
             changed();
         };
         await _server.StartAsync(
-            _configuration.Member.ListenPeerUrls
-                .Select(url => ListenEndPoints.Of(url, _tls.Peers) with { Quota = quota }),
+            ListenEndPoints.Of(_configuration.Member.ListenPeerUrls, _tls.Peers)
+                .Select(port => port with { Quota = quota }),
             cancellationToken);
         client.IdentifyAs(Transport);
         _listening.SetResult();

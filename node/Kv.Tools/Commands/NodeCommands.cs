@@ -151,14 +151,16 @@ public sealed class NodeCommands
     {
         var directory = DataDirectory();
         var target = new Option<string>("--to") { Description = "directory to create for the copy", Required = true };
+        var moves = new Option<bool>("--move") { Description = "delete the original once the copy is complete" };
         var command = new Command("copy", "Copies the data directory of a stopped node")
         {
-            directory, target,
+            directory, target, moves,
         };
         command.SetAction(parsed => Do(() =>
         {
             (string from, string to) = (parsed.GetRequiredValue(directory), parsed.GetRequiredValue(target));
-            bool isDone = new DirectoryCopy(_disk, DiskSpaceCheck.FreeBytesAt).Run(from, to);
+            var copy = new DirectoryCopy(_disk, DiskSpaceCheck.FreeBytesAt);
+            bool isDone = parsed.GetValue(moves) ? copy.Move(from, to) : copy.Run(from, to);
             _error.WriteLine(isDone ? $"copied {from} to {to}" : $"{to} already exists: nothing to copy");
         }));
         return command;

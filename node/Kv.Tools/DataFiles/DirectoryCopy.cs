@@ -39,6 +39,17 @@ internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
         return true;
     }
 
+    /// <summary>Deletes the original too, but only after this run has copied it: an existing target may be anything.
+    /// </summary>
+    /// <inheritdoc cref="Run"/>
+    public bool Move(string from, string to)
+    {
+        if (!Run(from, to))
+            return false;
+        disk.DeleteDirectory(from);
+        return true;
+    }
+
     private long BytesOf(string path)
     {
         if (disk.DirectoryExists(path))

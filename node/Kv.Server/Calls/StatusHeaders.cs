@@ -1,0 +1,45 @@
+using System.Globalization;
+using Grpc.Core;
+using Kv.Grpc;
+using Kv.Primitives;
+using Kv.Server.Metrics;
+
+namespace Kv.Server.Calls;
+
+/// <summary>Facts for the operator that etcd's status has no fields for. A caller gets only the headers that it has
+/// sent, so that all others see etcd's.
+/// <code>
+/// kv-release   10.2.0
+/// kv-clients   plain/10.0.0.7/0,tls/10.0.0.8/37    a dual port's users and seconds since they left; or "none"
+/// kv-writes    1200/3.41                           the number of writes served, and their total seconds
+/// </code></summary>
+internal sealed class StatusHeaders(PortUsers users, RequestMetrics requests)
+{
+    private const int UsersMax = 16;
+
+    /// <returns>Empty if the caller asks for none.</returns>
+    public Metadata For(GrpcCall call)
+    {
+        var headers = new Metadata();
+        Add("kv-release", () => NodeVersions.Release);
+        Add("kv-clients", () => string.Join(',', UsersWith(false).Concat(UsersWith(true)).DefaultIfEmpty("none")));
+        Add("kv-writes", Writes);
+        return headers;
+
+        void Add(string name, Func<string> read)
+        {
+            if (call.TryGetHeader(name, out _))
+                headers.Add(name, read());
+        }
+    }
+
+    private IEnumerable<string> UsersWith(bool hasTls) => users.Recent(hasTls, UsersMax)
+        .Select(each => $"{(hasTls ? "tls" : "plain")}/{each.Address}/{(long)each.Absence.TotalSeconds}");
+
+    private string Writes()
+    {
+        HistogramReading[] readings = [.. requests.ReadSucceeded("Put", "Txn", "DeleteRange")];
+        return string.Create(
+            CultureInfo.InvariantCulture, $"{readings.Sum(each => each.Count)}/{readings.Sum(each => each.Sum):f6}");
+    }
+}
