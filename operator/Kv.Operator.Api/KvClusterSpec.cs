@@ -9,9 +9,6 @@ namespace Kv.Operator.Api;
     "!(has(self.image) && has(self.version))",
     "spec.image and spec.version cannot both be set: the image already determines the version")]
 [ValidationRule(
-    "has(self.tls) == has(oldSelf.tls)",
-    "spec.tls cannot be added to or removed from an existing cluster")]
-[ValidationRule(
     "has(self.bootstrap) == has(oldSelf.bootstrap)",
     "spec.bootstrap cannot be added to or removed from an existing cluster")]
 public sealed class KvClusterSpec : ApiModel
@@ -71,8 +68,8 @@ public sealed class KvClusterSpec : ApiModel
     public DefragmentationSpec? Defragmentation { get; set; }
 
     [Description(
-        "TLS for client and peer connections. If unset, traffic is not encrypted. TLS cannot be turned on or off for " +
-        "an existing cluster.")]
+        "TLS for client and peer connections. If unset, traffic is not encrypted. It can be turned on, turned off " +
+        "and changed while the cluster serves.")]
     public TlsSpec? Tls { get; set; }
 
     [Description("Whether clients must log in, and the logins of the operator and of snapshot Jobs.")]
@@ -86,6 +83,15 @@ public sealed class KvClusterSpec : ApiModel
 
     [Description("Extra labels and annotations for the member pods.")]
     public PodMetadataSpec? PodMetadata { get; set; }
+
+    [Description("More containers, volumes and flags for the member pods, and their user.")]
+    public PodSpec? Pod { get; set; }
+
+    [ItemsMaximum(8)]
+    [Description(
+        "Times at which a rolling restart may begin. One that has begun is finished, and repairs never wait. If " +
+        "unset, it begins at once.")]
+    public IList<RolloutWindow>? RolloutWindows { get; set; }
 
     [Description("Settings of the Service that clients connect to. The Service has the same name as the cluster.")]
     public ClientServiceSpec? ClientService { get; set; }
@@ -118,6 +124,16 @@ public sealed class KvClusterSpec : ApiModel
 
     [Description("If true, the operator stops changing and repairing the cluster and only updates its status.")]
     public bool? Paused { get; set; }
+
+    [Description(
+        "If true, the operator takes a snapshot and stops all members. Their volumes stay, and the cluster wakes " +
+        "with the same IDs.")]
+    public bool? Hibernated { get; set; }
+
+    [Description(
+        "If true, the API server refuses to delete this KvCluster or its namespace. The condition DeletionProtected " +
+        "shows whether it does.")]
+    public bool? DeletionProtection { get; set; }
 }
 
 public enum ImagePullPolicy

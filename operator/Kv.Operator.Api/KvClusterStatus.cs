@@ -115,6 +115,12 @@ public sealed class KvClusterStatus : ApiModel
     [Description("Current step of a CA rotation. Absent if no rotation is in progress.")]
     public string? AuthorityRotation { get; set; }
 
+    [Description("What the client and peer ports accept. Set once the cluster has formed.")]
+    public KvTlsStatus? Tls { get; set; }
+
+    [Description("Progress of spec.hibernated. Absent while the cluster is awake.")]
+    public KvHibernationStatus? Hibernation { get; set; }
+
     [Description("State of the snapshot schedule in spec.snapshots.")]
     public KvScheduleStatus? Snapshots { get; set; }
 
@@ -162,6 +168,12 @@ public sealed class KvMemberStatus : ApiModel
 
     [Description("kv-node release that the member last reported. Releases before 10.2.0 report none.")]
     public string? Release { get; set; }
+
+    [Description("Approximate number of log entries that the member has yet to apply. Absent up to 1,000.")]
+    public long? Lag { get; set; }
+
+    [Description("The last log entry that the member knows to be committed. Present only without a quorum.")]
+    public long? RaftIndex { get; set; }
 
     [Description("Approximate size of the database file, in bytes. Updated when it changes by more than 10%.")]
     public long? DbSize { get; set; }

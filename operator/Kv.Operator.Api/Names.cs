@@ -40,6 +40,22 @@ public static class Names
     /// <summary>On a cluster: requests a recovery from a lost quorum, or a restore from the archive.</summary>
     public const string Recover = "kvoperator.io/recover";
 
+    /// <summary>On a cluster: the member that is to lead. The operator removes it when it is done.</summary>
+    public const string MoveLeader = "kvoperator.io/move-leader";
+
+    /// <summary>On a cluster: <c>plain</c> or <c>tls</c>, the clients for which a change of TLS does not wait.
+    /// </summary>
+    public const string RefuseClients = "kvoperator.io/refuse-clients";
+
+    /// <summary>On a cluster: <c>true</c> lets it hibernate without a snapshot.</summary>
+    public const string HibernateWithoutSnapshot = "kvoperator.io/hibernate-without-snapshot";
+
+    /// <summary>Only in dry runs: the policy that protects clusters from deletion rejects it.</summary>
+    public const string TestProtection = "kvoperator.io/test-deletion-protection";
+
+    /// <summary>On a member's claim: its log is on a second claim.</summary>
+    public const string HasLogVolume = "kvoperator.io/has-log-volume";
+
     /// <summary>On the surviving member's pod while it runs with --force-new-cluster: the recovery's sequence number.
     /// </summary>
     public const string Recovery = "kvoperator.io/recovery";

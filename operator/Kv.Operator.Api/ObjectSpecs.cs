@@ -21,6 +21,11 @@ public sealed class ClientServiceSpec : ApiModel
     [Description("Type of the client Service.")]
     public ServiceKind Type { get; set; } = ServiceKind.ClusterIP;
 
+    [Description(
+        "Set it to PreferDualStack or RequireDualStack for an IPv4 and an IPv6 address. If unset, the Service has " +
+        "one address, of the Kubernetes cluster's first family.")]
+    public IpFamilyPolicy? IpFamilyPolicy { get; set; }
+
     [ItemsMaximum(32)]
     [Description("Annotations to add to the client Service, for example to configure a load balancer.")]
     public IDictionary<string, string>? Annotations { get; set; }
@@ -31,6 +36,13 @@ public sealed class ClientServiceSpec : ApiModel
         "Names of more Services that lead to the members, such as that of an adopted etcd. One that already exists " +
         "keeps its address, and needs the annotation kvoperator.io/hand-over-to with the cluster's name.")]
     public IList<string>? Aliases { get; set; }
+}
+
+public enum IpFamilyPolicy
+{
+    SingleStack,
+    PreferDualStack,
+    RequireDualStack,
 }
 
 public enum ServiceKind

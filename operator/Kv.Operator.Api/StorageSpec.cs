@@ -14,6 +14,9 @@ namespace Kv.Operator.Api;
 [ValidationRule(
     "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0",
     "spec.storage.quota cannot be larger than spec.storage.size")]
+[ValidationRule(
+    "has(self.log) == has(oldSelf.log)",
+    "spec.storage.log cannot be added to or removed from an existing cluster")]
 public sealed class StorageSpec : ApiModel
 {
     public const string Copy = "Copy";
@@ -40,6 +43,10 @@ public sealed class StorageSpec : ApiModel
         "size, up to 32Gi.")]
     public string? Quota { get; set; }
 
+    [Description(
+        "Gives each member a second volume for its write-ahead log. Cannot be added or removed later.")]
+    public LogVolumeSpec? Log { get; set; }
+
     [Default]
     [Description("Whether to delete or keep PersistentVolumeClaims that are no longer needed.")]
     public RetentionSpec Retention { get; set; } = new();
@@ -52,6 +59,22 @@ public sealed class StorageSpec : ApiModel
         "and starts empty or from spec.bootstrap. If unset, the cluster uses the volumes when the choice is clear. " +
         "Ignored after the cluster has formed.")]
     public string? ResumeFrom { get; set; }
+}
+
+[ValidationRule(
+    "quantity(self.size).compareTo(quantity('1Gi')) >= 0", "spec.storage.log.size must be at least 1Gi")]
+public sealed class LogVolumeSpec : ApiModel
+{
+    [Default]
+    [Pattern(Patterns.Bytes)]
+    [Length(1, 20)]
+    [Description("Size of each log volume. You can increase it later if the StorageClass allows volume expansion.")]
+    public string Size { get; set; } = "2Gi";
+
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 253)]
+    [Description("StorageClass of new log volumes. Defaults to spec.storage.storageClassName.")]
+    public string? StorageClassName { get; set; }
 }
 
 public sealed class RetentionSpec : ApiModel

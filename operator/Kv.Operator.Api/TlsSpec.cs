@@ -6,9 +6,6 @@ namespace Kv.Operator.Api;
 
 /// <summary>TLS is opt-in: a cluster without <c>spec.tls</c> uses plain text.</summary>
 [ValidationRule(
-    "has(self.client) == has(oldSelf.client) && has(self.peer) == has(oldSelf.peer)",
-    "spec.tls.client and spec.tls.peer cannot be added to or removed from an existing cluster")]
-[ValidationRule(
     "!has(self.client) || self.client.issuer != 'Secret' || has(self.client.secretName)",
     "spec.tls.client.secretName is required when spec.tls.client.issuer is Secret")]
 [ValidationRule(
@@ -48,6 +45,9 @@ public sealed class ClientTlsSpec : ApiModel
     [Default]
     [Description("If true, clients must present a certificate signed by the same CA as the server certificate.")]
     public bool RequireClientCertificate { get; set; }
+
+    [Description("If true, the client port accepts plain text too, from any client. Use it while clients move to TLS.")]
+    public bool? AllowPlainText { get; set; }
 
     [ItemsMaximum(32)]
     [ItemPattern(Patterns.HostOrAddress, 253)]

@@ -3,7 +3,6 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Grpc;
-using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Consensus;

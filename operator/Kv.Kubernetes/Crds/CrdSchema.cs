@@ -98,7 +98,7 @@ public static class CrdSchema
     private static V1JSONSchemaProps OfProperty(PropertyInfo property, object? sample)
     {
         V1JSONSchemaProps schema = property.IsDefined(typeof(PreserveUnknownFieldsAttribute))
-            ? new V1JSONSchemaProps { Type = "object", XKubernetesPreserveUnknownFields = true }
+            ? Unchecked(property.PropertyType)
             : Of(property.PropertyType);
         schema.Description = property.GetCustomAttribute<DescriptionAttribute>()?.Description;
         schema.Minimum = property.GetCustomAttribute<RangeMinimumAttribute>()?.Minimum;
@@ -132,6 +132,12 @@ public static class CrdSchema
             schema.DefaultProperty = DefaultOf(property.GetValue(sample));
         AddRules(schema, property);
         return schema;
+    }
+
+    private static V1JSONSchemaProps Unchecked(Type type)
+    {
+        var any = new V1JSONSchemaProps { Type = "object", XKubernetesPreserveUnknownFields = true };
+        return type == typeof(IList<JsonElement>) ? new V1JSONSchemaProps { Type = "array", Items = any } : any;
     }
 
     private static JsonNode? DefaultOf(object? value) =>

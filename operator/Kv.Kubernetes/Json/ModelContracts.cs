@@ -11,14 +11,15 @@ internal static class ModelContracts
 {
     private static readonly ConditionalWeakTable<object, object?> UnknownFields = [];
 
-    /// <summary>A custom resource may embed an affinity without a schema. Its author can use fields that are newer
-    /// than the models, and they must reach the pod.</summary>
-    private static readonly Type[] AffinityParts =
+    /// <summary>A custom resource may embed parts of a pod without a schema. Its author can use fields that are
+    /// newer than the models, and they must reach the pod.</summary>
+    private static readonly Type[] EmbeddedParts =
     [
         typeof(V1Affinity), typeof(V1NodeAffinity), typeof(V1NodeSelector), typeof(V1NodeSelectorTerm),
         typeof(V1NodeSelectorRequirement), typeof(V1PreferredSchedulingTerm), typeof(V1PodAffinity),
         typeof(V1PodAntiAffinity), typeof(V1WeightedPodAffinityTerm), typeof(V1PodAffinityTerm),
-        typeof(V1LabelSelector), typeof(V1LabelSelectorRequirement),
+        typeof(V1LabelSelector), typeof(V1LabelSelectorRequirement), typeof(V1Container), typeof(V1Volume),
+        typeof(V1VolumeMount), typeof(V1PodSecurityContext),
     ];
 
     private static readonly Type[] WithMicroTimes =
@@ -40,7 +41,7 @@ internal static class ModelContracts
             return;
         if (EntityKind.Find(model.Type) is { } kind)
             CompleteEntity(model, kind);
-        if (AffinityParts.Contains(model.Type))
+        if (EmbeddedParts.Contains(model.Type))
             KeepUnknownFields(model);
         if (WithMicroTimes.Contains(model.Type))
         {

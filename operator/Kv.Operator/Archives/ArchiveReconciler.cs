@@ -57,7 +57,7 @@ public sealed class ArchiveReconciler(
             : null;
         KvArchiveStatus status = Merge(cluster, report);
         (string Status, string Reason, string Message) finding = Judge(cluster, report, problem, status.Until);
-        bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing";
+        bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing" && !layout.IsAsleep;
         FolderStep[] steps = cluster.Spec.Paused == true
             ? [new FolderStep(FolderJobs.ConditionOf(cluster, ArchiveJobs.ConditionType))]
             :
@@ -66,12 +66,13 @@ public sealed class ArchiveReconciler(
                 await _jobs.TryOutAsync(layout, status, cancellationToken),
             ];
         finding.Message = finding.Message[..Math.Min(finding.Message.Length, MessageLengthMax)];
-        V1Condition ready = FolderJobs.Say(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
+        V1Condition? ready =
+            layout.IsAsleep ? null : FolderJobs.Say(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
         await SaveAsync(cluster, status, [ready, .. steps.Select(step => step.Condition)], cancellationToken);
         Announce(cluster, status);
         foreach (V1Job job in steps.Select(step => step.Finished).OfType<V1Job>())
             await client.DeleteAsync(job, "Background", cancellationToken);
-        TimeSpan pause = finding.Reason == "Starting" ? WhileStarting : Heartbeat;
+        TimeSpan pause = finding.Reason == "Starting" && !layout.IsAsleep ? WhileStarting : Heartbeat;
         return steps.Select(step => step.Recheck).Append(pause).Min();
     }
 

@@ -28,7 +28,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         ];
 
         // While a cluster is restored it has no ID, and the old pod may still have something to store.
-        bool isWanted = layout.Spec.Archive is not null;
+        bool isWanted = layout.Spec.Archive is not null && !HasSlept(layout);
         if (layout.Spec.Paused == true || (isWanted && layout.Cluster.Status?.ClusterId is null))
             return (pods.FirstOrDefault(), null);
         V1Pod? wanted = isWanted ? ArchiverPod.Build(layout) : null;
@@ -51,6 +51,11 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             return (null, ("NotAllowed", $"The API server rejected the archiver's pod: {refused.Status.Message}"));
         }
     }
+
+    // The archiver first gets the time to store what it has read.
+    private bool HasSlept(ClusterLayout layout) =>
+        layout.Cluster.Status?.Hibernation is { Step: nameof(Planning.HibernationStep.Asleep), Since: { } since } &&
+        (clock.GetUtcNow().UtcDateTime - since).TotalSeconds > 2 * layout.Spec.Archive!.IntervalSeconds;
 
     private static V1ContainerStatus? ContainerOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == ArchiverPod.Container);

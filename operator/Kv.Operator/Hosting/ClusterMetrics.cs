@@ -35,7 +35,9 @@ internal sealed class ClusterMetrics
             ConditionsOf(each).Where(condition => condition is { Type: "Degraded", Status: "True" })
                 .Select(condition => One(each, 1, ("reason", condition.Reason))));
         Observe(meter, "kvcluster_unavailable", "1 while the cluster has no quorum, by reason.", each =>
-            ConditionsOf(each).Where(condition => condition is { Type: "Available", Status: "False" })
+            ConditionsOf(each)
+                .Where(condition =>
+                    condition is { Type: "Available", Status: "False", Reason: not Conditions.Hibernated })
                 .Select(condition => One(each, 1, ("reason", condition.Reason))));
         Observe(
             meter, "kvcluster_quorum_at_risk",

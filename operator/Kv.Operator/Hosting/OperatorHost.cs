@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
@@ -39,9 +40,9 @@ internal static class OperatorHost
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
-            kestrel.Listen(options.HealthAddress);
+            kestrel.Listen(ForBothFamilies(options.HealthAddress));
             if (!options.MetricsAddress.Equals(options.HealthAddress))
-                kestrel.Listen(options.MetricsAddress);
+                kestrel.Listen(ForBothFamilies(options.MetricsAddress));
         });
         if (options.LogsJson)
             builder.Logging.AddJsonConsole(console => console.UseUtcTimestamp = true);
@@ -76,8 +77,7 @@ internal static class OperatorHost
         app.UseWhen(IsOn(options.MetricsAddress), metrics => metrics.UseMetrics(app.Services.Get<RuntimeMetrics>()));
         if (options.HasStatusPage)
         {
-            StatusPage page = CreateStatusPage(
-                runtime, app.Services.Get<EventRecorder>(), options, app.Lifetime.ApplicationStopping);
+            StatusPage page = CreateStatusPage(app.Services, options, app.Lifetime.ApplicationStopping);
             app.UseWhen(IsOn(options.MetricsAddress), pages =>
                 pages.UsePage("/", page.ShowAsync).UsePage("/events", page.StreamEventsAsync));
         }
@@ -89,6 +89,10 @@ internal static class OperatorHost
             return context.Response.WriteAsync("Not found. Try /healthz, /readyz or /metrics.\n");
         });
     }
+
+    // As in Go and kv-node, 0.0.0.0 includes IPv6. Otherwise the probes of an IPv6-only pod would fail.
+    private static IPEndPoint ForBothFamilies(IPEndPoint address) =>
+        address.Address.Equals(IPAddress.Any) && Socket.OSSupportsIPv6 ? new(IPAddress.IPv6Any, address.Port) : address;
 
     // With port 0 the two listeners cannot be distinguished, so both serve every path.
     private static Func<HttpContext, bool> IsOn(IPEndPoint address) =>
@@ -142,7 +146,7 @@ internal static class OperatorHost
             services.Get<OperatorDefaults>(),
             TimeProvider.System)
         {
-            Times = new PlanTimeouts { RollDeadline = options.RollDeadline },
+            Times = new PlanTimeouts { RollDeadline = options.RollDeadline, TrustSettling = options.TrustSettling },
             Deletions = services.Get<DeletionWatch>(),
         })
         .AddSingleton(services => new SnapshotReconciler(
@@ -163,8 +167,10 @@ internal static class OperatorHost
         where T : notnull => services.GetRequiredService<T>();
 
     private static StatusPage CreateStatusPage(
-        OperatorRuntime runtime, EventRecorder recorder, OperatorOptions options, CancellationToken cancellationToken)
+        IServiceProvider services, OperatorOptions options, CancellationToken cancellationToken)
     {
+        var runtime = services.Get<OperatorRuntime>();
+        var recorder = services.Get<EventRecorder>();
         var followed = new InformerOptions { Namespaces = options.Namespaces };
         var clusters = runtime.GetInformer<V1KvCluster>(followed);
         var snapshots = runtime.GetInformer<V1KvSnapshot>(followed);
@@ -175,6 +181,7 @@ internal static class OperatorHost
                 Clusters = clusters.List(),
                 Snapshots = snapshots.List(),
                 Events = events.List(),
+                History = services.Get<ClusterReconciler>().HistoryOf,
                 Namespaces = options.Namespaces,
                 DefaultVersion = options.Defaults.DefaultVersion,
                 Leads = runtime.Working.IsCompleted,

@@ -97,7 +97,7 @@ public sealed record OperatorOptions
         }),
         ("roll-deadline", "Seconds an updated pod may stay unhealthy before RolloutStalled is reported (default: 600).",
             (options, text) => options with { RollDeadline = TimeSpan.FromSeconds(Number(text, 1, 86_400)) }),
-        ("trust-settling", "Seconds to wait between the steps of a CA rotation (default: 300).",
+        ("trust-settling", "Seconds to wait between the steps of a CA rotation or TLS change (default: 300).",
             (options, text) => options with { TrustSettling = TimeSpan.FromSeconds(Number(text, 1, 86_400)) }),
         ("image-repository", "Repository of the kv-node image, without a tag.",
             (options, text) => options with { Defaults = options.Defaults with { ImageRepository = text } }),

@@ -21,5 +21,6 @@ public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : 
     /// <summary>Which snapshots are a cluster's own also depends on its ID and on whether it serves.</summary>
     public static bool Matters(EntityChange<V1KvCluster> change) =>
         ChangeFilters.ByIntent(change) || change.Old!.Status.ClusterId != change.New.Status.ClusterId ||
+        change.Old.Status.Hibernation?.Step != change.New.Status.Hibernation?.Step ||
         SnapshotJob.ReadyMembers(change.Old).Count == 0 != (SnapshotJob.ReadyMembers(change.New).Count == 0);
 }

@@ -26,6 +26,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     public async Task<MemberReport?> AskAsync(
         MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken cancellationToken)
     {
+        channels.CloseOtherScheme(member);
         try
         {
             MemberReport report = await LookAsync(member, cancellationToken);
@@ -111,6 +112,11 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         ChangeAsync(member, $"remove member {id:x}", (invoker, options) =>
             new Cluster.ClusterClient(invoker).MemberRemoveAsync(
                 new MemberRemoveRequest { ID = id }, options), ChangeLimit, cancellationToken);
+
+    public Task UpdateAsync(MemberEndpoint member, ulong id, string peerUrl, CancellationToken cancellationToken) =>
+        ChangeAsync(member, $"give member {id:x} the URL {peerUrl}", (invoker, options) =>
+            new Cluster.ClusterClient(invoker).MemberUpdateAsync(
+                new MemberUpdateRequest { ID = id, PeerURLs = { peerUrl } }, options), ChangeLimit, cancellationToken);
 
     public Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken) =>
         ChangeAsync(leader, $"move leadership to {to:x}", (invoker, options) =>
@@ -221,13 +227,12 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         CallInvoker invoker = channels.For(member);
         Task<IReadOnlyList<MemberListItem>?> list = ListAsync(invoker, options);
         Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, cancellationToken);
-        const string ReleaseHeader = "kv-release";
-        CallOptions asking = options.WithHeaders([.. options.Headers ?? [], new(ReleaseHeader, "?")]);
+        CallOptions asking = options.WithHeaders(StatusHeaders.Request(options.Headers));
         using AsyncUnaryCall<StatusResponse> call =
             new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), asking);
         StatusResponse status = await call;
-        string release = (await call.ResponseHeadersAsync).GetValue(ReleaseHeader) ?? "";
-        return ReportOf(member, status, release, await version, await list);
+        MemberReport report = ReportOf(member, status, await version, await list);
+        return report with { Answer = StatusHeaders.AddTo(report.Answer, await call.ResponseHeadersAsync) };
     }
 
     /// <summary>Whether the TLS handshake failed, locally or through an alert from the server. With TLS 1.3 that alert
@@ -300,7 +305,6 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     private static MemberReport ReportOf(
         MemberEndpoint member,
         StatusResponse status,
-        string release,
         string clusterVersion,
         IReadOnlyList<MemberListItem>? members) => new(
         new ObservedMemberStatus(member.Member, status.Header.MemberId, status.Header.ClusterId)
@@ -317,7 +321,6 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             StoreInUseBytes = status.DbSizeInUse,
             IsMemoryFull = status.Errors.Any(error => error.Contains("memory is nearly", StringComparison.Ordinal)),
             Version = status.Version,
-            Release = release,
             ClusterVersion = clusterVersion,
             DataVersion = status.StorageVersion,
         },

@@ -27,6 +27,8 @@ public interface IMemberClient
 
     Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken);
 
+    Task UpdateAsync(MemberEndpoint member, ulong id, string peerUrl, CancellationToken cancellationToken);
+
     Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken);
 
     /// <summary>Compacts the history up to the current revision.</summary>

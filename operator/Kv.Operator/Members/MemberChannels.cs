@@ -50,6 +50,16 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
     }
 
+    /// <summary>An idle connection would count as a client that has yet to follow a change of TLS.</summary>
+    public void CloseOtherScheme(MemberEndpoint member)
+    {
+        foreach ((MemberEndpoint other, _) in _entries)
+        {
+            if (other.Host == member.Host && other.Address.Scheme != member.Address.Scheme)
+                Close(other);
+        }
+    }
+
     public void Dispose()
     {
         foreach (MemberEndpoint member in _entries.Keys)

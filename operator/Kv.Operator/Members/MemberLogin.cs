@@ -34,6 +34,8 @@ public sealed class MemberLogin(string user, string password)
     public static bool IsWrongPassword(RpcException refused) =>
         refused.Status.Detail.Contains("authentication failed", StringComparison.Ordinal);
 
+    public void ForgetToken() => _token = null;
+
     /// <summary>Remembers a member that can issue tokens.</summary>
     public void NoteVoter(MemberEndpoint voter) => _voter = voter;
 

@@ -16,7 +16,8 @@ internal static class ClusterIds
     /// <summary>Whether a KvCluster with this name, namespace and UID formed the cluster with this ID.</summary>
     public static bool WasFormedBy(ulong clusterId, ClusterLayout layout, string uid) =>
         Enumerable.Range(0, Math.Clamp(layout.Cluster.Status?.NextMember ?? 0, SerialsMin, SerialsMax) + 1)
-            .Any(serial => Derive(layout.PeerUrlOf($"{layout.Name}-{serial}"), uid) == clusterId);
+            .Select(serial => $"://{layout.HostOf($"{layout.Name}-{serial}")}:{ClusterLayout.PeerPort}")
+            .Any(address => Derive("http" + address, uid) == clusterId || Derive("https" + address, uid) == clusterId);
 
     [SuppressMessage("Security", "CA5350", Justification = "etcd derives its IDs with SHA-1.")]
     private static ulong Derive(string peerUrl, string token)

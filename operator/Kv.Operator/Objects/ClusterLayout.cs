@@ -33,16 +33,22 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string AuthoritySecret => $"{Name}-ca";
 
-    public string ClientTlsSecret => Spec.Tls?.Client?.SecretName ?? $"{Name}-client-tls";
+    /// <summary>What the ports accept, which lags behind the spec during a change.</summary>
+    public TlsRecord TlsState => TlsInForce.Recorded(cluster.Status) ?? TlsInForce.Wanted(Spec);
 
-    public string PeerTlsSecret => Spec.Tls?.Peer?.SecretName ?? $"{Name}-peer-tls";
+    /// <summary>The settings for which certificates are kept. The members may not use them yet.</summary>
+    public TlsSpec? Tls => TlsInForce.Settings(cluster, TlsState);
+
+    public string ClientTlsSecret => Tls?.Client?.SecretName ?? $"{Name}-client-tls";
+
+    public string PeerTlsSecret => Tls?.Peer?.SecretName ?? $"{Name}-peer-tls";
 
     public string UserTlsSecret => $"{Name}-user-tls";
 
     public string OperatorNamespace => defaults.OperatorNamespace;
 
     /// <summary>The users that have their own client certificate.</summary>
-    public IEnumerable<string> Users => Spec.Tls?.Client is { } tls
+    public IEnumerable<string> Users => Tls?.Client is { } tls
         ? new[] { tls.OperatorUser, tls.SnapshotUser }.OfType<string>().Union(tls.Users ?? [])
         : [];
 
@@ -52,13 +58,17 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public bool IsAdopting => Spec.Bootstrap?.FromEtcd is not null && cluster.Status?.Adoption?.AdoptedAt is null;
 
-    public bool HasClientTls => Spec.Tls?.Client is not null;
+    /// <summary>Whether the members are stopped on purpose, or are stopping or starting.</summary>
+    public bool IsAsleep => cluster.Status?.Hibernation is { Step: not nameof(HibernationStep.TakingSnapshot) };
 
-    public bool HasPeerTls => Spec.Tls?.Peer is not null;
+    public bool HasClientTls => TlsState.Client.HasCertificates;
 
-    public string ClientScheme => HasClientTls ? "https" : "http";
+    public bool HasPeerTls => TlsState.Peer.HasCertificates;
 
-    public string PeerScheme => HasPeerTls ? "https" : "http";
+    /// <summary>The scheme with which the operator and its Jobs call the members.</summary>
+    public string ClientScheme => TlsState.Client.UsesTls ? "https" : "http";
+
+    public string PeerScheme => TlsState.Peer.UsesTls ? "https" : "http";
 
     public ImageRules Images => new(
         Spec.Image ?? (Spec.Version is { } version ? $"{defaults.ImageRepository}:{version}" : null),
@@ -88,6 +98,9 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>The destination of the pre-upgrade snapshot; null if none is configured.</summary>
     public SnapshotDestination? UpgradeDestination => Spec.Upgrade?.Destination ?? Spec.Snapshots?.Destination;
 
+    /// <summary>The destination of the snapshot that precedes hibernation; null if none is configured.</summary>
+    public SnapshotDestination? HibernationDestination => Spec.Snapshots?.Destination ?? Spec.Upgrade?.Destination;
+
     /// <summary>The address that members bind to, as opposed to the one they advertise.</summary>
     public string ListenAddress => defaults.MemberAddress;
 
@@ -110,6 +123,8 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
         VolumeBytes / 4 * 3);
 
     public string TlsSecretOf(string user) => $"{Name}-user-{user}-tls";
+
+    public string BridgeSecretOf(TlsPort port) => $"{Name}-{(port == TlsPort.Client ? "client" : "peer")}-bridge";
 
     public string HostOf(string member) => $"{member}.{PeerService}.{Namespace}.svc.{defaults.ClusterDomain}";
 
@@ -137,9 +152,15 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     /// <summary>The names that only the certificate of the client port has.</summary>
     public IReadOnlyList<string> ExtraNames() =>
-        [.. Spec.Tls?.Client?.ExtraNames ?? [], .. (Spec.ClientService?.Aliases ?? []).SelectMany(NamesOf)];
+        [.. Tls?.Client?.ExtraNames ?? [], .. (Spec.ClientService?.Aliases ?? []).SelectMany(NamesOf)];
 
     public static string VolumeNameOf(string member) => $"data-{member}";
+
+    public static string LogVolumeNameOf(string member) => $"log-{member}";
+
+    /// <summary>Null if the claim is not for a log.</summary>
+    public static string? MemberOfLog(string claim) =>
+        claim.StartsWith(LogVolumeNameOf(""), StringComparison.Ordinal) ? claim[LogVolumeNameOf("").Length..] : null;
 
     /// <summary>Whether a claim has the name of one of this cluster's members.</summary>
     public bool IsMemberClaim(string claim) => claim.StartsWith(VolumeNameOf($"{Name}-"), StringComparison.Ordinal) &&

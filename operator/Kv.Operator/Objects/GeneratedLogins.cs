@@ -14,7 +14,7 @@ internal static class GeneratedLogins
     private const int PasswordLength = 48;
 
     public static bool AreUsed(ClusterLayout layout) => layout.Spec.Auth?.SecretName is null &&
-        (layout.IsAuthManaged || layout.Spec.Tls?.Client is { RequireClientCertificate: false });
+        (layout.IsAuthManaged || layout.Tls?.Client is { RequireClientCertificate: false });
 
     public static string OperatorSecret(ClusterLayout layout) => $"{layout.Name}-operator-login";
 
@@ -37,7 +37,7 @@ internal static class GeneratedLogins
             return;
 
         // Where certificates identify users, the plain names may belong to users that cannot have a password.
-        string suffix = layout.Spec.Tls?.Client is { RequireClientCertificate: true } ? "-login" : "";
+        string suffix = layout.Tls?.Client is { RequireClientCertificate: true } ? "-login" : "";
         try
         {
             await CreateAsync(client, layout, OperatorSecret(layout), $"kv-operator{suffix}", cancellationToken);

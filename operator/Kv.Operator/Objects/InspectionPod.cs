@@ -18,11 +18,12 @@ public static class InspectionPod
         pod.SetAnnotation(Names.Inspects, claimUid);
         pod.Spec.RestartPolicy = "OnFailure";
         pod.Spec.Subdomain = null;
-        pod.Spec.Volumes = [.. pod.Spec.Volumes!.Where(volume => volume.Secret is null)];
+        pod.Spec.Volumes = [.. pod.Spec.Volumes!.Where(volume => volume.Name is "data" or "log" or "tmp")];
+        pod.Spec.InitContainers = null;
         V1Container container = VolumePreparation.Tool(
             pod,
             MemberPod.Container,
-            ["data", "inspect", $"--data-dir={MemberPod.DataDirectory}", $"--result-file={ResultFile}"]);
+            ["data", "inspect", .. VolumePreparation.DirectoryFlags(pod), $"--result-file={ResultFile}"]);
         container.TerminationMessagePath = ResultFile;
         pod.Spec.Containers = [container];
         return pod;

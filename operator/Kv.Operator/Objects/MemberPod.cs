@@ -12,14 +12,17 @@ namespace Kv.Operator.Objects;
 /// needs to start.</summary>
 public static class MemberPod
 {
-    private const string DataFolder = "/var/lib/kv";
-    private const string ClientTlsFolder = "/etc/kv/client-tls";
-    private const string PeerTlsFolder = "/etc/kv/peer-tls";
+    internal const string DataFolder = "/var/lib/kv";
+    internal const string LogFolder = "/var/lib/kv-log";
+    internal const string ClientTlsFolder = "/etc/kv/client-tls";
+    internal const string PeerTlsFolder = "/etc/kv/peer-tls";
 
     internal const string Container = "kv-node";
 
     /// <summary>A subdirectory of the volume, so that other files can be stored next to it.</summary>
     internal const string DataDirectory = $"{DataFolder}/data";
+
+    internal const string LogDirectory = $"{LogFolder}/wal";
 
     /// <summary>Records that the member has had data. The file is in the pod, so it survives if the volume is emptied.
     /// </summary>
@@ -33,7 +36,7 @@ public static class MemberPod
         string reported = start == PodStart.JoinCluster ? initialCluster : $"{member}={layout.PeerUrlOf(member)}";
         container.Args =
         [
-            .. container.Args!,
+            .. container.Args!.Select(flag => NodeFlags.WithCurrentPeerUrl(flag, layout, member)),
             .. PeerAdmission.Flags(layout, member),
             $"--initial-cluster={reported}",
             $"--initial-cluster-state={(start == PodStart.FormCluster ? "new" : "existing")}",
@@ -77,6 +80,22 @@ public static class MemberPod
         pod.Spec.Containers?.FirstOrDefault(container => container.Name == Container)?.Args?
             .Any(argument => argument.StartsWith(prefix, StringComparison.Ordinal)) == true;
 
+    /// <summary>What a port of the pod accepts; null if the pod runs no member.</summary>
+    internal static TlsMode? ModeOf(V1Pod pod, TlsPort port)
+    {
+        string flag = port == TlsPort.Client ? "--listen-client-urls=" : "--listen-peer-urls=";
+        string? urls = pod.Spec.Containers?.FirstOrDefault(container => container.Name == Container)?.Args?
+            .FirstOrDefault(argument => argument.StartsWith(flag, StringComparison.Ordinal));
+        return (urls?.Contains("http:", StringComparison.Ordinal), urls?.Contains("https:", StringComparison.Ordinal))
+            switch
+        {
+            (true, true) => TlsMode.PlainPreferred,
+            (true, _) => TlsMode.Plain,
+            (_, true) => TlsMode.Tls,
+            _ => null,
+        };
+    }
+
     /// <summary>Sorts object keys, so that the order of labels and other maps does not affect the hash.</summary>
     private static JsonNode? Sorted(JsonNode? node) => node switch
     {
@@ -94,7 +113,7 @@ public static class MemberPod
         metadata.Labels![Names.Member] = member;
         Add(metadata.Labels, spec.PodMetadata?.Labels);
         Add(metadata.Annotations!, spec.PodMetadata?.Annotations);
-        return new V1Pod
+        var pod = new V1Pod
         {
             Metadata = metadata,
             Spec = new V1PodSpec
@@ -111,11 +130,13 @@ public static class MemberPod
                 Tolerations = spec.Scheduling?.Tolerations,
                 Affinity = Spread.Affinity(layout),
                 TopologySpreadConstraints = Spread.OverZones(layout),
-                SecurityContext = RestrictedProfile.OfPod(),
+                SecurityContext = RestrictedProfile.OfPod(spec),
                 Containers = [Node(layout, member)],
                 Volumes = Volumes(layout, member),
             },
         };
+        PodExtras.AddTo(pod.Spec, spec.Pod);
+        return pod;
     }
 
     private static V1Container Node(ClusterLayout layout, string member) => new()
@@ -123,7 +144,7 @@ public static class MemberPod
         Name = Container,
         Image = layout.Images.ForMembers,
         ImagePullPolicy = layout.Spec.ImagePullPolicy.ToString(),
-        Args = [.. NodeFlags.Of(layout, member, DataDirectory, ClientTlsFolder, PeerTlsFolder)],
+        Args = [.. NodeFlags.Of(layout, member)],
         Env = [.. NodeVariables.Of(layout, member)],
         Ports =
         [
@@ -144,6 +165,9 @@ public static class MemberPod
         [
             new V1VolumeMount { Name = "data", MountPath = DataFolder },
             new V1VolumeMount { Name = "tmp", MountPath = "/tmp" },
+            .. layout.Spec.Storage.Log is null
+                ? []
+                : new[] { new V1VolumeMount { Name = "log", MountPath = LogFolder } },
             .. layout.HasClientTls ? [Mount("client-tls", ClientTlsFolder)] : Array.Empty<V1VolumeMount>(),
             .. layout.HasPeerTls ? [Mount("peer-tls", PeerTlsFolder)] : Array.Empty<V1VolumeMount>(),
             .. layout.Spec.Auth?.Jwt is null ? [] : new[] { Mount("jwt", NodeFlags.JwtFolder) },
@@ -157,24 +181,24 @@ public static class MemberPod
     {
         List<V1Volume> volumes =
         [
-            new V1Volume
-            {
-                Name = "data",
-                PersistentVolumeClaim = new V1PersistentVolumeClaimVolumeSource
-                {
-                    ClaimName = ClusterLayout.VolumeNameOf(member),
-                },
-            },
+            Claim("data", ClusterLayout.VolumeNameOf(member)),
             new V1Volume { Name = "tmp", EmptyDir = new V1EmptyDirVolumeSource() },
         ];
+        string SecretOf(TlsPort port, string issued) =>
+            layout.TlsState.Of(port).MountsBridge ? layout.BridgeSecretOf(port) : issued;
+        if (layout.Spec.Storage.Log is not null)
+            volumes.Add(Claim("log", ClusterLayout.LogVolumeNameOf(member)));
         if (layout.HasClientTls)
-            volumes.Add(Certificates("client-tls", layout.ClientTlsSecret));
+            volumes.Add(Certificates("client-tls", SecretOf(TlsPort.Client, layout.ClientTlsSecret)));
         if (layout.HasPeerTls)
-            volumes.Add(Certificates("peer-tls", layout.PeerTlsSecret));
+            volumes.Add(Certificates("peer-tls", SecretOf(TlsPort.Peer, layout.PeerTlsSecret)));
         if (layout.Spec.Auth?.Jwt is { } jwt)
             volumes.Add(Certificates("jwt", jwt.SecretName));
         return volumes;
     }
+
+    private static V1Volume Claim(string name, string claim) =>
+        new() { Name = name, PersistentVolumeClaim = new V1PersistentVolumeClaimVolumeSource { ClaimName = claim } };
 
     private static V1Volume Certificates(string name, string secret) => new()
     {

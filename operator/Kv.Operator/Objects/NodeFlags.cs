@@ -1,5 +1,6 @@
 using System.Globalization;
 using Kv.Operator.Api;
+using Kv.Operator.Planning;
 
 namespace Kv.Operator.Objects;
 
@@ -10,22 +11,24 @@ internal static class NodeFlags
     public const string RequireClientCertificate = "--client-cert-auth=true";
     public const string JwtFolder = "/etc/kv/jwt";
 
-    public static IEnumerable<string> Of(
-        ClusterLayout layout,
-        string member,
-        string dataFolder,
-        string clientTlsFolder,
-        string peerTlsFolder)
+    private const string PeerUrlFlag = "--initial-advertise-peer-urls=";
+
+    /// <summary>The flags are the same in both modes that accept TLS and plain text, so that the step between those
+    /// needs no restart.</summary>
+    public static IEnumerable<string> Of(ClusterLayout layout, string member)
     {
+        (TlsState client, TlsState peer) = layout.TlsState;
+        string host = layout.HostOf(member);
         IEnumerable<string> flags =
         [
             $"--name={member}",
-            $"--data-dir={dataFolder}",
-            $"--listen-peer-urls={layout.PeerScheme}://{layout.ListenAddress}:{ClusterLayout.PeerPort}",
-            $"--listen-client-urls={layout.ClientScheme}://{layout.ListenAddress}:{ClusterLayout.ClientPort}",
+            $"--data-dir={MemberPod.DataDirectory}",
+            .. layout.Spec.Storage.Log is null ? [] : new[] { $"--wal-dir={MemberPod.LogDirectory}" },
+            $"--listen-peer-urls={UrlsOf(peer, layout.ListenAddress, ClusterLayout.PeerPort)}",
+            $"--listen-client-urls={UrlsOf(client, layout.ListenAddress, ClusterLayout.ClientPort)}",
             $"--listen-metrics-urls=http://{layout.ListenAddress}:{ClusterLayout.MetricsPort}",
-            $"--initial-advertise-peer-urls={layout.PeerUrlOf(member)}",
-            $"--advertise-client-urls={layout.ClientUrlOf(member)}",
+            PeerUrlFlag + UrlsOf(peer, host, ClusterLayout.PeerPort),
+            $"--advertise-client-urls={UrlsOf(client, host, ClusterLayout.ClientPort)}",
             $"--initial-cluster-token={layout.Uid}",
             Flag("quota-backend-bytes", layout.QuotaBytes),
         ];
@@ -34,12 +37,23 @@ internal static class NodeFlags
             .. flags,
             .. Options(layout.Spec),
             .. Compaction(layout.Spec),
-            .. Tls(layout, clientTlsFolder, peerTlsFolder),
+            .. Tls(layout, MemberPod.ClientTlsFolder, MemberPod.PeerTlsFolder),
             .. layout.Spec.Auth?.Jwt is { } jwt
                 ? [$"--auth-token=jwt,priv-key={JwtFolder}/{jwt.Key},sign-method={jwt.SignMethod},ttl={jwt.Ttl}"]
                 : Array.Empty<string>(),
         ];
     }
+
+    /// <summary>A member is listed with one peer URL, which must match its flag if it forms a cluster.</summary>
+    public static string WithCurrentPeerUrl(string flag, ClusterLayout layout, string member) =>
+        flag.StartsWith(PeerUrlFlag, StringComparison.Ordinal) ? PeerUrlFlag + layout.PeerUrlOf(member) : flag;
+
+    private static string UrlsOf(TlsState state, string host, int port) => state.Mode switch
+    {
+        TlsMode.Plain => $"http://{host}:{port}",
+        TlsMode.Tls => $"https://{host}:{port}",
+        _ => $"http://{host}:{port},https://{host}:{port}",
+    };
 
     private static IEnumerable<string> Options(KvClusterSpec spec)
     {
@@ -83,7 +97,7 @@ internal static class NodeFlags
         {
             yield return $"--cert-file={clientFolder}/tls.crt";
             yield return $"--key-file={clientFolder}/tls.key";
-            if (layout.Spec.Tls!.Client!.RequireClientCertificate)
+            if (layout.Tls!.Client!.RequireClientCertificate)
             {
                 yield return RequireClientCertificate;
                 yield return $"--trusted-ca-file={clientFolder}/ca.crt";

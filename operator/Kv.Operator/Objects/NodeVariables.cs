@@ -38,7 +38,7 @@ internal static class NodeVariables
     /// etcdctl rejects a flag whose variable is set, so only the necessary variables are set.</summary>
     public static IEnumerable<V1EnvVar> ForEtcdctl(ClusterLayout layout, string member, string tlsFolder)
     {
-        if (layout.Spec.Tls?.Client is not { } tls)
+        if (!layout.HasClientTls || layout.Tls?.Client is not { } tls)
             yield break;
         yield return new V1EnvVar { Name = $"{Etcdctl}CACERT", Value = $"{tlsFolder}/ca.crt" };
         if (tls.RequireClientCertificate)

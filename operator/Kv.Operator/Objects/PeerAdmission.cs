@@ -17,7 +17,7 @@ internal static class PeerAdmission
         layout.Spec.Bootstrap?.FromEtcd is not null && layout.Cluster.Status?.Adoption?.AdoptedAt is null &&
         ExtraHosts(layout).Count == 0;
 
-    public static IList<string> ExtraHosts(ClusterLayout layout) => layout.Spec.Tls?.Peer?.AllowedHosts ?? [];
+    public static IList<string> ExtraHosts(ClusterLayout layout) => layout.Tls?.Peer?.AllowedHosts ?? [];
 
     public static string[] Flags(ClusterLayout layout, string member) =>
         IsWanted(layout) ? [Flag + string.Join(',', ExtraHosts(layout).Prepend(layout.HostOf(member)))] : [];

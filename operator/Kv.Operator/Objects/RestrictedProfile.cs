@@ -1,4 +1,7 @@
+using System.Text.Json;
 using k8s.Models;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;
 
@@ -7,15 +10,17 @@ internal static class RestrictedProfile
 {
     private const long User = 65532;
 
-    public static V1PodSecurityContext OfPod() => new()
+    /// <exception cref="JsonException">The spec's security context is invalid.</exception>
+    public static V1PodSecurityContext OfPod(KvClusterSpec spec)
     {
-        RunAsNonRoot = true,
-        RunAsUser = User,
-        RunAsGroup = User,
-        FsGroup = User,
-        FsGroupChangePolicy = "OnRootMismatch",
-        SeccompProfile = new V1SeccompProfile { Type = "RuntimeDefault" },
-    };
+        V1PodSecurityContext context =
+            spec.Pod?.SecurityContext?.Deserialize<V1PodSecurityContext>(KubernetesJson.Options)
+            ?? new V1PodSecurityContext { RunAsUser = User, RunAsGroup = User, FsGroup = User };
+        context.RunAsNonRoot ??= true;
+        context.FsGroupChangePolicy ??= "OnRootMismatch";
+        context.SeccompProfile ??= new V1SeccompProfile { Type = "RuntimeDefault" };
+        return context;
+    }
 
     public static V1SecurityContext OfContainer() => new()
     {

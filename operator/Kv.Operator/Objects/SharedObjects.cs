@@ -41,6 +41,7 @@ public static class SharedObjects
             Spec = new V1ServiceSpec
             {
                 Type = (layout.Spec.ClientService?.Type ?? ServiceKind.ClusterIP).ToString(),
+                IpFamilyPolicy = layout.Spec.ClientService?.IpFamilyPolicy?.ToString(),
                 Selector = selector,
                 Ports = [Port("client", ClusterLayout.ClientPort)],
             },

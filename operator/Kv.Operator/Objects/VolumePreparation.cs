@@ -11,6 +11,7 @@ public static class VolumePreparation
 {
     private const string SnapshotVolume = "snapshot";
     private const string SnapshotFolder = "/snapshot";
+    private const string UsualLog = $"{MemberPod.DataDirectory}/member/wal";
 
     /// <summary>The URL of an object in a bucket, or of a file in the mounted snapshot claim.</summary>
     public static string UrlOf(StoreAccess access, string key) =>
@@ -55,6 +56,8 @@ public static class VolumePreparation
         }
 
         source.Access.Label(pod.Metadata);
+        if (HasLogVolume(pod))
+            Add(pod, "place-log", ["copy", "--move", $"--data-dir={UsualLog}", $"--to={MemberPod.LogDirectory}"]);
         if (source.Access.Claim is { } claim)
         {
             container.VolumeMounts!.Add(
@@ -75,7 +78,7 @@ public static class VolumePreparation
         [
             "data",
             "detach",
-            $"--data-dir={MemberPod.DataDirectory}",
+            .. DirectoryFlags(pod),
             $"--name={member}",
             $"--initial-cluster-token={layout.Uid}-{claimUid}",
             $"--initial-advertise-peer-urls={layout.PeerUrlOf(member)}",
@@ -85,16 +88,17 @@ public static class VolumePreparation
     public static void Keep(V1Pod pod, RecoveryRecord recovery)
     {
         string number = recovery.Number.ToString(CultureInfo.InvariantCulture);
-        Add(
-            pod,
-            "keep-data",
-            [
-                "copy",
-                $"--data-dir={MemberPod.DataDirectory}",
-                $"--to={MemberPod.DataDirectory}.pre-recovery-{number}",
-            ]);
+        string copy = $"{MemberPod.DataDirectory}.pre-recovery-{number}";
+        Add(pod, "keep-data", ["copy", $"--data-dir={MemberPod.DataDirectory}", $"--to={copy}"]);
+        if (HasLogVolume(pod))
+            Add(pod, "keep-log", ["copy", $"--data-dir={MemberPod.LogDirectory}", $"--to={copy}-wal"]);
         pod.SetAnnotation(Names.Recovery, number);
     }
+
+    /// <summary>The flags with which a tool finds the member's files.</summary>
+    internal static string[] DirectoryFlags(V1Pod pod) => HasLogVolume(pod)
+        ? [$"--data-dir={MemberPod.DataDirectory}", $"--wal-dir={MemberPod.LogDirectory}"]
+        : [$"--data-dir={MemberPod.DataDirectory}"];
 
     /// <summary>A container based on the pod's kv-node container, without the server-only settings.</summary>
     internal static V1Container Tool(V1Pod pod, string name, List<string> arguments)
@@ -110,9 +114,11 @@ public static class VolumePreparation
             Resources = node.Resources,
             SecurityContext = node.SecurityContext,
             TerminationMessagePolicy = node.TerminationMessagePolicy,
-            VolumeMounts = [.. node.VolumeMounts!.Where(mount => mount.Name is "data" or "tmp")],
+            VolumeMounts = [.. node.VolumeMounts!.Where(mount => mount.Name is "data" or "log" or "tmp")],
         };
     }
+
+    private static bool HasLogVolume(V1Pod pod) => pod.Spec.Volumes!.Any(volume => volume.Name == "log");
 
     private static V1Container Add(V1Pod pod, string name, List<string> arguments)
     {

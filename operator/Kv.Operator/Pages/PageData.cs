@@ -1,5 +1,6 @@
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
+using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Pages;
 
@@ -13,6 +14,9 @@ public sealed record PageData
 
     /// <summary>Newest first.</summary>
     public IReadOnlyList<RecordedEvent> Events { get; init; } = [];
+
+    /// <summary>A cluster's last hour. Only the leader has it.</summary>
+    public Func<V1KvCluster, IReadOnlyList<ClusterSample>> History { get; init; } = _ => [];
 
     /// <summary>The watched namespaces; empty for all.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];

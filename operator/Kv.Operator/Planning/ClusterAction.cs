@@ -29,6 +29,8 @@ public enum Obstacle
     EtcdIsAnother,
     EtcdMismatch,
     ResumeUncertain,
+    TlsChangeRefused,
+    HibernationBlocked,
 }
 
 /// <summary>How a member's process starts.</summary>
@@ -198,7 +200,29 @@ public abstract record ClusterAction(string Why)
         };
     }
 
+    public sealed record AdvanceHibernation(HibernationStep Step, string Snapshot, string Why) : ClusterAction(Why)
+    {
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
+            record with { Hibernation = new HibernationRecord(Step, now, Snapshot) };
+    }
+
+    public sealed record SwitchTls(TlsPort Port, TlsState State, string Why) : ClusterAction(Why)
+    {
+        /// <summary>Whether a change of issuer ends, so that no pod mounts its Secret any more.</summary>
+        public bool DropsBridge { get; init; }
+
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
+            record with { Tls = record.Tls!.Value.With(Port, State) };
+    }
+
     // Actions on Kubernetes objects.
+
+    /// <summary>Requests the snapshot that precedes hibernation.</summary>
+    public sealed record TakeLastSnapshot(string Name, DateTimeOffset At, string Why) : ClusterAction(Why)
+    {
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
+            record with { Hibernation = new HibernationRecord(HibernationStep.TakingSnapshot, At, Name) };
+    }
 
     /// <summary>Requests the pre-upgrade snapshot.</summary>
     public sealed record TakeSnapshot(string Name, int Attempt, DateTimeOffset At, string From, string Why)
@@ -211,8 +235,11 @@ public abstract record ClusterAction(string Why)
     /// <summary>Deletes a pending KvSnapshot whose destination no longer matches the spec.</summary>
     public sealed record DropSnapshot(string Name, string Uid, string Version, string Why) : ClusterAction(Why);
 
-    /// <summary>Removes the recovery annotation, unless its value has changed.</summary>
-    public sealed record DropRequest(string Request, string Why) : ClusterAction(Why);
+    /// <summary>Removes an annotation of the cluster, unless its value has changed.</summary>
+    public sealed record DropRequest(string Request, string Why) : ClusterAction(Why)
+    {
+        public string Annotation { get; init; } = Api.Names.Recover;
+    }
 
     /// <summary>Fences a volume: it is retained but no longer belongs to a member.</summary>
     /// <param name="Recovery">The number of the recovery; 0 for a copied volume that was not chosen.</param>
@@ -313,6 +340,9 @@ public abstract record ClusterAction(string Why)
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
             record.ExpectingChange();
     }
+
+    /// <summary>Gives a member the peer URL with the scheme that is now in use.</summary>
+    public sealed record UpdatePeerUrl(string Member, ulong Id, string Why) : ClusterAction(Why);
 
     public sealed record MoveLeader(string From, string To, ulong ToId, string Why) : ClusterAction(Why);
 

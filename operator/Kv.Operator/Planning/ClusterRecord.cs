@@ -42,6 +42,12 @@ public sealed record ClusterRecord
     /// <summary>The snapshot for the current upgrade; null if there is no upgrade, or if it has not started.</summary>
     public UpgradeSnapshot? UpgradeSnapshot { get; init; }
 
+    /// <summary>Null until the cluster has formed.</summary>
+    public TlsRecord? Tls { get; init; }
+
+    /// <summary>Null while the cluster is awake.</summary>
+    public HibernationRecord? Hibernation { get; init; }
+
     public MemberRecord? Find(string name) => Members.FirstOrDefault(member => member.Name == name);
 
     /// <summary>Returns a copy with this member replaced, or appended if it is new.</summary>

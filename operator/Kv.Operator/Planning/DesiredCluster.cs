@@ -47,6 +47,23 @@ public sealed record DesiredCluster
 
     public bool IsPaused { get; init; }
 
+    public bool IsHibernated { get; init; }
+
+    /// <summary>Why no snapshot precedes hibernation; null if one does.</summary>
+    public string? WhyNoLastSnapshot { get; init; }
+
+    /// <summary>What the spec asks of each port.</summary>
+    public IReadOnlyList<DesiredTls> Tls { get; init; } = [];
+
+    /// <summary>The state that <see cref="Template"/> was built for.</summary>
+    public TlsRecord TlsOfTemplate { get; init; }
+
+    /// <summary>When the next rollout window opens; null if a rollout may begin now.</summary>
+    public DateTimeOffset? NextWindow { get; init; }
+
+    /// <summary>The member that is to become the leader, if any.</summary>
+    public string? LeaderRequest { get; init; }
+
     public bool IsDeleting { get; init; }
 
     public bool NeedsFinalizer { get; init; } = true;

@@ -47,6 +47,25 @@ public sealed record ObservedCluster
     /// <summary>The pre-upgrade KvSnapshot named in the record; null if it does not exist.</summary>
     public ObservedUpgradeSnapshot? UpgradeSnapshot { get; init; }
 
+    /// <summary>The KvSnapshot that precedes hibernation; null if it does not exist.</summary>
+    public ObservedUpgradeSnapshot? LastSnapshot { get; init; }
+
+    /// <summary>The members, present or former, that have a claim for their log.</summary>
+    public IReadOnlyList<string> LogVolumes { get; init; } = [];
+
+    /// <summary>Whether all Secrets that pods would mount exist and are usable.</summary>
+    public bool AreCertificatesReady { get; init; } = true;
+
+    /// <summary>For each port whose issuer changes: when its bridge was last changed.</summary>
+    public IReadOnlyDictionary<TlsPort, DateTimeOffset> BridgedAt { get; init; } =
+        System.Collections.ObjectModel.ReadOnlyDictionary<TlsPort, DateTimeOffset>.Empty;
+
+    /// <summary>The recent clients of all members, while their client ports accept TLS and plain text.</summary>
+    public IReadOnlyList<PortUser> PortUsers { get; init; } = [];
+
+    /// <summary>Null if no member could say.</summary>
+    public bool? IsAuthEnabled { get; init; }
+
     /// <summary>Whether a snapshot is in progress. Checked only when a defragmentation is due; otherwise false.
     /// </summary>
     public bool IsSnapshotRunning { get; init; }
@@ -128,6 +147,13 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
 
     /// <summary>The kv-node release; empty for etcd and for releases before 10.2.0.</summary>
     public string Release { get; init; } = "";
+
+    /// <summary>The recent clients of a port that accepts TLS and plain text; null if the member cannot have one.
+    /// </summary>
+    public IReadOnlyList<PortUser>? PortUsers { get; init; }
+
+    /// <summary>The writes that the process has served, and their total time.</summary>
+    public (long Count, double Seconds) Writes { get; init; }
 
     /// <summary>The cluster version; empty if not reported.</summary>
     public string ClusterVersion { get; init; } = "";

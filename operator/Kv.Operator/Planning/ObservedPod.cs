@@ -83,6 +83,14 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
 
     /// <summary>The problem as described by Kubernetes.</summary>
     public string ProblemText { get; init; } = "";
+
+    /// <summary>What its client port accepts; null if it runs no member. Both modes that accept both look alike.
+    /// </summary>
+    public TlsMode? ClientPort { get; init; }
+
+    public TlsMode? PeerPort { get; init; }
+
+    public TlsMode? ModeOf(TlsPort port) => port == TlsPort.Client ? ClientPort : PeerPort;
 }
 
 /// <summary>The observed PersistentVolumeClaim of a member.</summary>

@@ -58,6 +58,15 @@ public sealed class PlanContext
     /// <summary>Members that the operator does not manage; empty if the member list is unavailable.</summary>
     public IEnumerable<MemberEntry> Others => (Observed.Members ?? []).Where(entry => !entry.IsOurs);
 
+    /// <summary>Whether the loss of quorum has lasted too long to be a passing one.</summary>
+    public bool HasLostQuorum =>
+        !Quorum.Holds && Now - Observed.Record.QuorumLostSince >= Desired.Times.QuorumLostAfter;
+
+    /// <summary>Whether a rolling update must wait for a window. It does not if it has begun, or if writes fail.
+    /// </summary>
+    public bool IsRolloutDeferred => Desired.NextWindow is not null && Observed.Record.MembersBeforeRoll.Length == 0 &&
+        !HasAlarm(AlarmKind.NoSpace) && !Observed.Answers.Any(answer => answer.IsMemoryFull);
+
     public TimeSpan Recheck => Desired.Times.Recheck;
 
     /// <summary>Whether all responding voters report the same membership. If not, a change is still being applied.
@@ -112,7 +121,10 @@ public sealed class PlanContext
     public int NextFreeSerial()
     {
         HashSet<string> taken =
-            [.. Observed.Volumes.Select(volume => volume.Member), .. Observed.Pods.Select(pod => pod.Member)];
+        [
+            .. Observed.Volumes.Select(volume => volume.Member), .. Observed.Pods.Select(pod => pod.Member),
+            .. Observed.LogVolumes,
+        ];
         int serial = Observed.Record.NextSerial;
         while (taken.Contains(Desired.MemberName(serial)))
             serial++;

@@ -60,6 +60,13 @@ public sealed record PlanTimeouts
     /// <summary>How long a member's node may be down before the member is replaced. Allows for a reboot.</summary>
     public TimeSpan NodeTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>How long pods and clients get to load a changed Secret, and how long clients must have stopped using
+    /// TLS or plain text before it is refused.</summary>
+    public TimeSpan TrustSettling { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>A cluster that has no quorum this long after its sleep is reported like any other.</summary>
+    public TimeSpan WakeDeadline { get; init; } = TimeSpan.FromMinutes(5);
+
     /// <summary>How long the kubelet gets to expand a mounted file system before the pod is restarted.</summary>
     public TimeSpan OnlineResizeTimeout { get; init; } = TimeSpan.FromMinutes(5);
 }

@@ -24,5 +24,9 @@ public enum ProgressReason
     TakingSnapshot,
     Defragmenting,
     SwitchingAuthentication,
+    SwitchingTls,
+    Hibernating,
+    Hibernated,
+    Waking,
     AllAsWanted,
 }

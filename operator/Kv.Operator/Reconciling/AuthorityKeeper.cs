@@ -16,8 +16,8 @@ internal sealed class AuthorityKeeper(IKubernetesClient client, IClusterObjects 
     public async Task KeepAsync(
         ClusterLayout layout, ReconcileState reconcileState, CancellationToken cancellationToken)
     {
-        bool hasAuthority = layout.Spec.Tls?.Client?.Issuer == CertificateIssuer.Operator
-            || layout.Spec.Tls?.Peer?.Issuer == CertificateIssuer.Operator;
+        bool hasAuthority = layout.Tls?.Client?.Issuer == CertificateIssuer.Operator
+            || layout.Tls?.Peer?.Issuer == CertificateIssuer.Operator;
         if (!hasAuthority && !layout.IsAuthManaged)
             return;
 

@@ -8,7 +8,7 @@ using Kv.Operator.Planning;
 namespace Kv.Operator.Reconciling;
 
 /// <summary>Keeps two kinds of annotations on a cluster's claims: those that stop Argo CD from deleting them, and
-/// their <see cref="ClaimHome"/>. Neither affects a pod.</summary>
+/// their <see cref="ClaimHome"/>. Neither affects a pod. The claims for logs follow their data claims.</summary>
 internal sealed class ClaimKeeper(IKubernetesClient client)
 {
     private const string MemoryKey = "refused claim annotations";
@@ -16,15 +16,16 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
     public async Task KeepAsync(
         IClusterObjects objects, ClusterLayout layout, ReconcileState state, CancellationToken cancellationToken)
     {
-        foreach (V1PersistentVolumeClaim claim in await objects.VolumesOfAsync(
-            layout.Namespace, layout.Name, cancellationToken))
+        IReadOnlyList<V1PersistentVolumeClaim> claims =
+            await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken);
+        foreach (V1PersistentVolumeClaim claim in claims)
         {
             string key = $"{MemoryKey} {claim.Name()}";
-            if (Annotate(layout, claim) is not { } changed ||
-                state.Applied.GetValueOrDefault(key) == claim.ResourceVersion())
-            {
+            V1PersistentVolumeClaim? changed = ClusterLayout.MemberOfLog(claim.Name()) is null
+                ? Annotate(layout, claim)
+                : LogClaims.Follow(layout, claim, claims);
+            if (changed is null || state.Applied.GetValueOrDefault(key) == claim.ResourceVersion())
                 continue;
-            }
 
             try
             {

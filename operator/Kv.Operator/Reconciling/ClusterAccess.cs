@@ -13,6 +13,7 @@ public sealed class ClusterAccess
 
     private LoginSecret? _secret;
     private string? _secretFault;
+    private string? _clusterId;
     private DateTimeOffset _readAt;
     private (string User, string Password)? _former;
 
@@ -22,6 +23,11 @@ public sealed class ClusterAccess
     public async Task RefreshAsync(
         IKubernetesClient client, ClusterLayout layout, DateTimeOffset now, CancellationToken cancellationToken)
     {
+        // A simple token names a log index. A restored cluster would wait for that index instead of refusing it.
+        if (layout.Cluster.Status?.ClusterId is var id && id != _clusterId)
+            Login?.ForgetToken();
+        _clusterId = id;
+
         var wanted = LoginSecret.OfOperator(layout);
         bool isAwaited = layout.IsAuthManaged && Login is null;
         if (wanted == _secret && now - _readAt < ReadAgainAfter && !isAwaited)
@@ -83,7 +89,7 @@ public sealed class ClusterAccess
 
         if (_secretFault is not null)
             return _secretFault;
-        if (layout.Spec.Tls?.Client is { RequireClientCertificate: true } && trust is not null)
+        if (layout.Tls?.Client is { RequireClientCertificate: true } && trust is not null)
         {
             using var certificate = X509Certificate2.CreateFromPem(trust.Certificate);
             string name = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);

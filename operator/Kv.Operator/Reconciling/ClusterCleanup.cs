@@ -49,6 +49,7 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         {
             await client.DeleteAsync<V1PersistentVolumeClaim>(
                 claim.Name(), layout.Namespace, ClusterExecutor.Exactly(volume.Uid, volume.Version), cancellationToken);
+            await new LogClaims(client).DeleteAsync(layout, volume.Member, cancellationToken);
             return new ClusterAction.DeleteVolume(
                 volume.Member, volume.Uid, volume.Version, "The cluster was deleted.");
         }

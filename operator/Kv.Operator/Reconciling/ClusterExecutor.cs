@@ -15,6 +15,7 @@ namespace Kv.Operator.Reconciling;
 public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient calls)
 {
     private readonly DefaultMemory _memory = new(client);
+    private readonly LogClaims _logs = new(client);
 
     /// <exception cref="KubernetesException">The API server rejected the action; the next reconcile plans again.
     /// </exception>
@@ -29,8 +30,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         {
             ClusterAction.AddFinalizer => SetFinalizerAsync(layout, isWanted: true, cancellationToken),
             ClusterAction.RemoveFinalizer => SetFinalizerAsync(layout, isWanted: false, cancellationToken),
-            ClusterAction.CreateVolume create =>
-                CreateAsync(NewVolume(layout, observation, create.Member), cancellationToken),
+            ClusterAction.CreateVolume create => CreateVolumeAsync(layout, observation, create, cancellationToken),
             ClusterAction.MarkVolume mark => ChangeVolumeAsync(
                 layout, mark.Member, mark.Uid, claim => Mark(layout, claim, mark.ClusterId), cancellationToken),
             ClusterAction.GrowVolume grow => ChangeVolumeAsync(
@@ -46,10 +46,11 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 layout, take.Member, take.Uid, claim => TakeCopy(layout, claim, take), cancellationToken),
             ClusterAction.InspectVolume inspect => InspectAsync(layout, observation, inspect, cancellationToken),
             ClusterAction.AdoptPod adopt => AdoptAsync(layout, adopt, cancellationToken),
-            ClusterAction.DropRequest drop => DropRequestAsync(layout, drop.Request, cancellationToken),
-            ClusterAction.DeleteVolume delete => client.DeleteAsync<V1PersistentVolumeClaim>(
-                ClusterLayout.VolumeNameOf(delete.Member), layout.Namespace, Exactly(delete.Uid, delete.Version),
-                cancellationToken),
+            ClusterAction.DropRequest drop => DropRequestAsync(layout, drop, state, cancellationToken),
+            ClusterAction.DeleteVolume delete => DeleteVolumeAsync(layout, delete, cancellationToken),
+            ClusterAction.TakeLastSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), cancellationToken),
+            ClusterAction.SwitchTls { DropsBridge: true } last =>
+                client.DeleteAsync<V1Secret>(layout.BridgeSecretOf(last.Port), layout.Namespace, cancellationToken),
             ClusterAction.CreatePod create => CreatePodAsync(layout, observation, create, cancellationToken),
             ClusterAction.TakeSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), cancellationToken),
             ClusterAction.DropSnapshot drop => client.DeleteAsync<V1KvSnapshot>(
@@ -76,6 +77,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 calls.AddLearnerAsync(PreferredEndpoint(), layout.PeerUrlOf(add.Member), cancellationToken),
             ClusterAction.Promote promote => calls.PromoteAsync(PreferredEndpoint(), promote.Id, cancellationToken),
             ClusterAction.Remove remove => calls.RemoveAsync(PreferredEndpoint(), remove.Id, cancellationToken),
+            ClusterAction.UpdatePeerUrl update =>
+                calls.UpdateAsync(PreferredEndpoint(), update.Id, layout.PeerUrlOf(update.Member), cancellationToken),
             ClusterAction.MoveLeader move => MoveLeaderAsync(observation, state, move, cancellationToken),
             ClusterAction.Compact => CompactAsync(PreferredEndpoint(), observation, state, cancellationToken),
             ClusterAction.Defragment shorten =>
@@ -122,6 +125,25 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
 
     private static MemberEndpoint EndpointOf(Observation observation, string member) =>
         observation.EndpointOf(member) ?? throw new MemberCallException($"The member {member} has no address.");
+
+    private async Task CreateVolumeAsync(
+        ClusterLayout layout,
+        Observation observation,
+        ClusterAction.CreateVolume create,
+        CancellationToken cancellationToken)
+    {
+        await _logs.CreateAsync(layout, create.Member, cancellationToken);
+        await CreateAsync(NewVolume(layout, observation, create.Member), cancellationToken);
+    }
+
+    private async Task DeleteVolumeAsync(
+        ClusterLayout layout, ClusterAction.DeleteVolume delete, CancellationToken cancellationToken)
+    {
+        string name = ClusterLayout.VolumeNameOf(delete.Member);
+        await client.DeleteAsync<V1PersistentVolumeClaim>(
+            name, layout.Namespace, Exactly(delete.Uid, delete.Version), cancellationToken);
+        await _logs.DeleteAsync(layout, delete.Member, cancellationToken);
+    }
 
     private async Task CreatePodAsync(
         ClusterLayout layout,
@@ -282,18 +304,22 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     }
 
     private Task<V1KvCluster?> DropRequestAsync(
-        ClusterLayout layout, string request, CancellationToken cancellationToken) =>
-        client.ModifyAsync<V1KvCluster>(
+        ClusterLayout layout, ClusterAction.DropRequest drop, ReconcileState state, CancellationToken cancellationToken)
+    {
+        state.LeaderMoveFailures = 0; // so that the next request is tried again
+        return client.ModifyAsync<V1KvCluster>(
             layout.Name,
             layout.Namespace,
             cluster =>
             {
-                bool isSame = cluster.Uid() == layout.Uid && cluster.GetAnnotation(Names.Recover)?.Trim() == request;
+                bool isSame =
+                    cluster.Uid() == layout.Uid && cluster.GetAnnotation(drop.Annotation)?.Trim() == drop.Request;
                 if (isSame)
-                    cluster.SetAnnotation(Names.Recover, null);
+                    cluster.SetAnnotation(drop.Annotation, null);
                 return isSame;
             },
             cancellationToken);
+    }
 
     /// <summary>Builds a claim at least as large as the other members' claims. It must hold the same data, and theirs
     /// do not shrink if the spec's size is lowered.</summary>
@@ -301,6 +327,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     {
         V1PersistentVolumeClaim claim = MemberVolume.Build(layout, member);
         claim.SetAnnotation(Names.RequestedClass, layout.Spec.Storage.StorageClassName);
+        claim.SetAnnotation(Names.HasLogVolume, layout.Spec.Storage.Log is null ? null : "true");
         if (DefaultMemory.AppliesTo(layout, observation.Observed))
             claim.SetAnnotation(Names.DefaultMemory, "true");
         long most = observation.Observed.Volumes

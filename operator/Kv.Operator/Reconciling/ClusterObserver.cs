@@ -30,16 +30,17 @@ public sealed class ClusterObserver(
     {
         ClusterRecord record = StatusRecord.Read(layout.Cluster.Status ?? new KvClusterStatus());
         List<V1Pod> pods = [.. await objects.PodsOfAsync(layout.Namespace, layout.Name, cancellationToken)];
+        IReadOnlyList<V1PersistentVolumeClaim> claims =
+            await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken);
         List<V1PersistentVolumeClaim> volumes =
-            [.. await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken)];
+            [.. claims.Where(each => ClusterLayout.MemberOfLog(each.Name()) is null)];
         await AddCopiesAsync(layout, desired, record, volumes, cancellationToken);
         await AddForeignAsync(layout, record, pods, volumes, cancellationToken);
 
         // Members of a cluster being deleted are not queried: deletion must not depend on them.
-        IReadOnlyList<MemberEndpoint> endpoints =
-            desired.IsDeleting
-                ? []
-                : await EndpointsAsync(layout, pods, certificates.Trust, state.Access, cancellationToken);
+        IReadOnlyList<MemberEndpoint> endpoints = desired.IsDeleting
+            ? []
+            : await EndpointsAsync(layout, pods, certificates.Trust, state.Access, cancellationToken);
         (MemberReport[] reports, string? denial) = await AskAsync(endpoints, record.ClusterId, cancellationToken);
         SourceObservation? source = await new AdoptionSourceReader(client, calls, state.Access)
             .LookAsync(layout, desired, record, reports, cancellationToken);
@@ -52,7 +53,7 @@ public sealed class ClusterObserver(
         IReadOnlyList<MemberEntry>? members = MembersOf(layout, reports);
         (IReadOnlyList<ObservedPod> podsFound, HashSet<string> stranded) =
             await FindAsync(layout, pods, volumes, state.Starts, cancellationToken);
-        ObservedVolume[] volumesFound = ReadAll(volumes, layout, stranded);
+        ObservedVolume[] volumesFound = await ReadAllAsync(layout, volumes, claims, stranded, cancellationToken);
         bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < desired.VolumeBytes);
         (RestoreSource? snapshot, string? problem) =
             await new SnapshotFinder(client).FindAsync(layout, record, desired.Recovery, cancellationToken);
@@ -74,27 +75,42 @@ public sealed class ClusterObserver(
             CompactionFailure = state.CompactionFailure,
             SnapshotProblem = problem,
             IsLastMemberPinned = state.LastMember.IsPinned,
-            UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, desired, record, cancellationToken),
+            LogVolumes = [.. claims.Select(each => ClusterLayout.MemberOfLog(each.Name())).OfType<string>()],
+            BridgedAt = certificates.BridgedAt,
+            IsAuthEnabled = denial is null ? reports.Min(report => report.IsAuthEnabled) : true,
         };
-        return new Observation(
-            pods, volumes, endpoints, await AddOnDemandAsync(layout, desired, observed, pods, cancellationToken))
+        observed = await AddOnDemandAsync(layout, desired, observed, state, pods, cancellationToken);
+        return new Observation(pods, volumes, endpoints, observed)
         {
             Snapshot = snapshot,
             CertificatesEndAt = certificates.EndsAt,
             AuthorityRotation = certificates.Rotation,
             AuthorityLoss = certificates.Loss,
             ConnectionFailures = _failures,
-            IsAuthEnabled = denial is null ? reports.Min(report => report.IsAuthEnabled) : true,
+            IsAuthEnabled = observed.IsAuthEnabled,
             Denial = denial is null ? null : state.Access.OnDenied(layout, certificates.Trust, denial),
         };
     }
 
-    private static ObservedVolume[] ReadAll(
-        List<V1PersistentVolumeClaim> claims, ClusterLayout layout, HashSet<string> stranded) =>
-    [
-        .. claims.Select(claim => Read(claim, layout))
-            .Select(volume => stranded.Contains(volume.Member) ? volume with { IsLost = true } : volume),
-    ];
+    /// <param name="all">Includes the claims for logs.</param>
+    private async Task<ObservedVolume[]> ReadAllAsync(
+        ClusterLayout layout,
+        List<V1PersistentVolumeClaim> claims,
+        IReadOnlyList<V1PersistentVolumeClaim> all,
+        HashSet<string> stranded,
+        CancellationToken cancellationToken)
+    {
+        var volumes = new List<ObservedVolume>();
+        foreach (V1PersistentVolumeClaim claim in claims)
+        {
+            ObservedVolume volume = Read(claim, layout);
+            bool isLost = stranded.Contains(volume.Member) || (volume is not { IsOurs: true, IsRetained: true } &&
+                await new LogClaims(client).IsLostAsync(layout, claim, all, cancellationToken));
+            volumes.Add(isLost ? volume with { IsLost = true } : volume);
+        }
+
+        return [.. volumes];
+    }
 
     internal static ObservedVolume Read(V1PersistentVolumeClaim claim, ClusterLayout layout) =>
         RestoredState.Add(ObservedStateReader.Read(claim, MemberOf(claim), layout.Uid), claim, layout);
@@ -136,11 +152,17 @@ public sealed class ClusterObserver(
         ClusterLayout layout,
         DesiredCluster desired,
         ObservedCluster observed,
+        ReconcileState state,
         List<V1Pod> pods,
         CancellationToken cancellationToken)
     {
+        ClusterRecord record = observed.Record;
         observed = observed with
         {
+            UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, desired, record, cancellationToken),
+            LastSnapshot = await UpgradeSnapshots.FindLastAsync(client, layout, record, cancellationToken),
+            PortUsers = await state.Clients.ReadAsync(
+                client, layout.Namespace, observed.Answers, desired.Times.TrustSettling, cancellationToken),
             IsSnapshotRunning = await IsSnapshotRunningAsync(layout, desired, observed, cancellationToken),
         };
         return await PlacementReader.AddAsync(
@@ -238,7 +260,7 @@ public sealed class ClusterObserver(
                     await client.GetAsync<V1PersistentVolumeClaim>(claimName, layout.Namespace, cancellationToken));
             }
 
-            if (pods.All(pod => pod.Name() != member.Name))
+            if (record.Hibernation?.Step != HibernationStep.Asleep && pods.All(pod => pod.Name() != member.Name))
                 AddFound(pods, await client.GetAsync<V1Pod>(member.Name, layout.Namespace, cancellationToken));
         }
     }
@@ -255,7 +277,8 @@ public sealed class ClusterObserver(
         CancellationToken cancellationToken)
     {
         await access.RefreshAsync(client, layout, clock.GetUtcNow(), cancellationToken);
-        if (layout.HasClientTls && trust is null)
+        bool usesTls = layout.TlsState.Client.UsesTls;
+        if (usesTls && trust is null)
             return []; // members cannot be queried without certificates
 
         return
@@ -270,7 +293,7 @@ public sealed class ClusterObserver(
                     new UriBuilder(layout.ClientScheme, pod.Status.PodIP, ClusterLayout.ClientPort).Uri,
                     layout.HostOf(pod.Name()))
                 {
-                    Trust = trust,
+                    Trust = usesTls ? trust : null,
                     Login = access.Login,
                 }),
         ];
@@ -325,7 +348,7 @@ public sealed class ClusterObserver(
     private static string? ClassOf(List<V1PersistentVolumeClaim> claims) =>
         claims.Select(claim => claim.Spec.StorageClassName).FirstOrDefault(each => each is not null);
 
-    private static string MemberOf(V1PersistentVolumeClaim claim)
+    internal static string MemberOf(V1PersistentVolumeClaim claim)
     {
         const string Prefix = "data-";
         return claim.Name().StartsWith(Prefix, StringComparison.Ordinal) ? claim.Name()[Prefix.Length..] : claim.Name();

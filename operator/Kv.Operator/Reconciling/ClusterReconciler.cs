@@ -76,9 +76,13 @@ public sealed class ClusterReconciler(
     }
 
     /// <summary>A member that served this reconciler when it last looked; null if there was none.</summary>
-    public MemberEndpoint? VoterOf(V1KvCluster cluster) =>
+    public MemberEndpoint? VoterOf(V1KvCluster cluster) => FindState(cluster)?.Voter;
+
+    public IReadOnlyList<ClusterSample> HistoryOf(V1KvCluster cluster) => FindState(cluster)?.History.Samples ?? [];
+
+    private ReconcileState? FindState(V1KvCluster cluster) =>
         _states.GetValueOrDefault($"{cluster.Namespace()}/{cluster.Name()}") is { } state && state.Uid == cluster.Uid()
-            ? state.Voter
+            ? state
             : null;
 
     private async Task<ClusterAction> PassAsync(
@@ -96,6 +100,8 @@ public sealed class ClusterReconciler(
         ReconcileState state = MemoryOf(cluster);
         var layout = new ClusterLayout(cluster, defaults);
         DesiredCluster desired = DesiredStateReader.Read(layout, Times) with { NeedsFinalizer = needsFinalizer };
+        if (desired.Problem is null)
+            desired = desired with { NextWindow = RolloutWindows.NextOpening(cluster.Spec, clock.GetUtcNow()) };
         (ClusterAction? obstacle, ClusterCertificates? certificates) =
             await PrepareAsync(objects, layout, desired, state, cancellationToken);
 
@@ -106,18 +112,24 @@ public sealed class ClusterReconciler(
         Observation observation = await observer.ObserveAsync(
             layout, desired, state, certificates ?? ClusterCertificates.None, cancellationToken);
         state.Voter = observation.PreferredEndpoint(isOwn: true);
+        state.History.Add(observation.Observed.Now, observation.Observed.Answers);
 
         // Members that deny the operator access are not down, so this time must not count towards their replacement.
         bool isLockedOut = AccessReport.IsLockedOut(desired, observation);
         ClusterRecord record = isLockedOut
             ? observation.Observed.Record
             : RecordTimers.Refresh(desired, observation.Observed);
-        ObservedCluster observed = observation.Observed with { Record = record };
+        ObservedCluster observed =
+            observation.Observed with { Record = record, AreCertificatesReady = obstacle is null };
         Step step =
             AccessReport.Add(PlanStep(desired, observed, obstacle, certificates is null), observation, isLockedOut);
-        if (step.Action is ClusterAction.Nothing && IsTouched(desired))
+        if (step.Action is ClusterAction.Nothing && IsTouched(desired) && !desired.IsHibernated)
             step = OutsideThePlan.Await(step, layout, observation, state, Times.Recheck);
-        step = step with { AdoptionDelay = state.Adoption.Observe(new PlanContext(desired, observed), step) };
+        step = step with
+        {
+            AdoptionDelay = state.Adoption.Observe(new PlanContext(desired, observed), step),
+            IsProtected = await state.Protection.CheckAsync(client, cluster, observed.Now, cancellationToken),
+        };
 
         if (!step.Action.IsPassive && !mayAct)
             return step.Action;
@@ -162,7 +174,8 @@ public sealed class ClusterReconciler(
         // If the API server rejected this action last time, retry it before reporting it. Otherwise the status would
         // alternate between in progress and blocked.
         bool isOfObject = step.Action is ClusterAction.CreatePod or ClusterAction.CreateVolume
-            or ClusterAction.TakeSnapshot or ClusterAction.RestartPod or ClusterAction.InspectVolume;
+            or ClusterAction.TakeSnapshot or ClusterAction.RestartPod or ClusterAction.InspectVolume
+            or ClusterAction.TakeLastSnapshot;
         bool wasRefused = (isOfObject && state.Refused == step.Action) ||
             (step.Action is ClusterAction.GrowVolume grow && state.RefusedResize?.Bytes == grow.Bytes);
         if (!wasRefused)
@@ -199,10 +212,13 @@ public sealed class ClusterReconciler(
             state.RefusedResize = (resize.Bytes, refused.Status.Message ?? "", clock.GetTimestamp());
             return step.Action;
         }
-        catch (KubernetesException refused) when (refused.IsRefusal)
+        catch (Exception refused) when (refused is KubernetesException { IsRefusal: true } or ObstacleException)
         {
             state.Refused = step.Action;
-            step = BlockedBy(step.Desired, BlockOf(refused));
+            ClusterAction.Blocked blocked = refused is ObstacleException obstacle
+                ? new(obstacle.Obstacle, obstacle.Message)
+                : BlockOf((KubernetesException)refused);
+            step = BlockedBy(step.Desired, blocked) with { IsProtected = step.IsProtected };
             layout = await ReportAsync(layout, observation, record, step, cancellationToken);
             PublishEvent(layout.Cluster, state, step);
             return step.Action;
@@ -236,7 +252,8 @@ public sealed class ClusterReconciler(
             return new Step(desired, rule.Reason, action);
 
         Step blocked = BlockedBy(desired, obstacle);
-        bool isIdle = action is ClusterAction.Nothing || (isBlind && action.IsPassive);
+        bool isIdle = action is ClusterAction.Nothing ||
+            (action.IsPassive && (isBlind || rule.Reason == ProgressReason.SwitchingTls));
         return isIdle
             ? blocked
             : new Step(blocked.Desired, rule.Reason, action) { Beside = obstacle as ClusterAction.Blocked };

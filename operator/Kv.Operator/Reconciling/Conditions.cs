@@ -10,10 +10,15 @@ namespace Kv.Operator.Reconciling;
 /// alert on them; do not change them.</summary>
 public static class Conditions
 {
+    public const string Hibernated = nameof(Hibernated);
+
+    private const string AllAsWanted = nameof(ProgressReason.AllAsWanted);
+
     private static readonly string[] OwnTypes =
     [
         "SpecValid", "Paused", "Available", "Ready", "Progressing", "Degraded", "MembersUpdated", "StorageReady",
-        "Adopted", "Stalled", FaultTolerance.ConditionType, Exposure.ConditionType,
+        "Adopted", "Stalled", FaultTolerance.ConditionType, Exposure.ConditionType, Hibernated,
+        DeletionProtection.ConditionType,
     ];
 
     public static void Write(
@@ -29,13 +34,18 @@ public static class Conditions
         writer.Set("Paused", context.Desired.IsPaused, context.Desired.IsPaused ? "Paused" : "NotPaused", "");
         Available(writer, context, step);
         string reason = blocked?.Obstacle.ToString() ?? step.Reason.ToString();
-        writer.Set("Ready", isDone, isDone ? nameof(ProgressReason.AllAsWanted) : reason, isDone ? "" : step.Message);
+
+        // A sleeping cluster is not ready, but Helm and Flux must not wait for it.
+        if (step is not { Reason: ProgressReason.Hibernated, Action: ClusterAction.Nothing })
+            writer.Set("Ready", isDone, isDone ? AllAsWanted : reason, isDone ? "" : step.Message);
         bool isMoving = !isDone && blocked is null && !context.Desired.IsPaused;
         writer.Set("Progressing", isMoving, reason, step.Message);
         Degraded(writer, context, blocked ?? step.Beside, step.AdoptionDelay);
         Updated(writer, context);
         Storage(writer, context);
         Adoption(writer, context);
+        Sleep(writer, context);
+        Protection(writer, step.IsProtected);
         if (FaultTolerance.Of(context, status) is { } tolerance)
             writer.Set(FaultTolerance.ConditionType, tolerance.IsTolerant, tolerance.Reason, tolerance.Message);
         writer.Set(Exposure.ConditionType, exposure.IsOpen, exposure.Reason, exposure.Message);
@@ -58,8 +68,24 @@ public static class Conditions
         // A cluster being recovered from a snapshot was available before, so report an outage rather than Forming.
         string reason = !context.HasFormed && context.Observed.Record.Recovery is null
             ? "Forming"
-            : step.Action is ClusterAction.Blocked { Obstacle: Obstacle.DataLost } ? "DataLost" : "QuorumLost";
+            : step.Action is ClusterAction.Blocked { Obstacle: Obstacle.DataLost } ? "DataLost"
+            : StatusReport.SleepOf(context) is not null ? Hibernated : "QuorumLost";
         writer.Set("Available", false, reason, step.Message);
+    }
+
+    private static void Sleep(Writer writer, PlanContext context)
+    {
+        if (context.Observed.Record.Hibernation is { } sleep)
+            writer.Set(Hibernated, sleep.Step == HibernationStep.Asleep, sleep.Step.ToString(), "");
+    }
+
+    private static void Protection(Writer writer, bool? isEnforced)
+    {
+        const string Missing =
+            "The API server would delete this cluster. It needs Kubernetes 1.30 or later, and the admission " +
+            "policies of the operator's chart.";
+        if (isEnforced is { } on)
+            writer.Set(DeletionProtection.ConditionType, on, on ? "Enforced" : "PolicyMissing", on ? "" : Missing);
     }
 
     private static void Degraded(
@@ -73,7 +99,8 @@ public static class Conditions
 
         MemberContext? troubled =
             context.Members.FirstOrDefault(member => member.Pod is { Trouble: not PodProblem.None });
-        MemberContext? silent = context.Ready.FirstOrDefault(member => !member.IsHealthy);
+        MemberContext? silent =
+            context.Ready.FirstOrDefault(member => !member.IsHealthy && StatusReport.SleepOf(context) is null);
         if (troubled is not null)
             writer.Set("Degraded", true, $"Pod{troubled.Pod!.Trouble}", NotRunning(troubled.Pod));
         else if (silent is not null)

@@ -56,7 +56,8 @@ internal sealed class DefaultMemory(IKubernetesClient client)
     private static V1Pod WithMemory(V1Pod pod, long limitMebibytes)
     {
         V1Pod copy = KubernetesJson.Clone(pod);
-        foreach (V1Container container in copy.Spec.Containers.Concat(copy.Spec.InitContainers ?? []))
+        foreach (V1Container container in copy.Spec.Containers.Concat(copy.Spec.InitContainers ?? [])
+            .Where(each => PodExtras.OwnContainers.Contains(each.Name)))
         {
             V1ResourceRequirements resources = container.Resources ??= new V1ResourceRequirements();
             (resources.Requests ??= new Dictionary<string, ResourceQuantity>())[Memory] = Request;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
@@ -24,6 +25,11 @@ public static class DesiredStateReader
             VolumeBytes = problem is null ? layout.VolumeBytes : 0,
             QuotaBytes = problem is null ? layout.QuotaBytes : 0,
             IsPaused = spec.Paused == true,
+            IsHibernated = spec.Hibernated == true,
+            WhyNoLastSnapshot = WhyNoLastSnapshot(layout),
+            Tls = TlsOf(layout),
+            TlsOfTemplate = layout.TlsState,
+            LeaderRequest = layout.Cluster.GetAnnotation(Names.MoveLeader)?.Trim(),
             IsDeleting = layout.Cluster.Metadata.DeletionTimestamp is not null,
             WhenScaled = RetentionOf(spec.Storage.Retention.WhenScaled),
             WhenDeleted = RetentionOf(spec.Storage.Retention.WhenDeleted),
@@ -53,6 +59,29 @@ public static class DesiredStateReader
         };
     }
 
+    private static string? WhyNoLastSnapshot(ClusterLayout layout)
+    {
+        if (layout.HibernationDestination is null)
+            return "neither spec.snapshots nor spec.upgrade.destination is set";
+        return layout.Cluster.GetAnnotation(Names.HibernateWithoutSnapshot) == "true" ? "an annotation says so" : null;
+    }
+
+    private static DesiredTls[] TlsOf(ClusterLayout layout)
+    {
+        (TlsState client, TlsState peer) = TlsInForce.Wanted(layout.Spec);
+        return
+        [
+            new(TlsPort.Client, client.Mode)
+            {
+                HasNewIssuer = TlsInForce.HasNewIssuer(layout.Cluster, TlsPort.Client),
+                IsForced = layout.Cluster.GetAnnotation(Names.RefuseClients) == (client.UsesTls ? "plain" : "tls"),
+                LeavesNoLogin =
+                    !client.HasCertificates && !layout.IsAuthManaged && layout.Spec.Auth?.SecretName is null,
+            },
+            new(TlsPort.Peer, peer.Mode) { HasNewIssuer = TlsInForce.HasNewIssuer(layout.Cluster, TlsPort.Peer) },
+        ];
+    }
+
     private static TimeSpan? SecondsOf(int? seconds) => seconds is { } given ? TimeSpan.FromSeconds(given) : null;
 
     private static string? ProblemOf(ClusterLayout layout)
@@ -71,7 +100,10 @@ public static class DesiredStateReader
             ?? ProblemOfUnit(layout, "spec.storage.quota", spec.Storage.Quota)
             ?? ProblemOfAffinity(layout)
             ?? ProblemOfSource(spec.Bootstrap?.FromEtcd)
-            ?? ProblemOfTls(spec.Tls);
+            ?? ProblemOfTls(spec.Tls)
+            ?? ProblemOfQuantity("spec.storage.log.size", spec.Storage.Log?.Size)
+            ?? PodExtras.ProblemOf(layout)
+            ?? RolloutWindows.ProblemOf(spec);
     }
 
     private static string? ProblemOfQuantity(string field, string? text)

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
 
@@ -19,8 +20,8 @@ public sealed record Exposure(bool IsOpen, string Reason, string Message)
     private static readonly Exposure PeerPortOpen = new(
         true,
         nameof(PeerPortOpen),
-        "The peer port has no TLS, so anyone who can reach it can read and change data. " +
-        "Set spec.networkPolicy.enabled, or move the data to a cluster with spec.tls.peer.");
+        "The peer port accepts plain text, so anyone who can reach it can read and change data. " +
+        "Set spec.tls.peer or spec.networkPolicy.enabled.");
 
     private static readonly Exposure NetworkPolicyOnly = new(
         false,
@@ -34,7 +35,10 @@ public sealed record Exposure(bool IsOpen, string Reason, string Message)
     {
         V1Pod[] pods = [.. observation.Pods.Where(pod => pod.GetAnnotation(Names.ClusterUid) == layout.Uid)];
         NetworkPolicySpec? policy = layout.Spec.NetworkPolicy is { Enabled: true } enabled ? enabled : null;
-        bool checksCertificates = layout.Spec.Tls?.Client is { RequireClientCertificate: true } &&
+        bool RefusesPlainText(TlsPort port) => layout.TlsState.Of(port).Mode == TlsMode.Tls &&
+            pods.All(pod => MemberPod.ModeOf(pod, port) is null or TlsMode.Tls);
+        bool checksCertificates =
+            layout.Tls?.Client is { RequireClientCertificate: true } && RefusesPlainText(TlsPort.Client) &&
             pods.All(pod => MemberPod.HasFlag(pod, NodeFlags.RequireClientCertificate));
 
         // An outage says nothing about authentication, and must not cause a warning.
@@ -48,7 +52,7 @@ public sealed record Exposure(bool IsOpen, string Reason, string Message)
         bool checksClients = checksCertificates || observation.IsAuthEnabled == true;
         if (!checksClients && policy?.ClientsFrom is null)
             return ClientPortOpen;
-        if (!layout.HasPeerTls)
+        if (!RefusesPlainText(TlsPort.Peer))
             return policy is null ? PeerPortOpen : NetworkPolicyOnly;
         if (AdviceForPeers(layout, pods) is { } advice)
             return new Exposure(true, "PeerPortShared", $"The peer port accepts any certificate from its CA. {advice}");

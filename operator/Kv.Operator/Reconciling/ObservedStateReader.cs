@@ -44,6 +44,8 @@ public static class ObservedStateReader
             StartedAt = NodeOf(pod) is { RestartCount: 0, State.Running.StartedAt: { } at } ? TimeOf(at) : null,
             ReportsBadData = ReportsBadData(NodeOf(pod)),
             Trouble = problem,
+            ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),
+            PeerPort = MemberPod.ModeOf(pod, TlsPort.Peer),
             ProblemText = text,
         };
     }

@@ -33,6 +33,12 @@ public sealed class ReconcileState
 
     public ClusterAccess Access { get; } = new();
 
+    public DeletionProtection Protection { get; } = new();
+
+    public ClientNames Clients { get; } = new();
+
+    public ClusterHistory History { get; } = new();
+
     public AdoptionProgress Adoption { get; } = new();
 
     /// <summary>One of the operator's members that reached a quorum in the last observation.</summary>

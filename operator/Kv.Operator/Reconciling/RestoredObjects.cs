@@ -20,9 +20,9 @@ internal sealed class RestoredObjects(IKubernetesClient client)
             .. layout.Users.Select(layout.TlsSecretOf),
         ];
         string[] secrets = [.. GeneratedLogins.Secrets(layout), .. leaves, layout.AuthoritySecret];
-        bool hasSecrets = layout.Spec.Tls is not null || layout.IsAuthManaged;
-        bool hasCertificates = layout.Spec.Tls?.Client?.Issuer == CertificateIssuer.CertManager ||
-            layout.Spec.Tls?.Peer?.Issuer == CertificateIssuer.CertManager;
+        bool hasSecrets = layout.Tls is not null || layout.IsAuthManaged;
+        bool hasCertificates = layout.Tls?.Client?.Issuer == CertificateIssuer.CertManager ||
+            layout.Tls?.Peer?.Issuer == CertificateIssuer.CertManager;
 
         // The Services come last. While one is not adopted, the next pass repeats all of this.
         return

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
@@ -28,6 +29,10 @@ public static class StatusRecord
         MembersBeforeRoll = status.MembersBeforeRoll ?? "",
         UpgradeSnapshot = status.UpgradeSnapshot is { From: not null } snapshot ? Read(snapshot) : null,
         AdoptedAt = ToTime(status.Adoption?.AdoptedAt),
+        Tls = TlsInForce.Recorded(status),
+        Hibernation = status.Hibernation is { } sleep && Enum.TryParse(sleep.Step, out HibernationStep step)
+            ? new HibernationRecord(step, ToTime(sleep.Since) ?? DateTimeOffset.UnixEpoch, sleep.Snapshot ?? "")
+            : null,
         Members = [.. (status.Members ?? []).Select(Read)],
     };
 
@@ -54,6 +59,14 @@ public static class StatusRecord
             : null;
         status.MembersBeforeRoll = record.MembersBeforeRoll.Length == 0 ? null : record.MembersBeforeRoll;
         status.UpgradeSnapshot = record.UpgradeSnapshot is { } snapshot ? Write(snapshot) : null;
+        status.Hibernation = record.Hibernation is { } sleep
+            ? new KvHibernationStatus
+            {
+                Step = sleep.Step.ToString(),
+                Since = sleep.Since.UtcDateTime,
+                Snapshot = sleep.Snapshot.Length == 0 ? null : sleep.Snapshot,
+            }
+            : null;
         if (record.AdoptedAt is { } adopted)
             (status.Adoption ??= new KvAdoptionStatus()).AdoptedAt = adopted.UtcDateTime;
         IList<KvMemberStatus> before = status.Members ?? [];

@@ -1,3 +1,4 @@
+using System.Numerics;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
@@ -44,6 +45,7 @@ public static class StatusReport
         status.CertificatesExpireAt = observation.CertificatesEndAt?.UtcDateTime ?? status.CertificatesExpireAt;
         if (observation.AuthorityRotation is { } rotation)
             status.AuthorityRotation = rotation.Length > 0 ? rotation : null;
+        status.Tls = TlsReport.Make(layout, context, observation.Pods);
         status.Adoption = AdoptionReport.Make(context, status.Adoption);
         status.Leader = context.Members.FirstOrDefault(member => member.IsLeader)?.Name;
         status.Phase = PhaseOf(context, step);
@@ -78,6 +80,9 @@ public static class StatusReport
         line.Alarms = alarms.Length > 0 ? alarms : null;
         line.Node = pod?.Spec.NodeName;
         line.Zone = member.Pod is { Zone.Length: > 0 } placed ? placed.Zone : null;
+        long lag = member.Answer is null ? 0 : (long)context.LagOf(member.Answer);
+        line.Lag = lag > (long)PlanContext.LagMax ? (long)BitOperations.RoundUpToPowerOf2((ulong)lag) : null;
+        line.RaftIndex = context.Quorum.Holds ? null : (long?)member.Answer?.RaftIndex;
         if (member.Answer is not { } answer)
             return;
         line.Version = answer.Version;
@@ -141,10 +146,20 @@ public static class StatusReport
         _ when context.Desired.IsPaused => "Paused",
         (ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec }, _) => "Invalid",
         (_, { HasFormed: false }) => "Forming",
+        (not ClusterAction.Blocked { Obstacle: Obstacle.DataLost }, _) when SleepOf(context) is { } sleep => sleep,
         (_, { Quorum.Holds: false }) when !step.IsLockedOut => "Unavailable",
         (ClusterAction.Blocked, _) => "Blocked",
         (ClusterAction.Nothing, _) => "Running",
         _ => step.Reason.ToString(),
+    };
+
+    /// <summary>The phase of a cluster whose members are down on purpose; otherwise null.</summary>
+    internal static string? SleepOf(PlanContext context) => context.Observed.Record.Hibernation?.Step switch
+    {
+        HibernationStep.Stopping => nameof(ProgressReason.Hibernating),
+        HibernationStep.Asleep => nameof(ProgressReason.Hibernated),
+        HibernationStep.Waking => nameof(ProgressReason.Waking),
+        _ => null,
     };
 
     private static KvOperationStatus? OperationOf(Step step, KvOperationStatus? before, DateTimeOffset now)
@@ -169,6 +184,10 @@ public sealed record Step(DesiredCluster Desired, ProgressReason Reason, Cluster
 
     /// <summary>See <see cref="AccessReport.IsLockedOut"/>.</summary>
     public bool IsLockedOut { get; init; }
+
+    /// <summary>Whether the API server refuses the cluster's deletion; null if the spec does not ask for that.
+    /// </summary>
+    public bool? IsProtected { get; init; }
 
     public string Message => EventText.Of(Action);
 }

@@ -17,6 +17,8 @@ internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
     {
         if (cluster.Spec.Snapshots!.Suspend == true)
             return Say("Unknown", "Suspended", "The schedule is suspended.");
+        if (SchedulePlan.IsHibernated(cluster))
+            return Say("Unknown", "Suspended", "The schedule is suspended while the cluster is hibernated.");
         string cause = CauseOf(snapshots);
         DateTime? newest = NewestOf(snapshots);
         if (newest is null && lastSuccess is { } gone)

@@ -55,13 +55,14 @@ internal sealed record SchedulePlan(
             LastSuccess = new[] { before.LastSuccess, BackupCondition.NewestOf(snapshots) }.Max(),
         };
         bool isBusy = status.Current is not null || snapshots.Any(each => !SnapshotReport.IsOver(each));
-        if (!isBusy && DueAt(spec, cron, status, now) is { } due)
+        bool isHibernated = IsHibernated(cluster);
+        if (!isBusy && !isHibernated && DueAt(spec, cron, status, now) is { } due)
         {
             status.LastRun = due.UtcDateTime;
             status.Current = NameOf(cluster, due);
         }
 
-        DateTimeOffset? next = spec.Suspend == true ? null : cron.Next(now);
+        DateTimeOffset? next = spec.Suspend == true || isHibernated ? null : cron.Next(now);
         status.NextRun = next?.UtcDateTime;
         DateTimeOffset? staleAt = StaleAt(cron, BackupCondition.NewestOf(snapshots) ?? status.Since!.Value);
         TimeSpan recheck = new[] { next, staleAt }.Where(each => each > now).Min() is { } soonest
@@ -79,6 +80,9 @@ internal sealed record SchedulePlan(
             [.. expired],
             TimeSpan.FromTicks(Math.Clamp(recheck.Ticks, RecheckMin.Ticks, RecheckMax.Ticks)));
     }
+
+    public static bool IsHibernated(V1KvCluster cluster) =>
+        cluster.Spec.Hibernated == true || cluster.Status?.Hibernation is not null;
 
     /// <summary>The name of the current run's snapshot; null once it has finished. A missing snapshot has yet to be
     /// created, and one with an outdated destination is recreated after its deletion.</summary>

@@ -168,11 +168,14 @@ public static class SnapshotJob
     public static V1JobCondition? FailureOf(V1Job job) => EndOf(job, "Failed");
 
     /// <summary>The Secret with the Job's client certificate; null without TLS.</summary>
-    public static string? TlsSecretOf(ClusterLayout layout) => layout.Spec.Tls?.Client switch
+    public static string? TlsSecretOf(ClusterLayout layout) => layout.Tls?.Client switch
     {
+        _ when !layout.TlsState.Client.UsesTls => null,
         null => null,
         { SnapshotUser: { } user } => layout.TlsSecretOf(user),
-        { Issuer: CertificateIssuer.Secret } => layout.ClientTlsSecret,
+        { Issuer: CertificateIssuer.Secret } => layout.TlsState.Client.MountsBridge
+            ? layout.BridgeSecretOf(Planning.TlsPort.Client)
+            : layout.ClientTlsSecret,
         _ => layout.UserTlsSecret,
     };
 
@@ -247,7 +250,7 @@ public static class SnapshotJob
 
         // The members' anti-affinity would keep the Job off every node that runs a member.
         Affinity = Spread.Affinity(layout)?.NodeAffinity is { } nodes ? new V1Affinity { NodeAffinity = nodes } : null,
-        SecurityContext = RestrictedProfile.OfPod(),
+        SecurityContext = RestrictedProfile.OfPod(layout.Spec),
         Containers =
         [
             new V1Container

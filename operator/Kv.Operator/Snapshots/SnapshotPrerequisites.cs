@@ -32,6 +32,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return ("DestinationNotAllowed", NeedsEncryption(snapshot));
         }
 
+        if (layout.IsAsleep)
+            return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} is hibernated.");
         bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
         if (!hasFormed)
             return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no ready member yet.");

@@ -36,6 +36,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private static readonly TimeSpan RecheckAtRestAfter = TimeSpan.FromMinutes(10);
 
     private readonly CertManagerIssuer _certManager = new(client);
+    private readonly TlsBridge _bridge = new(client, clock);
     private readonly ConcurrentDictionary<string, Checked> _checked = new();
 
     /// <summary>The delay between the steps of a CA rotation.</summary>
@@ -47,12 +48,13 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     public async Task<ClusterCertificates> PrepareAsync(
         ClusterLayout layout, bool mayChange, CancellationToken cancellationToken)
     {
-        TlsSpec? tls = layout.Spec.Tls;
+        TlsSpec? tls = layout.Tls;
         if (tls is null)
             return ClusterCertificates.None;
 
         // A new generation or rotation annotation may require new certificates, so it invalidates the cache.
-        string asked = $"{layout.Cluster.Generation()} {layout.Cluster.GetAnnotation(Names.RotateAuthority)}";
+        string asked =
+            $"{layout.Cluster.Generation()} {layout.Cluster.GetAnnotation(Names.RotateAuthority)} {layout.TlsState}";
         bool isResting = layout.Cluster.Status?.Phase == "Running";
         if (_checked.TryGetValue(layout.Uid, out Checked? known) && known.Asked == asked &&
             clock.GetElapsedTime(known.At) < (isResting && known.IsSteady ? RecheckAtRestAfter : Recheck))
@@ -89,6 +91,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         V1Secret? peer = tls.Peer switch
         {
             null => null,
+            _ when !mayChange && !IsMounted(layout.TlsState.Peer) => null,
             { Issuer: CertificateIssuer.CertManager } =>
                 await ManagedAsync(layout, layout.PeerTlsSecret, cancellationToken),
             _ => await LeafAsync(
@@ -106,13 +109,30 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
         V1Secret? own = await ReadOperatorUserAsync(layout, isRequired: mayChange, cancellationToken);
         DateTimeOffset? end = new[] { peer, member, user, own }.Select(EndOf).Min();
-        var kept = new ClusterCertificates(TrustOf(own ?? member), end)
+        Dictionary<TlsPort, V1Secret> bridges = [];
+        foreach ((TlsPort port, V1Secret? issued) in new[] { (TlsPort.Client, member), (TlsPort.Peer, peer) })
         {
+            if (await _bridge.KeepAsync(layout, port, mayChange ? issued : null, cancellationToken) is { } bridge)
+                bridges[port] = bridge;
+        }
+
+        TlsCredentials? trust = bridges.GetValueOrDefault(TlsPort.Client) is { } both
+            ? TrustOf(own ?? both)! with { Authorities = both.Text(AuthorityKey) }
+            : TrustOf(own ?? member);
+        var kept = new ClusterCertificates(trust, end)
+        {
+            BridgedAt = bridges.ToDictionary(each => each.Key, each => TlsBridge.TimeOf(each.Value)),
             Rotation = authority?.Describe() ?? "",
             Loss = stored is null ? null : AuthorityLoss.Of(stored, authority!, clock.GetUtcNow()),
         };
         return (kept, authority is null or { IsSteady: true } && addresses.AreFinal, authority?.Bundle() ?? "");
     }
+
+    // A fault in a Secret that no pod mounts yet must not keep the operator from reading the others.
+    private static bool IsMounted(TlsState state) => state is { HasCertificates: true, MountsBridge: false };
+
+    // Clients keep their certificates and their CA until the members present a certificate of the new issuer.
+    private static bool HoldsUsers(ClusterLayout layout) => layout.TlsState.Client.Step == IssuerStep.Trusting;
 
     /// <summary>Returns the Secrets with the members' server certificate and, if the operator issues one, the client
     /// certificate.</summary>
@@ -123,12 +143,12 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         bool mayChange,
         CancellationToken cancellationToken)
     {
-        if (layout.Spec.Tls is not { Client: not null } tls)
+        if (layout.Tls is not { Client: not null } tls || (!mayChange && !IsMounted(layout.TlsState.Client)))
             return (null, null);
         if (tls.Client.Issuer == CertificateIssuer.CertManager)
             return (await ManagedAsync(layout, layout.ClientTlsSecret, cancellationToken), null);
         AuthorityState? issuer = tls.Client.Issuer == CertificateIssuer.Operator ? authority : null;
-        V1Secret? user = issuer is null
+        V1Secret? user = issuer is null || HoldsUsers(layout)
             ? null
             : await LeafAsync(
                 layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], issuer, mayChange, cancellationToken);
@@ -142,14 +162,14 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private async Task IssueForUsersAsync(
         ClusterLayout layout, AuthorityState? authority, CancellationToken cancellationToken)
     {
-        foreach (string user in layout.Users)
+        foreach (string user in HoldsUsers(layout) ? [] : layout.Users)
         {
             var subject = CommonName.OfUser(user);
-            if (layout.Spec.Tls!.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } issuer })
+            if (layout.Tls!.Client is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } issuer })
             {
                 await _certManager.AskAsync(layout, layout.TlsSecretOf(user), subject, [], issuer, cancellationToken);
             }
-            else if (layout.Spec.Tls.Client is { Issuer: CertificateIssuer.Operator })
+            else if (layout.Tls.Client is { Issuer: CertificateIssuer.Operator })
             {
                 await LeafAsync(
                     layout, layout.TlsSecretOf(user), subject, [], authority, mayChange: true, cancellationToken);
@@ -162,7 +182,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     private async Task<V1Secret?> ReadOperatorUserAsync(
         ClusterLayout layout, bool isRequired, CancellationToken cancellationToken)
     {
-        if (layout.Spec.Tls?.Client is not { OperatorUser: { } user } tls)
+        if (layout.Tls?.Client is not { OperatorUser: { } user } tls)
             return null;
         string name = layout.TlsSecretOf(user);
         if (isRequired && tls.Issuer == CertificateIssuer.CertManager)
@@ -224,6 +244,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             IReadOnlyList<string> names = [.. layout.ServerNames(), .. layout.ExtraNames()];
             await _certManager.AskAsync(
                 layout, layout.ClientTlsSecret, CommonName.OfMembers(layout), names, ofClients, cancellationToken);
+            if (HoldsUsers(layout))
+                return;
             await _certManager.AskAsync(
                 layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], ofClients, cancellationToken);
         }
@@ -285,10 +307,10 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     /// <summary>The names of the Secrets whose certificates the operator's CA issues.</summary>
     private static string[] IssuedSecrets(ClusterLayout layout) =>
     [
-        .. layout.Spec.Tls?.Peer is { Issuer: CertificateIssuer.Operator }
+        .. layout.Tls?.Peer is { Issuer: CertificateIssuer.Operator }
             ? [layout.PeerTlsSecret]
             : Array.Empty<string>(),
-        .. layout.Spec.Tls?.Client is { Issuer: CertificateIssuer.Operator }
+        .. layout.Tls?.Client is { Issuer: CertificateIssuer.Operator }
             ? [layout.ClientTlsSecret, layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf)]
             : Array.Empty<string>(),
     ];
@@ -371,7 +393,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
                 Obstacle.ForeignObject, $"The Secret {name} is missing {string.Join(" and ", missing)}.");
     }
 
-    private static void RefuseForeign(V1Secret? secret, ClusterLayout layout)
+    internal static void RefuseForeign(V1Secret? secret, ClusterLayout layout)
     {
         if (secret is not null && secret.GetAnnotation(Names.ClusterUid) != layout.Uid)
         {

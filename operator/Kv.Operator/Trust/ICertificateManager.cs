@@ -1,5 +1,6 @@
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
+using Kv.Operator.Planning;
 
 namespace Kv.Operator.Trust;
 
@@ -23,6 +24,10 @@ public sealed record ClusterCertificates(TlsCredentials? Trust, DateTimeOffset? 
 
     /// <summary>The step of a CA rotation; empty if there is none, null if that is not known.</summary>
     public string? Rotation { get; init; }
+
+    /// <summary>For each port whose issuer changes: when its bridge was last changed.</summary>
+    public IReadOnlyDictionary<TlsPort, DateTimeOffset> BridgedAt { get; init; } =
+        new Dictionary<TlsPort, DateTimeOffset>();
 
     /// <summary>Null unless the CA recently replaced a lost one.</summary>
     public AuthorityLoss? Loss { get; init; }

@@ -15,7 +15,7 @@ internal sealed record ServiceAddresses(IReadOnlyList<string> All, bool AreFinal
     public static async Task<ServiceAddresses> ReadAsync(
         IKubernetesClient client, ClusterLayout layout, CancellationToken cancellationToken)
     {
-        if (layout.Spec.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
+        if (layout.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
             return new ServiceAddresses([], AreFinal: true);
         V1Service? service =
             await client.GetAsync<V1Service>(layout.ClientService, layout.Namespace, cancellationToken);

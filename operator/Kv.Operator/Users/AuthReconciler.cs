@@ -6,6 +6,7 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
+using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Trust;
@@ -41,9 +42,10 @@ public sealed class AuthReconciler(
     {
         var layout = new ClusterLayout(cluster, defaults);
         KvAuthStatus status = KubernetesJson.Clone(cluster.Status.Auth ?? new KvAuthStatus());
-        if (cluster.Spec.Paused == true)
+        if (cluster.Spec.Paused == true || layout.IsAsleep)
         {
-            await ReportWaitAsync(users, $"The cluster {layout.Name} is paused.", cancellationToken);
+            string state = layout.IsAsleep ? "hibernated" : "paused";
+            await ReportWaitAsync(users, $"The cluster {layout.Name} is {state}.", cancellationToken);
             return Heartbeat;
         }
 
@@ -90,7 +92,7 @@ public sealed class AuthReconciler(
         var store = new AuthStoreClient(calls, member, cancellationToken);
         AuthStatusResponse before = await store.StatusAsync();
         (string? Cluster, ulong Revision, bool IsEnabled) state =
-            (layout.Cluster.Status.ClusterId, before.AuthRevision, before.Enabled);
+            ($"{layout.Cluster.Status.ClusterId} {layout.TlsState.Client}", before.AuthRevision, before.Enabled);
         AuthMemory memory = _memories.AddOrUpdate(
             layout.Uid, _ => new AuthMemory(), (_, known) => known.State == state ? known : new AuthMemory());
         memory.State = default; // so that a pass that fails is followed by a full one
@@ -123,7 +125,9 @@ public sealed class AuthReconciler(
     private async Task<UserIssuer> IssuerOfAsync(
         ClusterLayout layout, MemberEndpoint member, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
-        if (users.Count == 0 || layout.Spec.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
+        if (users.Count > 0 && layout.TlsState.Client.Step == IssuerStep.Trusting)
+            throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} is changing its issuer.");
+        if (users.Count == 0 || layout.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
             return new UserIssuer(null, member.Trust?.Authorities);
         V1Secret? secret = await client.GetAsync<V1Secret>(layout.AuthoritySecret, layout.Namespace, cancellationToken);
         if (secret?.GetAnnotation(Names.ClusterUid) != layout.Uid)

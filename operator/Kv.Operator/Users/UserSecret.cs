@@ -27,11 +27,16 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     private static readonly string[] UsualKeys =
         ["endpoints", "hosts", "username", Password, "ca.crt", Certificate, PrivateKey];
 
+    private bool _hadPassword;
+
     public static string[] Requests { get; } = [Names.RenewCertificate, Names.RenewPassword];
 
-    private bool NeedsCertificate => layout.Spec.Tls?.Client is { RequireClientCertificate: true };
+    private bool NeedsCertificate => layout.Tls?.Client is { RequireClientCertificate: true };
 
-    private bool HasPassword => user.Spec.Login is { } login ? login == UserLoginKind.Password : !NeedsCertificate;
+    /// <summary>By default, a password stays when the cluster begins to require certificates, because clients use it.
+    /// </summary>
+    private bool HasPassword =>
+        user.Spec.Login is { } login ? login == UserLoginKind.Password : !NeedsCertificate || _hadPassword;
 
     public static string NameOf(V1KvUser user) => user.Spec.Secret.Name ?? user.Name();
 
@@ -55,6 +60,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
                 "Delete it, or create the KvUser with another spec.secret.name.");
         }
 
+        _hadPassword = found?.GetAnnotation(PasswordKey) is not null;
         bool isDated = DateTimeOffset.TryParse(
             found?.GetAnnotation(IssuedAt), CultureInfo.InvariantCulture, out DateTimeOffset issuedAt);
         bool isDue = !isDated || now - issuedAt >= DurationText.Parse(user.Spec.RenewAfter);
@@ -76,7 +82,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             await client.CreateAsync(wanted, cancellationToken);
         else if (KubernetesJson.Serialize(found) != KubernetesJson.Serialize(wanted))
             await client.PatchAsync(found, wanted, cancellationToken);
-        return (password, found?.GetAnnotation(PasswordKey) is not null, issuedAt);
+        return (password, _hadPassword, issuedAt);
     }
 
     private static string IdOf(V1KvUser user) => $"{user.Namespace()}/{user.Name()}";

@@ -33,6 +33,22 @@ public sealed class DirectoryCopyTests
     }
 
     [Fact]
+    public void A_move_deletes_the_original_only_if_it_has_copied_it()
+    {
+        using TempDirectory directory = Fixture.Unpack("3.5.30-clean");
+        (string data, string moved, string taken) = (directory["m1.etcd"], directory["moved"], directory["taken"]);
+        string[] files = [.. Files(data)];
+        Directory.CreateDirectory(taken);
+
+        NodeCommandsTests.Run("copy", "--move", "--data-dir", data, "--to", taken);
+        Assert.Equal(files, Files(data));
+        NodeCommandsTests.Run("copy", "--move", "--data-dir", data, "--to", moved);
+
+        Assert.Equal(files, Files(moved));
+        Assert.False(Directory.Exists(data));
+    }
+
+    [Fact]
     public void An_invalid_source_or_target_is_reported()
     {
         using TempDirectory directory = new();

@@ -1,26 +1,21 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Tests.Sandbox;
-using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
 
 namespace Kv.Operator.Tests.Api;
 
-/// <summary>TLS cannot be switched on or off by a rolling update, so the API server rejects that change.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
 public sealed class TlsChangeTests(ApiServerFixture server) : IClassFixture<ApiServerFixture>
 {
     [Theory]
-    [InlineData("null", """{"tls":{"client":{}}}""", "spec.tls cannot be added to or removed from")]
-    [InlineData("""{"client":{},"peer":{}}""", """{"tls":null}""", "spec.tls cannot be added to or removed from")]
-    [InlineData("""{"client":{}}""", """{"tls":{"peer":{}}}""", "spec.tls.client and spec.tls.peer cannot be added")]
-    [InlineData("""{"client":{},"peer":{}}""", """{"tls":{"client":null}}""", "spec.tls.client and spec.tls.peer")]
-    public async Task TLS_cannot_be_enabled_or_disabled_after_creation(string tls, string patch, string message)
+    [InlineData("null", """{"tls":{"client":{}}}""", true)]
+    [InlineData("""{"client":{},"peer":{}}""", """{"tls":null}""", false)]
+    [InlineData("""{"client":{},"peer":{}}""", """{"tls":{"client":null}}""", false)]
+    public async Task TLS_can_be_turned_on_and_off(string tls, string patch, bool isOn)
     {
-        string path = await CreateAsync(tls);
+        JsonObject changed = await server.Client.MergeAsync(await CreateAsync(tls), Spec(patch));
 
-        var refused = await Assert.ThrowsAsync<ApiFaultException>(() => server.Client.MergeAsync(path, Spec(patch)));
-
-        Assert.Contains(message, refused.Message, StringComparison.Ordinal);
+        Assert.Equal(isOn, changed["spec"]?["tls"]?["client"] is not null);
     }
 
     [Fact]

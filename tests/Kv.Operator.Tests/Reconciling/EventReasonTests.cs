@@ -8,15 +8,15 @@ public sealed class EventReasonTests
 {
     // Add to this list, but never change or remove a name: users filter and alert by them.
     private const string Published = """
-        AcceptSnapshot AccessDenied AddLearner AdoptPod AdvanceRecovery BeginRecovery CertManagerMissing Compact
-        Corrupt CreatePod CreateVolume DataLost Defragment DeletePod DeleteVolume Disarm DropRequest DropSnapshot
-        EndAdoption EndRecovery EnterPhase EtcdIsAnother EtcdMismatch EtcdUnreachable EtcdUnsupported EtcdUntrusted
-        FenceVolume
-        ForeignObject Forget ForgetCluster GrowVolume InspectVolume InvalidSpec Join LatchCluster LetGo MarkVolume
-        MembersChanged MoveLeader NotAllowed Nothing OpenToClients Promote QuorumAtRisk QuorumLost Recall
-        RecoveryFailed RecoveryRefused Remove RestartPod RestoreFailed ResumeUncertain ResumeVolume RetainVolume
-        RolloutStalled SkipSnapshot StoreFull TakeCopy TakeInHand TakeSnapshot UnexpectedMembers UnexpectedVersion
-        UnsupportedVersion UpgradeSnapshotFailed Wait
+        AcceptSnapshot AccessDenied AddLearner AdoptPod AdvanceHibernation AdvanceRecovery BeginRecovery
+        CertManagerMissing Compact Corrupt CreatePod CreateVolume DataLost Defragment DeletePod DeleteVolume Disarm
+        DropRequest DropSnapshot EndAdoption EndRecovery EnterPhase EtcdIsAnother EtcdMismatch EtcdUnreachable
+        EtcdUnsupported EtcdUntrusted FenceVolume ForeignObject Forget ForgetCluster GrowVolume HibernationBlocked
+        InspectVolume InvalidSpec Join LatchCluster LetGo MarkVolume MembersChanged MoveLeader NotAllowed Nothing
+        OpenToClients Promote QuorumAtRisk QuorumLost Recall RecoveryFailed RecoveryRefused Remove RestartPod
+        RestoreFailed ResumeUncertain ResumeVolume RetainVolume RolloutStalled SkipSnapshot StoreFull SwitchTls
+        TakeCopy TakeInHand TakeLastSnapshot TakeSnapshot TlsChangeRefused UnexpectedMembers UnexpectedVersion
+        UnsupportedVersion UpdatePeerUrl UpgradeSnapshotFailed Wait
         """;
 
     [Fact]

@@ -148,6 +148,27 @@ internal static class FailureScenarios
             harness.Change(cluster => cluster.Spec.Auth = new AuthSpec { Jwt = new() { SecretName = "none" } }))),
         ("authentication that is not on yet", () =>
             AfterAsync(1, 3, harness => harness.Change(cluster => cluster.Spec.Auth = new() { Enabled = true }))),
+        ("TLS beside etcd members", async () =>
+        {
+            Harness harness = await AdoptingAsync(isFinal: false, _ => { });
+            harness.Change(cluster => cluster.Spec.Tls = new TlsSpec { Peer = new PeerTlsSpec() });
+            await harness.RunAsync(minutes: 1);
+            Assert.Equal("Plain", harness.Cluster!.Status.Tls!.Peer!.Mode);
+            return harness;
+        }),
+        ("a snapshot that fails before a sleep", () => AfterAsync(3, Awhile, harness =>
+        {
+            harness.Snapshots.DoFail = true;
+            harness.Change(cluster => (cluster.Spec.Snapshots, cluster.Spec.Hibernated) = (Disasters.Nightly(), true));
+        })),
+        ("a sleep", async () =>
+        {
+            Harness harness = await AfterAsync(3, Awhile, harness => harness.Change(cluster =>
+                (cluster.Spec.Snapshots, cluster.Spec.Hibernated) = (Disasters.Nightly(), true)));
+            harness.Change(cluster => cluster.Spec.Hibernated = false);
+            await harness.SettleAsync();
+            return harness;
+        }),
         ("a pause", () => AfterAsync(1, 3, harness => harness.Change(cluster => cluster.Spec.Paused = true))),
         ("a pod without a node", () => TroubledAsync(PodProblem.Unschedulable)),
         ("a pod without its image", () => TroubledAsync(PodProblem.ImageMissing)),

@@ -22,6 +22,7 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
     public void Judge(Call call)
     {
         RefuseForeign(call);
+        DemandReachablePeers();
         switch (call.What.Split(' ')[0], call.Before, call.After)
         {
             case ("create", _, k8s.IKubernetesObject<V1ObjectMeta> made):
@@ -50,6 +51,21 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
 
     private bool IsOurs(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
         entity.GetAnnotation(Names.ClusterUid) == ClusterUid;
+
+    /// <summary>A member that accepts only one scheme must be listed with it.</summary>
+    private void DemandReachablePeers()
+    {
+        foreach (V1Pod pod in api.All<V1Pod>().Where(IsOurs))
+        {
+            string listens = pod.Spec.Containers![0].Args?.FirstOrDefault(each =>
+                each.StartsWith("--listen-peer-urls=", StringComparison.Ordinal)) ?? "";
+            string? url = members.Members.FirstOrDefault(line =>
+                line.PeerUrl.Contains($"//{pod.Name()}.", StringComparison.Ordinal))?.PeerUrl;
+            Demand(
+                url is null || listens.Length == 0 || listens.Contains(url[..6], StringComparison.Ordinal),
+                "a member that refuses the scheme of its own URL");
+        }
+    }
 
     private void RefuseForeign(Call call)
     {
@@ -129,7 +145,9 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
         bool isAskedFor = api.All<V1KvCluster>().Any(each => each.Status.Recovery is not null &&
             (!members.HasQuorum() || each.GetAnnotation(Names.Recover)?.Split(',') is [.., { } last] &&
                 last == $"confirm={each.Status.ClusterId}" && each.Status.Archive?.DryRun is not null));
-        Demand(!costs || isTooSmall || isAskedFor, "an end of a pod that costs the quorum");
+        bool isHibernating = api.All<V1KvCluster>().Any(each => each.Status.Hibernation?.Step == "Stopping" &&
+            (each.Spec.Snapshots is null || each.Status.Hibernation.Snapshot is not null));
+        Demand(!costs || isTooSmall || isAskedFor || isHibernating, "an end of a pod that costs the quorum");
     }
 
     private void OnDelete(V1PersistentVolumeClaim claim)

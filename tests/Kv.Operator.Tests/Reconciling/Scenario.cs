@@ -64,6 +64,17 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
         {
             IsSecured = true,
         },
+        new("turn TLS on", 3, harness => harness.Change(cluster =>
+            cluster.Spec.Tls = new TlsSpec { Client = new ClientTlsSpec(), Peer = new PeerTlsSpec() }))
+        {
+            IsDone = harness => harness.Cluster!.Status.Tls is { Client.Mode: "Tls", Peer.Mode: "Tls" },
+        },
+        new("move the leader", 3, harness => harness.Change(
+            cluster => cluster.SetAnnotation(Names.MoveLeader, "demo-2")))
+        {
+            IsDone = harness => harness.Cluster is { Status.Leader: "demo-2" } cluster &&
+                cluster.GetAnnotation(Names.MoveLeader) is null,
+        },
         new("grow volumes", 3, harness =>
         {
             harness.Kubelet.GrowsOnMountOnly = true;

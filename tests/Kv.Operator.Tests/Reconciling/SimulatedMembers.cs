@@ -304,6 +304,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             Alarms.RemoveAll(alarm => alarm.MemberId == id);
         });
 
+    public Task UpdateAsync(MemberEndpoint member, ulong id, string peerUrl, CancellationToken cancellationToken) =>
+        Change("update", () => _members = [.. _members.Select(m => m.Id == id ? m with { PeerUrl = peerUrl } : m)]);
+
     public Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken) =>
         Change("move leader", () => Leader = to);
 
@@ -377,8 +380,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             StoreInUseBytes = FullStores.Contains(member) ? StoreBytes.GetValueOrDefault(member) : RoomyBytes,
             Version = isEtcd ? EtcdVersion : VersionOf(member),
             Release = isEtcd ? "" : ReleaseOf(member),
+            PortUsers = isEtcd ? null : [],
         };
-        return new MemberReport(answer, serves ? [.. _members] : null, Alarms.Count > 0);
+        return new MemberReport(answer, serves ? [.. _members] : null, Alarms.Count > 0) { IsAuthEnabled = NeedsLogin };
     }
 
     /// <summary>The version in the pod's image tag, unless overridden.</summary>

@@ -25,11 +25,17 @@ public static class ClusterPlan
         new("rebuild status", ProgressReason.Recalling, FormationRules.RebuildStatus),
         new("bootstrap", ProgressReason.Forming, FormationRules.Bootstrap),
         new("report lost data", ProgressReason.DataLost, QuorumRules.ReportLostData),
+        new("hibernate", ProgressReason.Hibernating, HibernationRules.Hibernate),
+        new("sleep", ProgressReason.Hibernated, HibernationRules.Sleep),
+        new("wake", ProgressReason.Waking, HibernationRules.Wake),
+        new("switch TLS", ProgressReason.SwitchingTls, TlsRules.Advance),
         new("delete dead pod", ProgressReason.Repairing, ReattachRules.DeleteDeadPod),
         new("recreate pod", ProgressReason.Repairing, ReattachRules.Reattach),
         new("reject invalid recovery", ProgressReason.QuorumLost, RecoveryRules.RefuseRequest),
         new("report unreachable etcd", ProgressReason.Joining, AdoptionRules.ReportSource),
         new("wait for quorum", ProgressReason.QuorumLost, QuorumRules.WaitForQuorum),
+        new("move leader", ProgressReason.Rolling, LeaderRules.Move),
+        new("update peer URL", ProgressReason.SwitchingTls, TlsRules.UpdatePeerUrl),
         new("replace corrupt member", ProgressReason.Repairing, AlarmRules.ReplaceCorrupt),
         new("reclaim space", ProgressReason.MakingRoom, AlarmRules.ReclaimSpace),
         new("cancel move", ProgressReason.Repairing, PlacementRules.Cancel),
@@ -50,12 +56,14 @@ public static class ClusterPlan
         new("expand volumes", ProgressReason.GrowingVolumes, VolumeRules.Grow),
         new("report full store", ProgressReason.MakingRoom, AlarmRules.ReportFull),
         new("wait for terminating pods", ProgressReason.Repairing, ReattachRules.AwaitTermination),
+        new("wait for hibernation", ProgressReason.Hibernating, HibernationRules.Await),
         new("take upgrade snapshot", ProgressReason.TakingSnapshot, UpgradeRules.TakeSnapshot),
         new("reject version", ProgressReason.Rolling, VersionRules.Refuse),
         new("check member version", ProgressReason.Rolling, VersionRules.CompareToDesired),
         new("check storage version", ProgressReason.Rolling, VersionRules.AwaitData),
         new("check cluster version", ProgressReason.Rolling, VersionRules.CompareCluster),
         new("defragment", ProgressReason.Defragmenting, MaintenanceRules.Defragment),
+        new("wait for TLS change", ProgressReason.SwitchingTls, TlsRules.Await),
         new("wait for expansion", ProgressReason.GrowingVolumes, VolumeRules.AwaitGrowth),
         new("wait for cleanup", ProgressReason.Removing, RemovalRules.AwaitCleanup),
         new("reject unneeded recovery", ProgressReason.AllAsWanted, RecoveryRules.RefuseUnneeded),
@@ -78,8 +86,13 @@ public static class ClusterPlan
 
     private static string Summary(PlanContext context)
     {
-        string summary = VolumeRules.DescribeOversized(context) is { } oversized
-            ? $"The cluster is healthy. {oversized}"
+        bool isDeferred = context.IsRolloutDeferred &&
+            (context.Desired.Upgrade is not null || context.Ready.Any(member => member.IsOutdated));
+        string? remark = isDeferred
+            ? $"Its members get their new settings in the rollout window at {context.Desired.NextWindow:u}."
+            : VolumeRules.DescribeOversized(context);
+        string summary = remark is not null
+            ? $"The cluster is healthy. {remark}"
             : "The cluster is healthy and matches its spec.";
         return context.Quorum.Voters == 2
             ? $"{summary} Two members tolerate no failure and can block node drains. Set spec.replicas to 3."

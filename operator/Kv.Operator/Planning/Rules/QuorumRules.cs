@@ -39,9 +39,7 @@ public static class QuorumRules
             ", ", context.Members.Where(member => !member.IsHealthy && member.Record.Phase != MemberPhase.Joining)
                 .Select(member => member.Name + Trouble(member)));
         string text = missing.Length == 0 ? "" : $". Unavailable members: {missing}";
-        bool isLost = context.Observed.Record.QuorumLostSince is { } since &&
-            context.Now - since >= context.Desired.Times.QuorumLostAfter;
-        return isLost
+        return context.HasLostQuorum
             ? new ClusterAction.Blocked(
                 Obstacle.QuorumLost,
                 $"The cluster has lost quorum{text}. Bring the members back or, if they are permanently lost, " +

@@ -56,11 +56,7 @@ public static class RecoveryRules
 
     private static bool IsWanted(PlanContext context) =>
         context is { HasFormed: true, Desired.Recovery: { } request } &&
-        (request.Archive is not null || HasLostQuorum(context)) && ProblemOf(context) is null;
-
-    private static bool HasLostQuorum(PlanContext context) =>
-        !context.Quorum.Holds && context.Now - context.Observed.Record.QuorumLostSince >=
-        context.Desired.Times.QuorumLostAfter;
+        (request.Archive is not null || context.HasLostQuorum) && ProblemOf(context) is null;
 
     /// <summary>A recovery that can no longer be cancelled can still be replaced by a new request for a snapshot or
     /// for the archive.</summary>

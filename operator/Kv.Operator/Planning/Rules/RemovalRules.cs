@@ -7,7 +7,7 @@ namespace Kv.Operator.Planning.Rules;
 /// the quorum without contributing to it. In both cases its volume stays until the replacement votes.</summary>
 public static class RemovalRules
 {
-    private const int LeaderMovesMax = 3;
+    internal const int LeaderMovesMax = 3;
 
     public static ClusterAction? Continue(PlanContext context)
     {

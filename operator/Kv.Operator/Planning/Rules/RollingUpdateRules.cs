@@ -37,7 +37,7 @@ public static class RollingUpdateRules
     public static ClusterAction? Roll(PlanContext context)
     {
         MemberContext[] outdated = [.. context.Ready.Where(member => member.IsOutdated)];
-        if (outdated.Length == 0)
+        if (outdated.Length == 0 || context.IsRolloutDeferred)
             return null;
         if (!context.DoViewsAgree)
             return context.Wait("all voters to agree on the member list");

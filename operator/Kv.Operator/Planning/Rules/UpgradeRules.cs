@@ -17,6 +17,8 @@ public static class UpgradeRules
     {
         if (context.Desired.Upgrade is not { TakesSnapshot: true, HasDestination: true } upgrade)
             return null;
+        if (context.IsRolloutDeferred && RecordOf(context) is null)
+            return null; // It would be out of date when the window opens.
         if (RecordOf(context) is not { } asked)
             return Ask(context, upgrade, attempt: 1);
         if (asked.Step != UpgradeSnapshotStep.Taking)

@@ -1,0 +1,35 @@
+using System.Globalization;
+using System.Net;
+using Kv.Operator.Planning;
+using Metadata = Grpc.Core.Metadata;
+
+namespace Kv.Operator.Members;
+
+/// <summary>The facts that kv-node adds to its status if it is asked. etcd and earlier releases send fewer or none.
+/// </summary>
+internal static class StatusHeaders
+{
+    private const string Release = "kv-release";
+    private const string Clients = "kv-clients";
+    private const string Writes = "kv-writes";
+
+    public static Metadata Request(Metadata? others) =>
+        [.. others ?? [], new(Release, "?"), new(Clients, "?"), new(Writes, "?")];
+
+    public static ObservedMemberStatus AddTo(ObservedMemberStatus status, Metadata headers) => status with
+    {
+        Release = headers.GetValue(Release) ?? "",
+        PortUsers = headers.GetValue(Clients)?.Split(',').Select(ReadUser).OfType<PortUser>().ToArray(),
+        Writes = headers.GetValue(Writes)?.Split('/') is [var count, var seconds] &&
+            long.TryParse(count, NumberStyles.None, null, out long number) &&
+            double.TryParse(seconds, CultureInfo.InvariantCulture, out double sum) && double.IsFinite(sum)
+                ? (number, sum)
+                : default,
+    };
+
+    private static PortUser? ReadUser(string text) =>
+        text.Split('/') is [var kind, var address, var absence] && IPAddress.TryParse(address, out IPAddress? parsed) &&
+        int.TryParse(absence, NumberStyles.None, null, out int seconds)
+            ? new PortUser(parsed.ToString(), kind == "tls", TimeSpan.FromSeconds(seconds))
+            : null;
+}

@@ -1,0 +1,90 @@
+using System.Text.Json;
+using k8s.Models;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Objects;
+
+/// <summary>Adds spec.pod to a member's pod.</summary>
+internal static class PodExtras
+{
+    /// <summary>The operator's init containers, which only some pods have.</summary>
+    public static readonly string[] OwnContainers =
+        [MemberPod.Container, "restore", "detach", "keep-data", "keep-log", "place-log"];
+
+    private static readonly string[] OwnVolumes = ["data", "log", "tmp", "client-tls", "peer-tls", "jwt", "snapshot"];
+
+    /// <summary>Prefixes of the flags that would lose data, or change how the operator finds and reaches members.
+    /// </summary>
+    private static readonly string[] ReservedFlags =
+    [
+        "name", "data-", "wal-dir", "listen-", "initial-cluster", "initial-advertise-", "advertise-", "discovery",
+        "force-new-cluster", "unsafe-", "config-file", "proxy", "version", "help", "strict-reconfig-check",
+        "quota-backend-bytes", "auth-token=", "cert-file", "key-file", "trusted-ca-file", "client-cert-auth",
+        "auto-tls", "peer-cert-", "peer-key-file", "peer-trusted-ca-file", "peer-client-", "peer-auto-tls",
+    ];
+
+    /// <exception cref="JsonException">A part of spec.pod is invalid.</exception>
+    public static void AddTo(V1PodSpec pod, PodSpec? extras)
+    {
+        if (extras is null)
+            return;
+        V1Container node = pod.Containers![0];
+        node.Args = [.. node.Args!, .. extras.Flags ?? []];
+        node.VolumeMounts = [.. node.VolumeMounts!, .. Read<V1VolumeMount>(extras.VolumeMounts)];
+        pod.Containers = [node, .. Read<V1Container>(extras.Containers)];
+        pod.InitContainers = Read<V1Container>(extras.InitContainers) is { Count: > 0 } first ? first : null;
+        pod.Volumes = [.. pod.Volumes!, .. Read<V1Volume>(extras.Volumes)];
+    }
+
+    /// <summary>Null if spec.pod is valid, as far as the API server cannot tell.</summary>
+    public static string? ProblemOf(ClusterLayout layout)
+    {
+        if (layout.Spec.Pod is not { } extras)
+            return null;
+        string part = "spec.pod.securityContext";
+        try
+        {
+            _ = RestrictedProfile.OfPod(layout.Spec);
+            part = "A container, volume or mount in spec.pod";
+            IEnumerable<V1Container> containers =
+                Read<V1Container>(extras.Containers).Concat(Read<V1Container>(extras.InitContainers));
+            return ProblemOfNames("container", containers.Select(each => each.Name), OwnContainers)
+                ?? ProblemOfNames("volume", Read<V1Volume>(extras.Volumes).Select(each => each.Name), OwnVolumes)
+                ?? Read<V1VolumeMount>(extras.VolumeMounts).Select(ProblemOf).FirstOrDefault(each => each is not null)
+                ?? extras.Flags?.Select(flag => ProblemOf(layout, flag)).FirstOrDefault(each => each is not null);
+        }
+        catch (JsonException wrong)
+        {
+            return $"{part} is not valid: {wrong.Message}";
+        }
+    }
+
+    private static string? ProblemOfNames(string kind, IEnumerable<string> names, string[] reserved) =>
+        names.FirstOrDefault(reserved.Contains) is { } taken
+            ? $"spec.pod has a {kind} named {taken}, which is one of the operator's. Choose another name."
+            : null;
+
+    // A member would start empty on top of such a mount, and write to a volume that is not kept.
+    private static string? ProblemOf(V1VolumeMount mount)
+    {
+        string path = Path.GetFullPath(mount.MountPath ?? "", "/").TrimEnd('/') + "/";
+        return new[] { MemberPod.DataFolder, MemberPod.LogFolder }
+            .Any(folder => path.StartsWith(folder + "/", StringComparison.Ordinal))
+            ? $"spec.pod.volumeMounts would hide the member's data at {mount.MountPath}. Choose another path."
+            : null;
+    }
+
+    private static string? ProblemOf(ClusterLayout layout, string flag)
+    {
+        string name = flag.TrimStart('-').Split('=')[0];
+        bool isOwn = ReservedFlags.Any(prefix => $"{name}=".StartsWith(prefix, StringComparison.Ordinal)) ||
+            NodeFlags.Of(layout, "member").Any(own => own.StartsWith($"--{name}=", StringComparison.Ordinal));
+        return isOwn
+            ? $"spec.pod.flags cannot have --{name}, because the operator sets it or it endangers the data."
+            : null;
+    }
+
+    private static List<T> Read<T>(IList<JsonElement>? items) =>
+        [.. (items ?? []).Select(item => item.Deserialize<T>(KubernetesJson.Options)).OfType<T>()];
+}

@@ -1,0 +1,78 @@
+using System.Globalization;
+using System.Text;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Trust;
+
+/// <summary>Keeps the Secret that members mount while their issuer changes. An issuer's own Secret has only its own CA,
+/// and members that restart one at a time must trust both. See <see cref="IssuerStep"/>.</summary>
+internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
+{
+    private const string Authorities = "ca.crt";
+    private const string ChangedAt = "kvoperator.io/changed-at";
+
+    public static DateTimeOffset TimeOf(V1Secret bridge) =>
+        DateTimeOffset.TryParse(bridge.GetAnnotation(ChangedAt), CultureInfo.InvariantCulture, out DateTimeOffset time)
+            ? time
+            : default;
+
+    /// <param name="issued">The Secret of the issuer in force; null to only read the bridge.</param>
+    /// <returns>Null if the issuer does not change.</returns>
+    /// <exception cref="CertificatePendingException">The Secret is still the former issuer's.</exception>
+    public async Task<V1Secret?> KeepAsync(
+        ClusterLayout layout, TlsPort port, V1Secret? issued, CancellationToken cancellationToken)
+    {
+        TlsState state = layout.TlsState.Of(port);
+        if (state.Step == IssuerStep.None && !(state.UsesTls && TlsInForce.HasNewIssuer(layout.Cluster, port)))
+            return null;
+        string name = layout.BridgeSecretOf(port);
+        V1Secret? before = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
+        CertificateManager.RefuseForeign(before, layout);
+        if (issued is null)
+            return before;
+        if (state.Step == IssuerStep.Trusting)
+            RequireNewIssuer(layout, port, issued);
+
+        Dictionary<string, byte[]> data = DataOf(state.Step, issued, before);
+        if (before is not null && data.All(each => before.Text(each.Key) == Encoding.UTF8.GetString(each.Value)))
+            return before;
+        V1Secret after = before is null
+            ? new V1Secret { Metadata = layout.OwnedMetadata(name), Type = "Opaque" }
+            : KubernetesJson.Clone(before);
+        after.Data = data;
+        after.SetAnnotation(ChangedAt, clock.GetUtcNow().ToString("O", CultureInfo.InvariantCulture));
+        return before is null
+            ? await client.CreateAsync(after, cancellationToken)
+            : await client.PatchAsync(before, after, cancellationToken);
+    }
+
+    private static Dictionary<string, byte[]> DataOf(IssuerStep step, V1Secret issued, V1Secret? before)
+    {
+        V1Secret start = step <= IssuerStep.Copying ? issued : before ?? issued;
+        V1Secret leaf = step == IssuerStep.Trusting ? start : issued;
+        (string known, string added) = (start.Text(Authorities), issued.Text(Authorities));
+        return new()
+        {
+            [Authorities] = Encoding.UTF8.GetBytes(
+                known.Contains(added, StringComparison.Ordinal) ? known : $"{known.TrimEnd()}\n{added}"),
+            ["tls.crt"] = leaf.Data!["tls.crt"],
+            ["tls.key"] = leaf.Data["tls.key"],
+        };
+    }
+
+    // cert-manager overwrites the Secret of the former issuer, and records its own issuer there.
+    private static void RequireNewIssuer(ClusterLayout layout, TlsPort port, V1Secret issued)
+    {
+        (CertificateIssuer kind, IssuerReference? wanted) = port == TlsPort.Client
+            ? (layout.Tls!.Client!.Issuer, layout.Tls.Client.IssuerRef)
+            : (layout.Tls!.Peer!.Issuer, layout.Tls.Peer.IssuerRef);
+        string? issuer = issued.GetAnnotation("cert-manager.io/issuer-name");
+        if (kind == CertificateIssuer.CertManager && issuer != wanted!.Name)
+            throw new CertificatePendingException($"cert-manager to issue {issued.Name()} with {wanted.Name}");
+    }
+}
