@@ -11,7 +11,7 @@ data:
         is[condition.type] = condition
       end
     end
-    if is.Paused then
+    if is.Paused or (is.Hibernated and not is.Stalled and not is.Degraded) then
       return { status = "Suspended", message = status.message }
     end
     if is.Stalled or is.Degraded then

@@ -1215,6 +1215,13 @@ spec:
                     maxProperties: 32
                     additionalProperties:
                       type: string
+                  ipFamilyPolicy:
+                    description: "Set it to PreferDualStack or RequireDualStack for an IPv4 and an IPv6 address. If unset, the Service has one address, of the Kubernetes cluster's first family."
+                    type: string
+                    enum:
+                    - SingleStack
+                    - PreferDualStack
+                    - RequireDualStack
                   type:
                     description: Type of the client Service.
                     type: string
@@ -1257,6 +1264,9 @@ spec:
                     minLength: 1
                     maxLength: 20
                     pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
+              deletionProtection:
+                description: If true, the API server refuses to delete this KvCluster or its namespace. The condition DeletionProtected shows whether it does.
+                type: boolean
               disruption:
                 description: Settings of the PodDisruptionBudget that limits how many members a node drain can evict at once.
                 type: object
@@ -1323,6 +1333,9 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              hibernated:
+                description: If true, the operator takes a snapshot and stops all members. Their volumes stay, and the cluster wakes with the same IDs.
+                type: boolean
               image:
                 description: Full reference of the kv-node image. Cannot be combined with version.
                 type: string
@@ -1497,6 +1510,50 @@ spec:
               paused:
                 description: If true, the operator stops changing and repairing the cluster and only updates its status.
                 type: boolean
+              pod:
+                description: More containers, volumes and flags for the member pods, and their user.
+                type: object
+                properties:
+                  containers:
+                    description: More containers, as in a pod spec. A pod gets client traffic only while they are ready.
+                    type: array
+                    maxItems: 8
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                  flags:
+                    description: More flags for kv-node, such as --tls-min-version=TLS1.3. Flags that the operator sets, or that endanger the data, are refused.
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: string
+                      maxLength: 1024
+                      pattern: "^--[a-z][-a-z0-9]*(=.*)?$"
+                  initContainers:
+                    description: "Init containers and native sidecars, as in a pod spec. They run before the operator's own."
+                    type: array
+                    maxItems: 8
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                  securityContext:
+                    description: "Security context of the members, the archiver and all Jobs, as in a pod spec. It replaces the default user, group and fsGroup of 65532. Set it to {} where the platform assigns them, as OpenShift does."
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  volumeMounts:
+                    description: More volume mounts of the kv-node container, as in a container spec.
+                    type: array
+                    maxItems: 16
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                  volumes:
+                    description: More volumes, as in a pod spec.
+                    type: array
+                    maxItems: 16
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
               podMetadata:
                 description: Extra labels and annotations for the member pods.
                 type: object
@@ -1559,6 +1616,35 @@ spec:
                     additionalProperties:
                       pattern: "^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$"
                       x-kubernetes-int-or-string: true
+              rolloutWindows:
+                description: Times at which a rolling restart may begin. One that has begun is finished, and repairs never wait. If unset, it begins at once.
+                type: array
+                maxItems: 8
+                items:
+                  type: object
+                  required:
+                  - duration
+                  - schedule
+                  properties:
+                    duration:
+                      description: How long it stays open, such as 90m or 4h.
+                      type: string
+                      minLength: 2
+                      maxLength: 7
+                      pattern: "^[1-9][0-9]{0,5}[mhdw]$"
+                    schedule:
+                      description: "When the window opens, in cron format: minute, hour, day of month, month, day of week."
+                      type: string
+                      minLength: 9
+                      maxLength: 100
+                    timeZone:
+                      description: Time zone of the schedule, such as Europe/Berlin. Defaults to UTC.
+                      type: string
+                      minLength: 1
+                      maxLength: 64
+                  x-kubernetes-validations:
+                  - message: "the schedule of a rollout window must be a cron expression with five fields, such as '0 2 * * SAT'"
+                    rule: "self.schedule.matches('^ *([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?(,([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?)* +([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?(,([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|1[0-2]|[A-Za-z]{3})(-(0?[1-9]|1[0-2]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|1[0-2]|[A-Za-z]{3})(-(0?[1-9]|1[0-2]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?)* +([*]|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?(,([*]|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?)* *$')"
               scheduling:
                 description: Controls which nodes and zones the member pods run in.
                 type: object
@@ -2050,6 +2136,26 @@ spec:
                     whenScaled: Delete
                     whenDeleted: Retain
                 properties:
+                  log:
+                    description: Gives each member a second volume for its write-ahead log. Cannot be added or removed later.
+                    type: object
+                    properties:
+                      size:
+                        description: Size of each log volume. You can increase it later if the StorageClass allows volume expansion.
+                        type: string
+                        default: "2Gi"
+                        minLength: 1
+                        maxLength: 20
+                        pattern: "^(0*[1-9][0-9]*(\\.[0-9]+)?|0+\\.[0-9]*[1-9][0-9]*)(Ki|Mi|Gi|Ti|k|M|G|T)?$"
+                      storageClassName:
+                        description: StorageClass of new log volumes. Defaults to spec.storage.storageClassName.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                    x-kubernetes-validations:
+                    - message: spec.storage.log.size must be at least 1Gi
+                      rule: "quantity(self.size).compareTo(quantity('1Gi')) >= 0"
                   quota:
                     description: Database size at which the cluster starts to reject writes, such as 2Gi. Defaults to 75% of the volume size, up to 32Gi.
                     type: string
@@ -2103,14 +2209,19 @@ spec:
                   rule: "!has(self.quota) || (has(oldSelf.quota) && self.quota == oldSelf.quota) || !self.quota.matches('^[0-9]{1,7}([.][0-9]+)?$')"
                 - message: spec.storage.quota cannot be larger than spec.storage.size
                   rule: "!has(self.quota) || quantity(self.quota).compareTo(quantity(self.size)) <= 0"
+                - message: spec.storage.log cannot be added to or removed from an existing cluster
+                  rule: has(self.log) == has(oldSelf.log)
               tls:
-                description: TLS for client and peer connections. If unset, traffic is not encrypted. TLS cannot be turned on or off for an existing cluster.
+                description: TLS for client and peer connections. If unset, traffic is not encrypted. It can be turned on, turned off and changed while the cluster serves.
                 type: object
                 properties:
                   client:
                     description: "Enables TLS for client connections. Set it to {} to use certificates issued by the operator."
                     type: object
                     properties:
+                      allowPlainText:
+                        description: If true, the client port accepts plain text too, from any client. Use it while clients move to TLS.
+                        type: boolean
                       extraNames:
                         description: Extra DNS names and IP addresses to include in the server certificate.
                         type: array
@@ -2222,8 +2333,6 @@ spec:
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                 x-kubernetes-validations:
-                - message: spec.tls.client and spec.tls.peer cannot be added to or removed from an existing cluster
-                  rule: "has(self.client) == has(oldSelf.client) && has(self.peer) == has(oldSelf.peer)"
                 - message: spec.tls.client.secretName is required when spec.tls.client.issuer is Secret
                   rule: "!has(self.client) || self.client.issuer != 'Secret' || has(self.client.secretName)"
                 - message: spec.tls.peer.secretName is required when spec.tls.peer.issuer is Secret
@@ -2440,8 +2549,6 @@ spec:
             x-kubernetes-validations:
             - message: "spec.image and spec.version cannot both be set: the image already determines the version"
               rule: "!(has(self.image) && has(self.version))"
-            - message: spec.tls cannot be added to or removed from an existing cluster
-              rule: has(self.tls) == has(oldSelf.tls)
             - message: spec.bootstrap cannot be added to or removed from an existing cluster
               rule: has(self.bootstrap) == has(oldSelf.bootstrap)
           status:
@@ -2632,6 +2739,20 @@ spec:
                 description: Storage quota in bytes that applies if spec.storage.quota is unset. It increases only after all volumes have been expanded.
                 type: integer
                 format: int64
+              hibernation:
+                description: Progress of spec.hibernated. Absent while the cluster is awake.
+                type: object
+                properties:
+                  since:
+                    description: Time when that step began.
+                    type: string
+                    format: date-time
+                  snapshot:
+                    description: Name of the KvSnapshot that was taken before the members stopped. Absent if none was taken.
+                    type: string
+                  step:
+                    description: "Current step: TakingSnapshot, Stopping, Asleep or Waking."
+                    type: string
               image:
                 description: "Image that the members run. If the spec sets neither image nor version, the operator keeps using this image. Changing the operator's default version therefore does not restart the members."
                 type: string
@@ -2696,6 +2817,10 @@ spec:
                     id:
                       description: Member ID, in hexadecimal.
                       type: string
+                    lag:
+                      description: Approximate number of log entries that the member has yet to apply. Absent up to 1,000.
+                      type: integer
+                      format: int64
                     name:
                       description: Name of the member and of its pod.
                       type: string
@@ -2705,6 +2830,10 @@ spec:
                     phase:
                       description: "Lifecycle phase of the member: Joining, Ready, Leaving or Replacing."
                       type: string
+                    raftIndex:
+                      description: The last log entry that the member knows to be committed. Present only without a quorum.
+                      type: integer
+                      format: int64
                     reason:
                       description: Why the member entered its current phase.
                       type: string
@@ -2876,6 +3005,40 @@ spec:
                     description: Time when the operator first saw the schedule.
                     type: string
                     format: date-time
+              tls:
+                description: What the client and peer ports accept. Set once the cluster has formed.
+                type: object
+                properties:
+                  client:
+                    description: State of the client port.
+                    type: object
+                    properties:
+                      issuerStep:
+                        description: "Step of a change of issuer: Copying, Trusting, Presenting or Leaving. Absent if there is none."
+                        type: string
+                      mode:
+                        description: "What the port accepts: Plain, Tls, or both in the modes PlainPreferred and TlsPreferred."
+                        type: string
+                  clients:
+                    description: Addresses of the clients that the last step of a change waits for.
+                    type: array
+                    maxItems: 16
+                    items:
+                      type: string
+                  peer:
+                    description: State of the peer port.
+                    type: object
+                    properties:
+                      issuerStep:
+                        description: "Step of a change of issuer: Copying, Trusting, Presenting or Leaving. Absent if there is none."
+                        type: string
+                      mode:
+                        description: "What the port accepts: Plain, Tls, or both in the modes PlainPreferred and TlsPreferred."
+                        type: string
+                  settings:
+                    description: The spec.tls that is in force. It lags behind the spec while TLS is turned off or changes issuer.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
               upgrade:
                 description: The version change in progress, if any.
                 type: object
@@ -3940,3 +4103,78 @@ spec:
                   matchLabels:
                     app.kubernetes.io/name: "kv-operator"
                     app.kubernetes.io/instance: "kv-operator"
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: kv-operator-kv-operator-clusters
+  labels:
+    app.kubernetes.io/name: "kv-operator"
+    app.kubernetes.io/instance: "kv-operator"
+    app.kubernetes.io/version: "10.2.0"
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - { apiGroups: [kvoperator.io], apiVersions: ["*"], operations: [DELETE, UPDATE], resources: [kvclusters] }
+  validations:
+    - expression: >-
+        request.operation != 'DELETE' || !oldObject.spec.?deletionProtection.orValue(false)
+      messageExpression: >-
+        'the KvCluster ' + oldObject.metadata.name + ' is protected. To delete it, first set spec.deletionProtection to false'
+      reason: Forbidden
+    # The operator sets this annotation in a dry run, to find out whether the policy is in force.
+    - expression: >-
+        request.operation != 'UPDATE' || !request.dryRun || !has(object.metadata.annotations) ||
+        !('kvoperator.io/test-deletion-protection' in object.metadata.annotations)
+      message: deletion protection is enforced
+      reason: Forbidden
+---
+# Deleting a namespace would delete the volumes, even though the KvCluster stays.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: kv-operator-kv-operator-namespaces
+  labels:
+    app.kubernetes.io/name: "kv-operator"
+    app.kubernetes.io/instance: "kv-operator"
+    app.kubernetes.io/version: "10.2.0"
+spec:
+  # Otherwise no namespace could be deleted while the CRD is missing.
+  failurePolicy: Ignore
+  paramKind: { apiVersion: kvoperator.io/v1, kind: KvCluster }
+  matchConstraints:
+    resourceRules:
+      - { apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [namespaces] }
+  validations:
+    - expression: >-
+        params == null || params.metadata.namespace != oldObject.metadata.name ||
+        !params.spec.?deletionProtection.orValue(false)
+      messageExpression: >-
+        'the namespace holds the protected KvCluster ' + params.metadata.name + '. First set its spec.deletionProtection to false'
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: kv-operator-kv-operator-clusters
+  labels:
+    app.kubernetes.io/name: "kv-operator"
+    app.kubernetes.io/instance: "kv-operator"
+    app.kubernetes.io/version: "10.2.0"
+spec:
+  policyName: kv-operator-kv-operator-clusters
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: kv-operator-kv-operator-namespaces
+  labels:
+    app.kubernetes.io/name: "kv-operator"
+    app.kubernetes.io/instance: "kv-operator"
+    app.kubernetes.io/version: "10.2.0"
+spec:
+  policyName: kv-operator-kv-operator-namespaces
+  paramRef: { selector: {}, parameterNotFoundAction: Allow }
+  validationActions: [Deny]

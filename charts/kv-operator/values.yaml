@@ -42,6 +42,10 @@ crds:
   # -- Annotations added to the CRDs.
   annotations: {}
 
+# -- Install the admission policies that enforce spec.deletionProtection. They need Kubernetes 1.30 or later, and are
+# left out of a release that has neither CRDs nor the role for rbac.clusterReads.
+deletionProtection: true
+
 rbac:
   # -- Create the roles and role bindings that the operator needs.
   create: true
@@ -69,7 +73,7 @@ members:
   repository: kvoperator/kv-node
   # -- Version of kv-node for new clusters that do not set one. Defaults to the chart's appVersion.
   defaultVersion: ""
-  # -- Address that members listen on. Use "[::]" on IPv6-only networks. Use "$(POD_IP)" to listen only on the pod IP;
+  # -- Address that members listen on. The default includes IPv6. Use "$(POD_IP)" to listen only on the pod IP;
   # kubectl port-forward then cannot reach the members. Changing this value restarts the members one at a time.
   listenAddress: 0.0.0.0
 
@@ -94,7 +98,7 @@ config:
   rollDeadlineSeconds: 600
   # -- Seconds to wait between the steps of a CA rotation.
   trustSettlingSeconds: 300
-  # -- Address that the operator listens on. Use "[::]" on IPv6-only networks, or "$(POD_IP)" for the pod IP only.
+  # -- Address that the operator listens on. The default includes IPv6. Use "$(POD_IP)" for the pod IP only.
   listenAddress: 0.0.0.0
   # -- Port for /healthz and /readyz.
   healthPort: 8081

@@ -20,6 +20,9 @@ tests:
   - { series: 'kvcluster_members_healthy{namespace="data",kvcluster="bad"}', values: '2x60' }
   - { series: 'kvcluster_members{namespace="data",kvcluster="good"}', values: '3x60' }
   - { series: 'kvcluster_members_healthy{namespace="data",kvcluster="good"}', values: '3x60' }
+  - { series: 'kvcluster_members{namespace="data",kvcluster="asleep"}', values: '3x60' }
+  - { series: 'kvcluster_members_healthy{namespace="data",kvcluster="asleep"}', values: '0x60' }
+  - { series: 'kvcluster_condition{namespace="data",kvcluster="asleep",type="Hibernated"}', values: '1x60' }
   alert_rule_test:
   - eval_time: 9m
     alertname: KvClusterMemberDown
@@ -31,6 +34,8 @@ tests:
   input_series:
   - { series: 'kvcluster_ready{namespace="data",kvcluster="bad"}', values: '0x60' }
   - { series: 'kvcluster_ready{namespace="data",kvcluster="paused"}', values: '0x60' }
+  - { series: 'kvcluster_ready{namespace="data",kvcluster="asleep"}', values: '0x60' }
+  - { series: 'kvcluster_condition{namespace="data",kvcluster="asleep",type="Hibernated"}', values: '1x60' }
   - { series: 'kvcluster_condition{namespace="data",kvcluster="paused",type="Paused"}', values: '1x60' }
   - { series: 'kvcluster_condition{namespace="data",kvcluster="bad",type="Paused"}', values: '0x60' }
   alert_rule_test:

@@ -36,6 +36,11 @@ public sealed class ArgoHealthTests
         Assert.StartsWith("Degraded: spec.storage.quota", await HealthAsync(), StringComparison.Ordinal);
 
         harness.Change(cluster => cluster.Spec.Storage.Quota = null);
+        harness.Change(cluster => cluster.Spec.Hibernated = true);
+        await harness.StepUntilAsync(() => harness.Cluster!.Status.Phase == "Hibernated");
+        Assert.StartsWith("Suspended: The cluster is hibernated", await HealthAsync(), StringComparison.Ordinal);
+
+        harness.Change(cluster => cluster.Spec.Hibernated = null);
         await harness.SettleAsync();
         foreach (V1Pod pod in harness.Api.All<V1Pod>())
             harness.Kubelet.Troubles[pod.Name()] = PodProblem.Crashing;

@@ -12,6 +12,7 @@
   expr: >-
     max by (namespace, kvcluster) (kvcluster_members_healthy)
     < max by (namespace, kvcluster) (kvcluster_members)
+    unless on (namespace, kvcluster) kvcluster_condition{type="Hibernated"} == 1
   for: 10m
   labels: { severity: warning }
   annotations:
@@ -22,7 +23,7 @@
 - alert: KvClusterNotReady
   expr: >-
     max by (namespace, kvcluster) (kvcluster_ready) == 0
-    unless on (namespace, kvcluster) kvcluster_condition{type="Paused"} == 1
+    unless on (namespace, kvcluster) kvcluster_condition{type=~"Paused|Hibernated"} == 1
   for: 30m
   labels: { severity: warning }
   annotations:

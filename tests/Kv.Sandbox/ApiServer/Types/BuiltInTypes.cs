@@ -4,6 +4,7 @@ namespace Kv.Sandbox.ApiServer.Types;
 internal static class BuiltInTypes
 {
     public const string RbacGroup = "rbac.authorization.k8s.io";
+    public const string AdmissionGroup = "admissionregistration.k8s.io";
     public const string DefinitionGroup = "apiextensions.k8s.io";
     public const string EventGroup = "events.k8s.io";
 
@@ -68,6 +69,11 @@ internal static class BuiltInTypes
         Of(RbacGroup, "RoleBinding", "rolebindings"),
         Of(RbacGroup, "ClusterRole", "clusterroles") with { IsNamespaced = false },
         Of(RbacGroup, "ClusterRoleBinding", "clusterrolebindings") with { IsNamespaced = false },
+        Of(AdmissionGroup, "ValidatingAdmissionPolicy", "validatingadmissionpolicies") with { IsNamespaced = false },
+        Of(AdmissionGroup, "ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings") with
+        {
+            IsNamespaced = false,
+        },
         Of(DefinitionGroup, "CustomResourceDefinition", "customresourcedefinitions", "crd", "crds") with
         {
             IsNamespaced = false, HasStatus = true, Columns = BuiltInColumns.Definitions,
