@@ -1,58 +1,41 @@
 using k8s.Models;
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
-using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Pages;
 
 /// <summary>Renders one cluster: its state, current operation, members, snapshots and conditions.</summary>
+/// <param name="isAlone">Whether it is the only cluster. Otherwise it starts closed, as one row.</param>
 internal sealed class ClusterPart(
-    V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> snapshots, IReadOnlyList<RecordedEvent> events)
+    ClusterRow row, IReadOnlyList<RecordedEvent> events, IReadOnlyList<ClusterSample> history, bool isAlone)
 {
-    private readonly KvClusterStatus _status = cluster.Status ?? new KvClusterStatus();
+    private readonly KvClusterStatus _status = row.Cluster.Status ?? new KvClusterStatus();
 
-    private string Name => $"{cluster.Namespace()}/{cluster.Name()}";
+    private V1KvCluster Cluster => row.Cluster;
+
+    private string Name => $"{Cluster.Namespace()}/{Cluster.Name()}";
 
     /// <summary>The HTML ID of this section. It is unambiguous because a namespace cannot contain a dot.</summary>
-    private string Id => $"c-{cluster.Namespace()}.{cluster.Name()}";
+    private string Id => $"c-{Cluster.Namespace()}.{Cluster.Name()}";
 
     public Markup Write()
     {
-        ClusterState state = ClusterStates.Of(cluster);
-        string look = state.ToString().ToLowerInvariant();
+        Markup open = isAlone ? Markup.Of($" open data-attention") : Markup.Empty;
+        IEnumerable<Markup> warnings = row.Warnings.Select(each =>
+            Markup.Of($"""<p class="warning"><strong>{each.Label}.</strong> {each.Message}</p>"""));
         return Markup.Of(
             $"""
-            <article class="cluster {look}" aria-labelledby="{Id}">
-            <header><h2 id="{Id}"><span class="space">{cluster.Namespace()}/</span>{cluster.Name()}</h2>
-            <p class="badge {look}">{StatusIcons.Of(state)}{ClusterStates.TextOf(state)}</p></header>
-            {OpenWarning()}{Body(state)}
+            <article class="cluster {ClusterStates.LookOf(row.State)}" aria-labelledby="{Id}">
+            <details id="{Id}-body"{open}>{row.Write(Id)}
+            {Doing()}{warnings}{HistoryCharts.Write(history)}{Facts()}{Members()}{Foreign()}
+            {new SnapshotTable(Id, Name, row.Snapshots).Write()}{Events()}{Conditions()}</details>
             </article>
 
             """);
     }
-
-    /// <summary>A cluster that needs no attention is collapsed to one line.</summary>
-    private Markup Body(ClusterState state)
-    {
-        V1KvSnapshot? newest = snapshots.MaxBy(snapshot => snapshot.CreationTimestamp());
-        bool isQuiet = state == ClusterState.Healthy && (newest is null || SnapshotReport.IsGood(newest));
-        Markup open = isQuiet ? Markup.Empty : Markup.Of($" open data-attention");
-        string version = (_status.Release is { } release ? $", release {release}" : "") +
-            (_status.Version is { } known ? $", version {known}" : "");
-        return Markup.Of(
-            $"""
-            <details id="{Id}-body"{open}><summary id="{Id}-brief">{_status.ReadyReplicas ?? 0} of
-            {cluster.Spec.Replicas} voters ready{version}</summary>
-            {Doing(state)}{Facts()}{Members()}{Foreign()}{new SnapshotTable(Id, Name, snapshots).Write()}
-            {Events()}{Conditions()}</details>
-            """);
-    }
-
-    private Markup OpenWarning() =>
-        ClusterStates.ConditionOf(cluster, Exposure.ConditionType) is { Status: "True" } open
-            ? Markup.Of($"""<p class="exposed"><strong>This cluster is open.</strong> {open.Message}</p>""")
-            : Markup.Empty;
 
     private Markup Events() => events.Count == 0
         ? Markup.Empty
@@ -69,34 +52,27 @@ internal sealed class ClusterPart(
             }));
 
     /// <summary>Renders the operator's current action and its reason, or what it is waiting for.</summary>
-    private Markup Doing(ClusterState state)
+    private Markup Doing()
     {
-        if (state == ClusterState.New)
+        if (row.State == ClusterState.New)
             return Markup.Of($"""<p class="doing">The operator has not reconciled this cluster yet.</p>""");
         Markup since = _status.Operation?.StartedAt is { } started
             ? Markup.Of($""" <span class="since">(started {DisplayFormat.Time(started)})</span>""")
             : Markup.Empty;
-        string what = cluster.DeletionTimestamp() is null ? _status.Phase ?? "" : "Deleting";
+        string what = Cluster.DeletionTimestamp() is null ? _status.Phase ?? "" : "Deleting";
         Markup why = string.IsNullOrEmpty(_status.Message) ? Markup.Empty : Markup.Of($" {_status.Message}");
         return Markup.Of(
             $"""
             <div class="doing"><p><strong>{what}</strong>{since}:{why}</p>
-            {Trouble(state)}{Upgrade()}{Recovery()}{Adoption()}</div>
+            {Trouble()}{Upgrade()}{Recovery()}{Adoption()}</div>
 
             """);
     }
 
     /// <summary>Reasons are shown verbatim, so that users can look them up in docs/troubleshooting.md.</summary>
-    private Markup Trouble(ClusterState state)
+    private Markup Trouble()
     {
-        V1Condition? condition = state switch
-        {
-            ClusterState.Down => ClusterStates.ConditionOf(cluster, "Available"),
-            ClusterState.Invalid => ClusterStates.ConditionOf(cluster, "SpecValid"),
-            ClusterState.Degraded => ClusterStates.ConditionOf(cluster, "Degraded"),
-            _ => null,
-        };
-        if (condition is null)
+        if (ClusterStates.CauseOf(Cluster) is not { } condition)
             return Markup.Empty;
         Markup message = condition.Message == _status.Message ? Markup.Empty : Markup.Of($": {condition.Message}");
         Markup when = DisplayFormat.Time(condition.LastTransitionTime);
@@ -131,15 +107,21 @@ internal sealed class ClusterPart(
 
     private Markup Facts()
     {
-        string scheme = cluster.Spec.Tls?.Client is null ? "http" : "https";
-        string service = $"{scheme}://{Names.ClientServiceOf(cluster.Name())}.{cluster.Namespace()}.svc:2379";
+        TlsRecord tls = TlsInForce.Recorded(_status) ?? TlsInForce.Wanted(Cluster.Spec);
+        string scheme = tls.Client.UsesTls ? "https" : "http";
+        string service = $"{scheme}://{Names.ClientServiceOf(Cluster.Name())}.{Cluster.Namespace()}.svc:2379";
         var facts = new List<(string Name, Markup Value)>
         {
             ("Leader", DisplayFormat.Text(_status.Leader)),
             ("Endpoint", DisplayFormat.Code(service)),
             ("Cluster ID", DisplayFormat.Code(_status.ClusterId)),
+            ("Version", DisplayFormat.Text(_status.Version)),
         };
-        if (cluster.Spec.Snapshots is not null)
+        if (_status.Release is { } release)
+            facts.Add(("Release", DisplayFormat.Text(release)));
+        if (_status.Archive is { From: { } from, Until: { } until })
+            facts.Add(("Restorable", Markup.Of($"from {DisplayFormat.Time(from)} to {DisplayFormat.Time(until)}")));
+        if (Cluster.Spec.Snapshots is not null)
         {
             facts.Add(("Last successful snapshot", DisplayFormat.Time(_status.Snapshots?.LastSuccess)));
             facts.Add(("Next snapshot", DisplayFormat.Time(_status.Snapshots?.NextRun)));
@@ -155,7 +137,7 @@ internal sealed class ClusterPart(
     }
 
     private Markup Members() => _status.Members is { Count: > 0 } members
-        ? new MemberTable(cluster).Write($"{Id}-members", $"Members of {Name}", members)
+        ? new MemberTable(Cluster).Write($"{Id}-members", $"Members of {Name}", members)
         : Markup.Empty;
 
     private Markup Foreign()

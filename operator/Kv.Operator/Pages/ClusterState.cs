@@ -7,11 +7,13 @@ namespace Kv.Operator.Pages;
 public enum ClusterState
 {
     Down,
-    Invalid,
+    Full,
     Degraded,
+    Invalid,
     Working,
     New,
     Paused,
+    Hibernated,
     Healthy,
 }
 
@@ -22,14 +24,16 @@ public static class ClusterStates
     {
         if (cluster.Status?.Conditions is not { Count: > 0 })
             return ClusterState.New;
-        bool isForming = ConditionOf(cluster, "Available")?.Reason == "Forming";
+        bool isExpected = ConditionOf(cluster, "Available")?.Reason is "Forming" or "Hibernated";
         return cluster switch
         {
             { Metadata.DeletionTimestamp: not null } => ClusterState.Working,
-            _ when Says(cluster, "Available", "False") && !isForming => ClusterState.Down,
+            _ when Says(cluster, "Available", "False") && !isExpected => ClusterState.Down,
+            _ when ConditionOf(cluster, "Degraded")?.Reason == "StoreFull" => ClusterState.Full,
             _ when Says(cluster, "SpecValid", "False") => ClusterState.Invalid,
             _ when Says(cluster, "Degraded", "True") => ClusterState.Degraded,
             _ when Says(cluster, "Paused", "True") => ClusterState.Paused,
+            _ when Says(cluster, "Hibernated", "True") => ClusterState.Hibernated,
             _ when Says(cluster, "Ready", "True") => ClusterState.Healthy,
             _ => ClusterState.Working,
         };
@@ -38,12 +42,26 @@ public static class ClusterStates
     public static string TextOf(ClusterState state) => state switch
     {
         ClusterState.Down => "No quorum",
+        ClusterState.Full => "Full",
         ClusterState.Invalid => "Invalid spec",
         ClusterState.Degraded => "Degraded",
         ClusterState.Working => "In progress",
         ClusterState.New => "Not reconciled yet",
         ClusterState.Paused => "Paused",
+        ClusterState.Hibernated => "Hibernated",
         _ => "Healthy",
+    };
+
+    /// <summary>The CSS class.</summary>
+    public static string LookOf(ClusterState state) => state.ToString().ToLowerInvariant();
+
+    /// <summary>The condition that explains a bad state; null for any other state.</summary>
+    public static V1Condition? CauseOf(V1KvCluster cluster) => Of(cluster) switch
+    {
+        ClusterState.Down => ConditionOf(cluster, "Available"),
+        ClusterState.Invalid => ConditionOf(cluster, "SpecValid"),
+        ClusterState.Full or ClusterState.Degraded => ConditionOf(cluster, "Degraded"),
+        _ => null,
     };
 
     public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>

@@ -24,23 +24,22 @@ internal sealed class PageView
         ILookup<(string, string), V1KvSnapshot> snapshots =
             data.Snapshots.ToLookup(snapshot => (snapshot.Namespace(), snapshot.Spec.Cluster));
         ILookup<string, RecordedEvent> events = data.Events.ToLookup(each => each.Regarding.Uid);
-        V1KvCluster[] clusters =
+        ClusterRow[] rows =
         [
-            .. data.Clusters.OrderBy(ClusterStates.Of)
-                .ThenBy(cluster => cluster.Namespace(), StringComparer.Ordinal)
-                .ThenBy(cluster => cluster.Name(), StringComparer.Ordinal).Take(ClustersMax),
+            .. data.Clusters.Select(each => new ClusterRow(each, [.. snapshots[(each.Namespace(), each.Name())]]))
+                .OrderBy(row => row.Rank)
+                .ThenBy(row => row.Cluster.Namespace(), StringComparer.Ordinal)
+                .ThenBy(row => row.Cluster.Name(), StringComparer.Ordinal).Take(ClustersMax),
         ];
-        var summary = new SummaryPart(data, clusters.Length);
+        var summary = new SummaryPart(data, rows.Length);
         return new PageView(
         [
             new Part(Summary, "", summary.Write()),
-            .. clusters.Select(cluster => new Part(
-                $"{cluster.Namespace()}/{cluster.Name()}",
-                ClusterStates.TextOf(ClusterStates.Of(cluster)),
-                new ClusterPart(
-                    cluster,
-                    [.. snapshots[(cluster.Namespace(), cluster.Name())]],
-                    [.. events[cluster.Uid()]]).Write())),
+            .. rows.Select(row => new Part(
+                $"{row.Cluster.Namespace()}/{row.Cluster.Name()}",
+                ClusterStates.TextOf(row.State),
+                new ClusterPart(row, [.. events[row.Cluster.Uid()]], data.History(row.Cluster), rows.Length == 1)
+                    .Write())),
         ]);
     }
 
@@ -63,7 +62,7 @@ internal sealed class PageView
         <p id="news" class="unseen" role="status"></p>
         <main id="parts">
         {Parts.Select(part => part.Element)}</main>
-        <footer><p>For the full status of a cluster, run <code>kubectl describe kvc NAME</code>.</p></footer>
+        <footer><p>For advice on a cluster, run <code>kubectl kv status NAME</code>.</p></footer>
         {PageAssets.Script}
         </body>
         </html>

@@ -16,16 +16,19 @@ internal static class StatusIcons
 
     private static Markup Bars { get; } = Path("M5.5 3.5v9M10.5 3.5v9");
 
+    private static Markup Moon { get; } = Path("M13.5 9.5A5.8 5.8 0 1 1 6.5 2.5a4.6 4.6 0 0 0 7 7z");
+
     private static Markup Ring { get; } = Path("M8 2.5a5.5 5.5 0 1 1-.1 0z");
 
     public static Markup Of(ClusterState state) => state switch
     {
         ClusterState.Healthy => Good,
-        ClusterState.Down => Bad,
+        ClusterState.Down or ClusterState.Full => Bad,
         ClusterState.Degraded => Triangle,
         ClusterState.Invalid => Square,
         ClusterState.Working => Turn,
         ClusterState.Paused => Bars,
+        ClusterState.Hibernated => Moon,
         _ => Ring,
     };
 

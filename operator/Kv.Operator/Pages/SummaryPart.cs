@@ -52,7 +52,7 @@ internal sealed class SummaryPart(PageData data, int shown)
         var counts = data.Clusters.CountBy(ClusterStates.Of).ToDictionary();
         IEnumerable<Markup> lines = States.Where(counts.ContainsKey).Select(state => Markup.Of(
             $"""
-            <li class="badge {state.ToString().ToLowerInvariant()}">{StatusIcons.Of(state)}<b>{counts[state]}</b>
+            <li class="badge {ClusterStates.LookOf(state)}">{StatusIcons.Of(state)}<b>{counts[state]}</b>
             {ClusterStates.TextOf(state)}</li>
 
             """));
@@ -97,5 +97,6 @@ internal sealed class SummaryPart(PageData data, int shown)
                 """);
     }
 
-    private static IList<KvMemberStatus> MembersOf(V1KvCluster cluster) => cluster.Status?.Members ?? [];
+    private static IList<KvMemberStatus> MembersOf(V1KvCluster cluster) =>
+        ClusterStates.Of(cluster) == ClusterState.Hibernated ? [] : cluster.Status?.Members ?? [];
 }

@@ -39,8 +39,8 @@
     };
   }
 
-  // A section stays as the reader left it, but opens when it starts to need attention. It closes again afterwards,
-  // unless the reader is in it.
+  // A section stays as the reader left it, but opens when it becomes the only cluster. It closes again when another
+  // one appears, unless the reader is in it.
   function replace(old, fresh) {
     for (const details of old.querySelectorAll('details')) {
       const same = [...fresh.querySelectorAll('details')].find(each => each.id === details.id);

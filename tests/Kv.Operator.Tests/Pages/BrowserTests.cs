@@ -99,6 +99,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
             """
             document.querySelector('[data-part="data/other"]').marked = true;
             document.querySelector('[data-part="data/demo"] summary').focus();
+            document.getElementById('c-data.demo-body').open = true;
             document.getElementById('c-data.demo-more').open = true;
             """);
 

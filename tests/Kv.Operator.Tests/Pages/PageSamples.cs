@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
 using Kv.Operator.Pages;
+using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Tests.Pages;
 
@@ -28,7 +29,10 @@ internal static class PageSamples
             ["fresh"] = (Of(Fresh("demo")), "Not reconciled yet"),
             ["deleting"] = (Of(Deleting(Healthy("demo"))), "In progress"),
             ["hostile"] = (Of(Hostile(Healthy("demo"))), "onerror"),
-            ["open"] = (Of(Open(Healthy("demo"))), "This cluster is open."),
+            ["open"] = (Of(Open(Healthy("demo"))), "can read all data"),
+            ["full"] = (Of(Full(Healthy("demo"))) with { History = _ => Hour() }, "peak 1,500/s"),
+            ["hibernated"] = (Of(Hibernated(Healthy("demo"))), "Hibernated"),
+            ["fifty"] = (Fifty(), "50 clusters"),
             ["events"] = (Of(Degraded(Healthy("demo"))) with { Events = [Event("demo", 2)] }, "Restarting pod demo-2."),
             ["many"] = (Many(), "No quorum"),
         };
@@ -134,6 +138,48 @@ internal static class PageSamples
         Set(cluster, "Open", "True", "ClientPortOpen", "Anyone who can reach the client port can read all data.");
         return cluster;
     }
+
+    private static V1KvCluster Full(V1KvCluster cluster)
+    {
+        (cluster.Status.Phase, cluster.Status.Message) = ("Blocked", "The database is full, and writes fail.");
+        Set(cluster, "Ready", "False", "StoreFull");
+        Set(cluster, "Degraded", "True", "StoreFull", cluster.Status.Message);
+        return Open(cluster);
+    }
+
+    private static V1KvCluster Hibernated(V1KvCluster cluster)
+    {
+        (cluster.Status.Phase, cluster.Status.Message) = ("Hibernated", "The cluster is hibernated.");
+        (cluster.Status.Leader, cluster.Status.ReadyReplicas) = (null, 0);
+        Set(cluster, "Available", "False", "Hibernated");
+        Set(cluster, "Hibernated", "True", "Asleep");
+        return cluster;
+    }
+
+    /// <summary>Has a burst of writes, and a gap without measurements.</summary>
+    private static ClusterSample[] Hour() =>
+    [
+        .. Enumerable.Range(0, 60).Where(minute => minute is < 20 or > 24).Select(minute => new ClusterSample(
+            Now.AddMinutes(minute - 60),
+            (200L + (Math.Max(0, minute - 40) * 11)) << 20,
+            minute > 40 ? 1500 - (minute % 3 * 90) : 200 + (minute % 7 * 20),
+            minute > 40 ? 0.004 : 0.001 + (minute % 5 * 0.0001))),
+    ];
+
+    private static PageData Fifty() => new()
+    {
+        Clusters =
+        [
+            .. Enumerable.Range(10, 42).Select(number => Healthy($"tenant-{number}")),
+            Open(Healthy("wiki")), Hibernated(Healthy("staging")), Healthy("unlucky"), Invalid(Healthy("typo")),
+            Upgrading(Healthy("control-plane")), Degraded(Healthy("demo")), Full(Healthy("sessions")),
+            Open(WithoutQuorum(Healthy("zone-locks"))),
+        ],
+        Snapshots = [.. Enumerable.Range(10, 42).Select(each => Done($"tenant-{each}", each)), Failed("unlucky", 7)],
+        History = _ => Hour(),
+        Leads = true,
+        DefaultVersion = "3.7.1",
+    };
 
     private static V1KvCluster Upgrading(V1KvCluster cluster)
     {

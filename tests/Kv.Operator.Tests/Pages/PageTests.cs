@@ -121,6 +121,33 @@ public sealed partial class PageTests
     }
 
     [Fact]
+    public void Outages_stand_above_warnings_and_each_of_several_clusters_starts_as_one_row()
+    {
+        var view = PageView.Of(PageSamples.All["fifty"].Data);
+        string full = Write(PageSamples.All["full"].Data);
+
+        Assert.Equal(
+            ["zone-locks", "sessions", "demo", "typo", "control-plane", "unlucky", "wiki", "staging", "tenant-10"],
+            view.Parts.Skip(1).Take(9).Select(part => part.Id["data/".Length..]));
+        Assert.DoesNotMatch("<details[^>]* open", view.Write().ToString());
+        Assert.Matches("(?s)<code>StoreFull</code>.*class=\"warning\"", full);
+    }
+
+    [Fact]
+    public void A_chart_starts_at_zero_and_has_a_gap_where_nothing_was_measured()
+    {
+        DateTimeOffset start = DateTimeOffset.UnixEpoch;
+        string html = HistoryCharts.Write(
+        [
+            new(start, 0, null, null), new(start.AddMinutes(1), 512, 0, null), new(start.AddMinutes(30), 1024, 0, null),
+        ]).ToString();
+
+        Assert.Contains("d=\"M120 45h0L124 24M240 3h0\"", html, StringComparison.Ordinal);
+        Assert.Contains("d=\"M124 45h0M240 45h0\"", html, StringComparison.Ordinal);
+        Assert.Contains("Write latency <b>none</b>", html, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void The_page_shows_loading_until_the_caches_are_synced()
     {
         string html = Write(new PageData { AreCachesFilled = false });
