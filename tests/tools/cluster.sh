@@ -13,6 +13,7 @@
 #   cluster.sh down                           end it and delete all its data
 #
 #   KV_CLUSTER_DIR     the folder for its state; default: /var/tmp/kv-cluster
+#   KV_CLUSTER_IPV6    if set, "up" gives nodes, pods and Services only IPv6 addresses
 #   KV_IMAGE_STORAGE   the images that build-images.sh has built; default: build them now
 set -euo pipefail
 tools=$(cd "$(dirname "$0")" && pwd)

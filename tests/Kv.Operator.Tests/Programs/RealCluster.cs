@@ -12,7 +12,7 @@ internal static class RealCluster
 
     public static bool IsPresent => Gateway is not null;
 
-    public static Uri Url => new($"https://{Gateway}:6443");
+    public static Uri Url => new UriBuilder("https", Gateway, 6443).Uri;
 
     public static string Kubeconfig => Path.Combine(Folder, "pki", "admin.conf");
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using k8s.Models;
@@ -77,6 +78,12 @@ internal sealed class ScenarioCluster : IAsyncDisposable
                 Storage = { Size = "1Gi", Retention = { WhenDeleted = VolumeRetention.Delete } },
             },
         };
+        if (Environment.GetEnvironmentVariable("KV_SCENARIOS_USER") is { Length: > 0 } user)
+        {
+            var context = JsonElement.Parse($$"""{"runAsUser":{{user}},"runAsGroup":0,"fsGroup":{{user}}}""");
+            desired.Spec.Pod = new PodSpec { SecurityContext = context };
+        }
+
         change(desired.Spec);
         await site.Client.CreateAsync(desired);
         return new ScenarioCluster(site, name);
@@ -270,7 +277,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         string scheme = Trust is null ? "http" : "https";
         return new MemberEndpoint(
             pod.Name(),
-            new Uri($"{scheme}://{pod.Status.PodIP}:2379"),
+            new UriBuilder(scheme, pod.Status.PodIP, 2379).Uri,
             $"{pod.Name()}.{Names.PeerServiceOf(Name)}.{Site.Space}.svc")
         {
             Trust = Trust,

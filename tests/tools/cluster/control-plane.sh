@@ -6,7 +6,7 @@ start_control_plane() {
     daemon store kv-node --data-dir "$dir/store" --listen-client-urls "$store" --advertise-client-urls "$store"
     # Tests inject sidecars with a MutatingAdmissionPolicy, which needs no webhook server.
     daemon kube-apiserver kube-apiserver --etcd-servers "$store" \
-        --advertise-address "$gateway" --service-cluster-ip-range "$service_network.0.0/16" \
+        --advertise-address "$gateway" --service-cluster-ip-range "$services" \
         --authorization-mode Node,RBAC --client-ca-file "$pki/ca.crt" \
         --tls-cert-file "$pki/api-server.crt" --tls-private-key-file "$pki/api-server.key" \
         --kubelet-preferred-address-types InternalIP --kubelet-certificate-authority "$pki/ca.crt" \
@@ -30,7 +30,7 @@ start_control_plane() {
 api() { # METHOD PATH [JSON]
     local type=json
     [ "$1" != PATCH ] || type=merge-patch+json
-    curl --silent --show-error --fail --no-buffer --max-time 60 \
+    curl --silent --show-error --fail --no-buffer --globoff --max-time 60 \
         --cacert "$dir/pki/ca.crt" --cert "$dir/pki/admin.crt" --key "$dir/pki/admin.key" \
-        --request "$1" --header "Content-Type: application/$type" ${3:+--data "$3"} "https://$gateway:6443$2"
+        --request "$1" --header "Content-Type: application/$type" ${3:+--data "$3"} "https://$api_host:6443$2"
 }

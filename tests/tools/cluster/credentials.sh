@@ -6,7 +6,7 @@ make_credentials() {
     new_key ca
     new_key service-accounts
     openssl req -x509 -key "$dir/pki/ca.key" -subj /CN=kv-cluster -days 365 -out "$dir/pki/ca.crt"
-    issue api-server /CN=kube-apiserver "IP:$gateway,IP:$service_network.0.1,DNS:kubernetes.default.svc"
+    issue api-server /CN=kube-apiserver "IP:$gateway,IP:$first_service,DNS:kubernetes.default.svc"
     issue admin /O=system:masters/CN=admin
     local name
     for name in kube-controller-manager kube-scheduler kube-proxy; do issue "$name" "/CN=system:$name"; done

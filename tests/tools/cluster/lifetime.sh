@@ -18,6 +18,7 @@ up() {
     ensure_images
     mkdir -m 700 "$dir"
     touch "$dir/made-by-cluster.sh"
+    [ -z "${KV_CLUSTER_IPV6:-}" ] || touch "$dir/ipv6"
     mkdir "$dir"/{bin,logs,nodes,pki,volumes}
     trap 'report_daemons >&2; down' EXIT
     identity_of $$ > "$dir/owner.pid" # a start that is killed halfway is cleaned up too
@@ -73,9 +74,9 @@ hold_namespaces() {
     ip link set lo up
     # Without a fixed address, a bridge takes that of one of its ports and changes it as nodes come and go.
     ip link add nodes address 02:00:00:00:00:fe type bridge
-    ip address add "$gateway/24" dev nodes
+    ip address add "$gateway/$node_bits" dev nodes $at_once
     ip link set nodes up
-    echo 1 > /proc/sys/net/ipv4/ip_forward
+    echo 1 > "/proc/sys/net/$forwarding"
     touch "$dir/has-network"
     sleep infinity &
     wait # as process 1, the shell also reaps orphans

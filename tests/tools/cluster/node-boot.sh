@@ -11,7 +11,8 @@ boot_node() { # NAME
     echo "$node" > /proc/sys/kernel/hostname
     mount_file_systems
     ip link set lo up
-    ip address add "$address/24" dev eth0
+    ip address add "$address/$node_bits" dev eth0 $at_once
+    echo 1 > "/proc/sys/net/$forwarding"
     ip link set eth0 up
     ip route add default via "$gateway"
 
@@ -21,7 +22,7 @@ boot_node() { # NAME
     taint=$(< "$disk/taint")
     keep_running kubelet --config "$disk/kubelet.yaml" --kubeconfig "$dir/pki/kubelet-$node.conf" \
         --node-ip "$address" --node-labels "test.kvoperator.io/disk=$node" ${taint:+--register-with-taints "$taint"} &
-    keep_running kube-proxy --kubeconfig "$dir/pki/kube-proxy.conf" --cluster-cidr "$pod_network.0.0/16" \
+    keep_running kube-proxy --kubeconfig "$dir/pki/kube-proxy.conf" --cluster-cidr "$all_pods" \
         --conntrack-max-per-core 0 &
     wait
 }

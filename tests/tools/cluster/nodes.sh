@@ -18,8 +18,8 @@ select_node() { # NAME
     node=$1
     disk=$dir/nodes/$node
     index=$(grep -nx "$node" "$dir/node-names" | tail -n 1 | cut -d: -f1)
-    address=$node_network.$index
-    pods=$pod_network.$index.0/24
+    address=$node_network$index
+    pods=${pods_of_node/N/$index}
     cable=cable$index
 }
 

@@ -6,7 +6,7 @@ contexts:
   context: { cluster: kv-cluster, user: "@USER@" }
 clusters:
 - name: kv-cluster
-  cluster: { server: "https://@GATEWAY@:6443", certificate-authority: "@DIR@/pki/ca.crt" }
+  cluster: { server: "https://@API@:6443", certificate-authority: "@DIR@/pki/ca.crt" }
 users:
 - name: "@USER@"
   user: { client-certificate: "@DIR@/pki/@USER@.crt", client-key: "@DIR@/pki/@USER@.key" }
