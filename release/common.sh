@@ -1,4 +1,4 @@
-# The contents of a release. Sourced by build.sh and publish.sh.
+# The contents of a release. Sourced by the other scripts.
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 version=$(sed -nE 's/.*<Release>([^<]+)<.*/\1/p' Directory.Build.props)

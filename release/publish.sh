@@ -46,6 +46,7 @@ for chart in kv-operator kv-cluster; do
     echo "$chart $reference" >> "$out/digests.txt"
 done
 
+[ ! -d artifacts/plugin ] || cp artifacts/plugin/* "$out"
 (cd "$out" && sha256sum -- *) > "$scratch/SHA256SUMS"
 mv "$scratch/SHA256SUMS" "$out"
 cosign sign-blob "${signing[@]}" --bundle "$out/SHA256SUMS.sigstore.json" "$out/SHA256SUMS"

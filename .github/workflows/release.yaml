@@ -21,12 +21,17 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
       - uses: sigstore/cosign-installer@v4.0.0
       - uses: anchore/sbom-action/download-syft@v0
       - name: Check that the tag is the source's version
         run: grep -F "<Release>${GITHUB_REF_NAME#v}</Release>" Directory.Build.props
       - name: Build the images
         run: release/build.sh
+      - name: Build the plugin
+        run: release/build-plugin.sh artifacts/plugin "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
       - name: Log in to the registry
         env:
           USERNAME: ${{ secrets.REGISTRY_USERNAME }}

@@ -18,6 +18,10 @@ internal static class CommandTable
             "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
             "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes",
             "docs/archive.md")),
+        ("docs/plugin.md", Verification.Test(
+            "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
+            "A_protected_cluster_is_restarted_hibernated_and_recovered",
+            "docs/plugin.md")),
         ("docs/undo.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/NamespaceUndoTests.cs",
             "A_deleted_namespace_comes_back_with_its_contents",

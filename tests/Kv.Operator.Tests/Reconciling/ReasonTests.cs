@@ -2,6 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
+using Kv.Operator.Tests.Plugin;
+using Kv.Plugin.Clusters;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -56,6 +58,24 @@ public sealed partial class ReasonTests
             (await Worlds.Value).SelectMany(world => world.Phases).Distinct().Order(StringComparer.Ordinal));
     }
 
+    [Fact]
+    public async Task The_plugin_names_the_cause_of_each_fault_and_gives_advice()
+    {
+        foreach (Harness world in (await Worlds.Value).Where(each => each.Cluster is not null))
+        {
+            string screen = PluginTests.StatusOf(world.Cluster!, world.Clock.GetUtcNow());
+            var fault = world.Cluster!.Status.Conditions!.FirstOrDefault(each =>
+                each is { Type: "Degraded", Status: "True" } or { Type: "SpecValid", Status: "False" });
+            if (fault is null)
+                continue;
+            Assert.Contains(
+                $"Fault: {fault.Reason}\n  {fault.Message}\n  What to do: ", screen, StringComparison.Ordinal);
+        }
+
+        Assert.All(Documented().Where(each => each is ("Degraded", not "AllMembersServe")), each =>
+            Assert.NotNull(Diagnosis.AdviceFor(each.Reason)));
+    }
+
     private static async Task<HashSet<(string Type, string Reason)>> GivenAsync() =>
         [.. (await Worlds.Value).SelectMany(world => world.Reasons).Select(each => (each.Type, each.Reason))];
 
@@ -64,7 +84,7 @@ public sealed partial class ReasonTests
         foreach (string type in new[]
         {
             "Available", "Progressing", "Degraded", "MembersUpdated", "StorageReady", "SpecValid", "Paused", "Adopted",
-            "FaultTolerant",
+            "FaultTolerant", "Hibernated",
         })
         {
             foreach (string reason in Rows(type))

@@ -1,0 +1,56 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Clusters;
+
+/// <summary>One version of a KvCluster.</summary>
+internal sealed class ClusterView(JsonNode json)
+{
+    public const string Resource = "kvclusters.kvoperator.io";
+    public const string Snapshots = "kvsnapshots.kvoperator.io";
+
+    public JsonNode Json => json;
+
+    public string Name => json.Name();
+
+    public string Namespace => json.Text("metadata.namespace");
+
+    public JsonNode? Spec => json["spec"];
+
+    public JsonNode? Status => json["status"];
+
+    public JsonNode[] Members => Status.Items("members");
+
+    /// <summary>Whether the status was written for the present spec.</summary>
+    public bool IsObserved => Status.Number("observedGeneration") >= json.Number("metadata.generation");
+
+    public bool IsAsleep => Status.Text("hibernation.step") == "Asleep";
+
+    public bool UsesTls => Status.Text("tls.client.mode") is { Length: > 0 } mode
+        ? mode is "Tls" or "TlsPreferred"
+        : Spec.At("tls.client") is not null;
+
+    public static async Task<ClusterView> ReadAsync(Kubectl kubectl, string name) =>
+        new(await kubectl.GetAsync($"{Resource}/{name}"));
+
+    /// <summary>The selector of the members' pods.</summary>
+    public static string PodsOf(string name) => $"app.kubernetes.io/name=kv-node,kvoperator.io/cluster={name}";
+
+    public JsonNode? Condition(string type) =>
+        Array.Find(Status.Items("conditions"), each => each.Text("type") == type);
+
+    public bool Says(string type, string status = "True") => Condition(type).Text("status") == status;
+
+    /// <param name="name">Without the prefix <c>kvoperator.io/</c>.</param>
+    public string Annotation(string name) => (json.At("metadata.annotations")?[$"kvoperator.io/{name}"]).Text();
+
+    /// <summary>This cluster's snapshots in a list, newest first.</summary>
+    public JsonNode[] SnapshotsIn(JsonNode? list) =>
+    [
+        .. list.Items("items").Where(each => each.Text("spec.cluster") == Name)
+            .OrderByDescending(each => each.Time("status.completedAt") ?? each.Time("metadata.creationTimestamp")),
+    ];
+
+    public static bool IsGood(JsonNode snapshot) =>
+        snapshot.Text("status.phase") == "Done" && snapshot.IsTrue("status.verified");
+}

@@ -1,0 +1,87 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+
+namespace Kv.Plugin.Clusters;
+
+/// <param name="IsFault">False for a standing warning.</param>
+internal sealed record Finding(string Reason, string Message, string Advice, bool IsFault);
+
+/// <summary>Finds what is wrong with a cluster. Most advice comes from the tables of docs/troubleshooting.md.</summary>
+internal static partial class Diagnosis
+{
+    /// <summary>The operator renews a status every five minutes.</summary>
+    private static readonly TimeSpan StatusAgeMax = TimeSpan.FromMinutes(11);
+
+    private const string CheckOperator = "Check that the operator runs and watches this namespace.";
+
+    /// <summary>The most urgent first. NAME stands for the cluster.</summary>
+    private static readonly (string Type, string Status, bool IsFault, string Advice)[] Watched =
+    [
+        ("Available", "False", true, ""),
+        ("Degraded", "True", true, ""),
+        ("SpecValid", "False", true, ""),
+        ("MemberUnreachable", "True", true, "Check the NetworkPolicies, DNS and certificates between the two."),
+        ("AuthorityLost", "True", false, "Give clients their new certificates, and the new CA."),
+        ("StorageReady", "False", false, "Check the members' PVCs with kubectl describe pvc."),
+        ("BackupReady", "False", false, "Run kubectl kv backups NAME, then kubectl kv snapshot NAME."),
+        ("DestinationReady", "False", false, "Correct the destination in spec.snapshots, or its rights."),
+        ("CopyDestinationReady", "False", false, "Correct spec.snapshots.copyTo, or its rights."),
+        ("CopyReady", "False", false, "Run kubectl kv backups NAME."),
+        ("ArchiveReady", "False", false, "Read the log of the archiver's pod."),
+        ("ArchiveVerified", "False", false, "Take a snapshot now, with kubectl kv snapshot NAME."),
+        ("ForeignBackups", "True", false, "If this cluster should have their data, restore one of them."),
+        ("DeletionProtected", "False", false, "Install the operator's chart with deletionProtection: true."),
+        ("Paused", "True", false, "The operator repairs nothing until you set spec.paused to false."),
+        ("FaultTolerant", "False", false, "Run at least three members, and spread them with spec.scheduling."),
+        ("Open", "True", false, "Set spec.tls.peer, and spec.tls.client.requireClientCertificate."),
+    ];
+
+    private static readonly Dictionary<string, string> Commands = new()
+    {
+        ["QuorumLost"] = "Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME.",
+        ["DataLost"] = "Run kubectl kv backups NAME, then kubectl kv restore NAME.",
+        ["StoreFull"] = "Run kubectl kv top NAME, and delete keys. Or raise spec.storage.quota or the memory limit.",
+    };
+
+    private static readonly Lazy<Dictionary<string, string>> Manual = new(ReadManual);
+
+    public static IReadOnlyList<Finding> Of(ClusterView cluster, DateTimeOffset now) =>
+        [.. Find(cluster, now).DistinctBy(each => (each.Reason, each.Message))];
+
+    public static string? AdviceFor(string reason) =>
+        Commands.GetValueOrDefault(reason) ?? Manual.Value.GetValueOrDefault(reason);
+
+    private static IEnumerable<Finding> Find(ClusterView cluster, DateTimeOffset now)
+    {
+        if (cluster.Status is null)
+            yield return new Finding("NoStatus", "The operator has not seen this cluster yet.", CheckOperator, true);
+        if (now - cluster.Status.Time("observedAt") is { } age && age > StatusAgeMax)
+            yield return new Finding("StaleStatus", $"This status is {Screen.Age(age)} old.", CheckOperator, true);
+        foreach ((string type, string status, bool isFault, string advice) in Watched)
+        {
+            JsonNode? condition = cluster.Condition(type);
+            string reason = condition.Text("reason");
+            if (!cluster.Says(type, status) || reason is "Forming" or "Hibernated" or "NoneYet" or "Starting")
+                continue;
+            string text = (AdviceFor(reason) ?? advice).Replace("NAME", cluster.Name, StringComparison.Ordinal);
+            yield return new Finding(
+                isFault ? reason : $"{type}={status} ({reason})", condition.Text("message"), text, isFault);
+        }
+    }
+
+    private static Dictionary<string, string> ReadManual()
+    {
+        using var reader =
+            new StreamReader(typeof(Diagnosis).Assembly.GetManifestResourceStream("troubleshooting.md")!);
+        return ReasonRow().Matches(reader.ReadToEnd()).DistinctBy(row => row.Groups[1].Value)
+            .ToDictionary(row => row.Groups[1].Value, row => Markdown().Replace(row.Groups[2].Value, "$1"));
+    }
+
+    [GeneratedRegex(@"^\| `(\w+)` \| [^|]+ \| ([^|]+) \|\r?$", RegexOptions.Multiline)]
+    private static partial Regex ReasonRow();
+
+    [GeneratedRegex(@"\[([^\]]*)\]\([^)]*\)|`|\*\*")]
+    private static partial Regex Markdown();
+}

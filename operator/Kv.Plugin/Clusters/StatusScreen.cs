@@ -1,0 +1,110 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+
+namespace Kv.Plugin.Clusters;
+
+/// <summary>Shows a cluster's state, members and backups.</summary>
+internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeOffset now)
+{
+    private bool IsDown => cluster.Says("Available", "False");
+
+    /// <param name="pods">Null if they may not be read. So are the snapshots.</param>
+    /// <returns>Whether the cluster is free of faults.</returns>
+    public bool Write(JsonNode? pods, JsonNode? snapshots)
+    {
+        IReadOnlyList<Finding> findings = Diagnosis.Of(cluster, now);
+        bool isWell = !findings.Any(each => each.IsFault);
+        long members = Math.Max(cluster.Spec.Number("replicas") ?? 0, cluster.Members.Length);
+        string ready = $"{cluster.Status.Number("readyReplicas") ?? 0} of {members} ready";
+        screen.Line(
+            $"{cluster.Namespace}/{cluster.Name}: {cluster.Status.Text("phase")}, {ready}",
+            isWell ? Tone.Good : Tone.Bad);
+        if (cluster.Status.Text("message") is var doing && findings.All(each => each.Message != doing))
+            screen.Line(doing);
+        WriteFindings(findings.Where(each => each.IsFault));
+        screen.Line();
+        WriteMembers(pods);
+        screen.Line();
+        WriteFacts();
+        WriteBackups(snapshots);
+        WriteFindings(findings.Where(each => !each.IsFault));
+        return isWell;
+    }
+
+    public void WriteMembers(JsonNode? pods) => screen.Table(
+        ["MEMBER", "ROLE", "HEALTH", IsDown ? "INDEX" : "LAG", "SIZE", "POD", "NODE", "ZONE"],
+        cluster.Members.Select(member => (
+            new[]
+            {
+                member.Text("name"), member.Text("role"), HealthOf(member),
+                IsDown ? Screen.Count(member.Number("raftIndex"))
+                : member.Number("lag") is { } lag ? Screen.Count(lag) : member.IsTrue("healthy") ? "none" : "-",
+                Screen.Bytes(member.Number("dbSize")), PodOf(member, pods), member.Text("node"), member.Text("zone"),
+            },
+            HealthOf(member) is "ok" or "asleep" or "joining" or "leaving" ? Tone.Plain : Tone.Bad)));
+
+    public void WriteBackups(JsonNode? snapshots)
+    {
+        JsonNode? last = Array.Find(cluster.SnapshotsIn(snapshots), ClusterView.IsGood);
+        string next = cluster.Status.Time("snapshots.nextRun") is { } due ? $"; next in {Screen.Age(due - now)}" : "";
+        screen.Fact("Snapshot", (snapshots, last) switch
+        {
+            (null, _) => "unknown, because the KvSnapshots cannot be read",
+            (_, null) => $"none{next}",
+            _ => $"{last.Name()}, {Screen.Age(now - last.Time("status.completedAt"))} ago, revision " +
+                $"{last.Text("status.revision")}{next}",
+        });
+        JsonNode? archive = cluster.Status.At("archive");
+        screen.Fact("Restorable", archive.Time("until") is { } until
+            ? $"{Screen.Moment(archive.Time("from"))} to {Screen.Moment(until)} (revisions " +
+                $"{archive.Text("fromRevision")} to {archive.Text("untilRevision")})"
+            : cluster.Spec.At("archive") is null ? "only snapshots; spec.archive is not set" : "the archive is empty");
+    }
+
+    private void WriteFacts()
+    {
+        JsonNode? status = cluster.Status;
+        string release = status.Text("release") is { Length: > 0 } text ? $", release {text}" : "";
+        screen.Fact("Version", status.Text("version") is { Length: > 0 } version ? $"etcd {version}{release}" : "-");
+        if (status.At("tls") is { } tls)
+            screen.Fact("Ports", $"client {tls.Text("client.mode")}, peer {tls.Text("peer.mode")}");
+    }
+
+    private void WriteFindings(IEnumerable<Finding> findings)
+    {
+        foreach (Finding finding in findings)
+        {
+            screen.Line();
+            screen.Line(
+                $"{(finding.IsFault ? "Fault" : "Warning")}: {finding.Reason}",
+                finding.IsFault ? Tone.Bad : Tone.Warning);
+            if (finding.Message.Length > 0)
+                screen.Line(finding.Message, indent: 2);
+            if (finding.Advice.Length > 0)
+                screen.Line($"What to do: {finding.Advice}", Tone.Strong, indent: 2);
+        }
+    }
+
+    private string HealthOf(JsonNode member) => member switch
+    {
+        _ when cluster.IsAsleep => "asleep",
+        _ when member.Items("alarms") is [var alarm, ..] => alarm.Text(),
+        _ when member.IsTrue("healthy") => "ok",
+        _ when member.Text("phase") is "Joining" or "Leaving" => member.Text("phase").ToLowerInvariant(),
+        _ => member.Time("silentSince") is { } since ? $"down {Screen.Age(now - since)}" : "down",
+    };
+
+    // Unlike the status, this is current even if the operator is not running.
+    private static string PodOf(JsonNode member, JsonNode? pods)
+    {
+        if (Array.Find(pods.Items("items"), each => each.Name() == member.Text("name")) is not { } pod)
+            return pods is null ? "?" : "none";
+        IEnumerable<string> waiting =
+            pod.Items("status.initContainerStatuses").Concat(pod.Items("status.containerStatuses"))
+            .Select(each => each.Text("state.waiting.reason")).Where(reason => reason.Length > 0);
+        return pod.At("metadata.deletionTimestamp") is null
+            ? waiting.FirstOrDefault() ?? pod.Text("status.phase")
+            : "Terminating";
+    }
+}

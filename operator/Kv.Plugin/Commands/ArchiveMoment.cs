@@ -1,0 +1,64 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>A moment of the archive, in the forms that an annotation, a manifest and a Job need.</summary>
+internal sealed record ArchiveMoment(string? Time, long? Revision, string? DeletedKey, int? Timeline)
+{
+    private static readonly Option<string?> To =
+        Invocation.Text("--to", "latest, a revision, or a time such as 2026-01-31T12:00:00Z");
+
+    private static readonly Option<string?> Before =
+        Invocation.Text("--before-deletion-of", "the moment before this key was last deleted");
+
+    private static readonly Option<int?> Line = new("--timeline") { Description = "needed if several have the moment" };
+
+    public static Option[] Options { get; } = [To, Before, Line];
+
+    public string Annotation =>
+        (DeletedKey is null
+            ? $"archive={Time ?? Revision?.ToString(CultureInfo.InvariantCulture) ?? "latest"}"
+            : $"before-deletion-of={Uri.EscapeDataString(DeletedKey)}") +
+        (Timeline is null ? "" : $",timeline={Timeline}");
+
+    public IEnumerable<string> Flags =>
+        new[] { $"--to-time={Time}", $"--to-revision={Revision}", $"--timeline={Timeline}" }
+            .Where(flag => !flag.EndsWith('='))
+            .Concat(DeletedKey is null ? [] : [$"--before-deletion-of={DeletedKey}"]);
+
+    /// <summary>Returns null if the command names no moment.</summary>
+    public static ArchiveMoment? Read(Invocation run) => (run.Of(To), run.Of(Before)) switch
+    {
+        (null, null) => null,
+        (null, { Length: > 0 } key) => new(null, null, key, run.Of(Line)),
+        (_, not null) => throw new PluginException("name either --to, or a key with --before-deletion-of"),
+        ("latest", _) => new(null, null, null, run.Of(Line)),
+        (var text, _) when long.TryParse(text, NumberStyles.None, null, out long revision) && revision > 0 =>
+            new(null, revision, null, run.Of(Line)),
+        ([.., 'Z'] or [.., '+' or '-', _, _, ':', _, _], _) and (var text, _)
+            when text.Contains('T') && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time) =>
+            new(time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", null), null, null, run.Of(Line)),
+        _ => throw new PluginException("--to must be latest, a revision, or a time with a zone: 2026-01-31T12:00:00Z"),
+    };
+
+    /// <summary>The Secret with the private key for the cluster's backups.</summary>
+    public static string IdentityOf(ClusterView cluster) =>
+        cluster.Spec.At("archive.identitySecret")?.Text() ??
+        cluster.Spec.At("bootstrap.fromSnapshot.identitySecret")?.Text() ??
+        $"{cluster.Name}-backup-identity";
+
+    /// <summary>The value of <c>spec.bootstrap.fromSnapshot.archive</c>. The API server drops nulls.</summary>
+    public JsonObject Of(ClusterView cluster) => new()
+    {
+        ["cluster"] = cluster.Name,
+        ["destination"] = cluster.Spec.At("archive.destination")!.DeepClone(),
+        ["time"] = Time,
+        ["revision"] = Revision,
+        ["beforeDeletionOf"] = DeletedKey,
+        ["timeline"] = Timeline,
+    };
+}

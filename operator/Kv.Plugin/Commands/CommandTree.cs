@@ -1,0 +1,101 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using System.Text.Json.Nodes;
+using Grpc.Core;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>Parses the command line, completes it, and turns failures into messages.</summary>
+internal sealed class CommandTree
+{
+    private const int ExitInterrupted = 130;
+    private const string CompletionScript = "#!/bin/sh\nexec kubectl kv __complete \"$@\"";
+
+    private static readonly ParserConfiguration Literal = new() { ResponseFileTokenReplacer = null };
+
+    private readonly CancellationToken _interrupted;
+    private readonly Command _root = new("kubectl-kv", "Operates the clusters of KvOperator. Run it as kubectl kv.")
+    {
+        Invocation.Namespace, Invocation.Context, Invocation.Kubeconfig, Invocation.As,
+        new HelpOption(), new VersionOption(),
+    };
+
+    public CommandTree(CancellationToken interrupted)
+    {
+        _interrupted = interrupted;
+        Subcommand[] all =
+        [
+            .. ReadingCommands.All, .. StoreCommands.All, .. RoutineCommands.All, .. RecoveryCommands.All,
+            UndoCommand.It,
+            Subcommand.Of("completion", "Prints the script kubectl_complete-kv, to be saved in your PATH", [], run =>
+            {
+                run.Screen.Raw(CompletionScript);
+                return Task.FromResult(0);
+            }),
+        ];
+        foreach ((Command command, Func<Invocation, Task<int>> run) in all)
+        {
+            command.SetAction((parsed, _) => run(new Invocation(parsed, interrupted)));
+            _root.Add(command);
+        }
+    }
+
+    public async Task<int> RunAsync(string[] arguments)
+    {
+        try
+        {
+            return arguments is ["__complete", .. var typed]
+                ? await CompleteAsync(typed)
+                : await _root.Parse(StoreCommands.MarkEtcdctlArguments(arguments), Literal).InvokeAsync(
+                    new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, default);
+        }
+        catch (Exception failure) when (_interrupted.IsCancellationRequested &&
+            failure is OperationCanceledException or RpcException)
+        {
+            await Console.Error.WriteLineAsync("Interrupted. If a change was requested, it goes on.");
+            return ExitInterrupted;
+        }
+        catch (Exception failure)
+            when (failure is PluginException or RpcException or IOException or UnauthorizedAccessException)
+        {
+            await Console.Error.WriteLineAsync($"Error: {(failure as RpcException)?.Status.Detail ?? failure.Message}");
+            return 1;
+        }
+    }
+
+    /// <summary>Prints one candidate per line, as kubectl expects. The last word may be empty.</summary>
+    private async Task<int> CompleteAsync(string[] typed)
+    {
+        (string[] before, string word) = typed is [.. var start, var last] ? (start, last) : ([], "");
+        ParseResult parsed = _root.Parse(before, Literal);
+        Command command = parsed.CommandResult.Command;
+        IEnumerable<string> candidates = word.StartsWith('-')
+            ? command.Options.Concat(_root.Options).Select(option => option.Name)
+            : command.Subcommands.Select(each => $"{each.Name}\t{each.Description}");
+        if (!word.StartsWith('-') && command.Arguments.Count > 0)
+            candidates = await NamesAsync(parsed, before);
+        foreach (string candidate in candidates.Where(each => each.StartsWith(word, StringComparison.Ordinal)))
+            Console.WriteLine(candidate);
+        Console.WriteLine(":4"); // no file names
+        return 0;
+    }
+
+    private async Task<IEnumerable<string>> NamesAsync(ParseResult parsed, string[] before)
+    {
+        if (before[^1] is "-n" or "--namespace" or "--context" or "--kubeconfig" or "--as")
+            return [];
+        Kubectl kubectl = new Invocation(parsed, _interrupted).Kubectl;
+        string? name = parsed.CommandResult.Tokens.Count > 0 ? parsed.CommandResult.Tokens[0].Value : null;
+        bool wantsSnapshot = before[^1] == "--snapshot";
+        JsonNode[] items = (await kubectl.FindAsync(
+            wantsSnapshot ? ClusterView.Snapshots : ClusterView.Resource, "--request-timeout=3s")).Items("items");
+        if (wantsSnapshot || name is null)
+            return items.Where(each => name is null || each.Text("spec.cluster") == name).Select(each => each.Name());
+        return before[^1] is "--member" or "--survivor" || parsed.CommandResult.Command.Name == "move-leader"
+            ? items.Where(each => each.Name() == name).SelectMany(each => each.Items("status.members"))
+                .Select(member => member.Text("name"))
+            : [];
+    }
+}

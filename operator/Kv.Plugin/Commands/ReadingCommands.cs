@@ -1,0 +1,87 @@
+using System.CommandLine;
+using System.IO.Compression;
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Reports;
+using Kv.Plugin.Screens;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>The commands for which a viewer's rights are enough.</summary>
+internal static class ReadingCommands
+{
+    private const int ExitFault = 2;
+
+    private static readonly Option<string?> File = Invocation.Text("--output", "the file to write");
+
+    private static readonly Argument<string?> Wanted = new("cluster")
+    {
+        Description = "the name of the KvCluster; needed only if the namespace has several",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    public static Subcommand[] All { get; } =
+    [
+        Subcommand.Of("status", "Shows the members, the backups, what is wrong and what to do", [Wanted], StatusAsync),
+        Subcommand.Of("backups", "Lists the snapshots and the archive's window", [Invocation.Cluster], BackupsAsync),
+        Subcommand.Of(
+            "report", "Writes a zip file for a bug report, without data or Secrets",
+            [Invocation.Cluster, File], ReportAsync),
+    ];
+
+    private static async Task<int> StatusAsync(Invocation run)
+    {
+        Kubectl kubectl = run.Kubectl;
+        Task<JsonNode?> snapshots = kubectl.FindAsync(ClusterView.Snapshots);
+        string name = run.Of(Wanted) ?? (await kubectl.GetAsync(ClusterView.Resource)).Items("items") switch
+        {
+            [var only] => only.Name(),
+            [] => throw new PluginException("this namespace has no KvCluster. Choose another with --namespace"),
+            var all => throw new PluginException($"name one of {string.Join(", ", all.Select(each => each.Name()))}"),
+        };
+        Task<JsonNode?> pods = kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
+        var status = new StatusScreen(run.Screen, await ClusterView.ReadAsync(kubectl, name), DateTimeOffset.UtcNow);
+        return status.Write(await pods, await snapshots) ? 0 : ExitFault;
+    }
+
+    private static async Task<int> BackupsAsync(Invocation run)
+    {
+        // Snapshots outlive their cluster.
+        JsonNode list = await run.Kubectl.GetAsync(ClusterView.Snapshots);
+        JsonNode? found = await run.Kubectl.FindAsync($"{ClusterView.Resource}/{run.Name}");
+        var cluster = new ClusterView(found ?? JsonPaths.Nest("metadata.name", run.Name));
+        JsonNode[] snapshots = cluster.SnapshotsIn(list);
+        if (found is null && snapshots.Length == 0)
+            throw new PluginException($"found neither a KvCluster {run.Name} nor snapshots of one");
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        new StatusScreen(run.Screen, cluster, now).WriteBackups(list);
+        if (snapshots.Length == 0)
+            return 0;
+        run.Screen.Line();
+        run.Screen.Table(
+            ["SNAPSHOT", "PHASE", "AGE", "REVISION", "SIZE", "LOCATION OR MESSAGE"],
+            snapshots.Select(each => (
+                new[]
+                {
+                    each.Name(), each.Text("status.phase"),
+                    Screen.Age(now - (each.Time("status.completedAt") ?? each.Time("metadata.creationTimestamp"))),
+                    each.Text("status.revision"), Screen.Bytes(each.Number("status.size")),
+                    each.Text(ClusterView.IsGood(each) ? "status.location" : "status.message"),
+                },
+                each.Text("status.phase") == "Failed" ? Tone.Bad : Tone.Plain)));
+        return 0;
+    }
+
+    private static async Task<int> ReportAsync(Invocation run)
+    {
+        ClusterView cluster = await ClusterView.ReadAsync(run.Kubectl, run.Name);
+        string path = run.Of(File) ?? $"{run.Name}-report-{DateTime.UtcNow:yyyyMMdd-HHmmss}.zip";
+        await using var file = new FileStream(path, FileMode.CreateNew);
+        await using var archive = new ZipArchive(file, ZipArchiveMode.Create);
+        foreach (string missing in await new Report(run.Kubectl, cluster, archive, run.Screen).WriteAsync())
+            run.Screen.Line($"Left out {missing}", Tone.Warning);
+        run.Screen.Line($"Wrote {path}. It has names and addresses, but no keys, values or Secrets.", Tone.Good);
+        return 0;
+    }
+}

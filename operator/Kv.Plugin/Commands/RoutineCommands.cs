@@ -1,0 +1,121 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+using static Kv.Plugin.Commands.Invocation;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>The commands that change a cluster, and cannot lose data.</summary>
+internal static class RoutineCommands
+{
+    private const string SkipsSnapshot = "hibernate-without-snapshot";
+
+    private static readonly Option<string?> SnapshotName = Text("--name", "the name of the KvSnapshot");
+    private static readonly Argument<string> Leader = new("member") { Description = "the member that is to lead" };
+    private static readonly Option<bool> NoSnapshot = new("--without-snapshot") { Description = "take no snapshot" };
+
+    public static Subcommand[] All { get; } =
+    [
+        Subcommand.Of("snapshot", "Takes and verifies a snapshot", [Cluster, SnapshotName, Minutes], SnapshotAsync),
+        Subcommand.Of("move-leader", "Makes another member the leader", [Cluster, Leader, Minutes], MoveLeaderAsync),
+        Subcommand.Of("restart", "Restarts the members one by one", [Cluster, Minutes], RestartAsync),
+        Subcommand.Of(
+            "hibernate", "Stops the members, and keeps their volumes",
+            [Cluster, NoSnapshot, Yes, Minutes], HibernateAsync),
+        Subcommand.Of("wake", "Starts the members of a hibernated cluster", [Cluster, Minutes], WakeAsync),
+    ];
+
+    private static JsonNode? DestinationOf(ClusterView cluster) =>
+        cluster.Spec.At("snapshots.destination") ?? cluster.Spec.At("upgrade.destination");
+
+    private static async Task<int> SnapshotAsync(Invocation run)
+    {
+        ClusterView cluster = await run.Change.ReadAsync();
+        if (cluster.IsAsleep)
+            throw new PluginException($"{run.Name} is hibernated. To wake it, run kubectl kv wake {run.Name}");
+        JsonNode destination = DestinationOf(cluster) ?? throw new PluginException(
+            $"{run.Name} has no spec.snapshots.destination. To save a snapshot on this machine, run " +
+            $"kubectl kv ctl {run.Name} snapshot save FILE");
+        string name = run.Of(SnapshotName) ?? $"{run.Name}-{DateTime.UtcNow:yyyyMMdd-HHmmss}";
+        await run.Kubectl.CreateAsync(new JsonObject
+        {
+            ["apiVersion"] = "kvoperator.io/v1",
+            ["kind"] = "KvSnapshot",
+            ["metadata"] = JsonPaths.Nest("name", name),
+            ["spec"] = new JsonObject { ["cluster"] = run.Name, ["destination"] = destination.DeepClone() },
+        });
+        JsonNode done = await run.Change.FollowAsync(
+            $"{ClusterView.Snapshots}/{name}",
+            each => each.Text("status.phase") is "Done" or "Failed", "status.message");
+        if (!ClusterView.IsGood(done))
+            throw new PluginException($"the snapshot {name} has failed: {done.Text("status.message")}");
+        run.Screen.Line(
+            $"The snapshot {name} is verified: revision {done.Text("status.revision")}, " +
+            $"{Screen.Bytes(done.Number("status.size"))}, at {done.Text("status.location")}",
+            Tone.Good);
+        return 0;
+    }
+
+    private static async Task<int> MoveLeaderAsync(Invocation run)
+    {
+        string member = run.Of(Leader)!;
+        ClusterView cluster = await run.Change.ReadUnpausedAsync();
+        string[] healthy = [.. cluster.Members.Where(each => each.IsTrue("healthy")).Select(each => each.Text("name"))];
+        if (!healthy.Contains(member))
+            throw new PluginException($"{member} is not one of the healthy voters [{string.Join(", ", healthy)}]");
+        await run.Change.AnnotateAsync("move-leader", member);
+        cluster = await run.Change.FollowAsync(each => each.Annotation("move-leader") != member);
+        if (cluster.Status.Text("leader") != member)
+            throw new PluginException($"the leader is still {cluster.Status.Text("leader")}. The events say why");
+        run.Screen.Line($"{member} is the leader.", Tone.Good);
+        return 0;
+    }
+
+    private static async Task<int> RestartAsync(Invocation run)
+    {
+        await run.Change.ReadUnpausedAsync();
+        await run.Change.PatchAsync(JsonPaths.Nest(
+            "spec.podMetadata.annotations",
+            new JsonObject { ["kubectl.kubernetes.io/restartedAt"] = Screen.Moment(DateTimeOffset.UtcNow) }));
+        ClusterView cluster = await run.Change.FollowAsync(each =>
+            each.IsObserved && (each.Says("Ready") || each.IsAsleep || each.Says("Stalled") ||
+                each.Condition("Degraded").Text("reason") == "RolloutStalled"));
+        if (!cluster.Says("Ready") && !cluster.IsAsleep)
+            throw new PluginException(cluster.Status.Text("message"));
+        bool isDone = cluster.Says("MembersUpdated") && !cluster.IsAsleep;
+        run.Screen.Line(isDone ? "All members have restarted." : cluster.Status.Text("message"), Tone.Good);
+        return 0;
+    }
+
+    private static async Task<int> HibernateAsync(Invocation run)
+    {
+        ClusterView cluster = await run.Change.ReadUnpausedAsync();
+        bool takesSnapshot = DestinationOf(cluster) is not null && !run.Of(NoSnapshot);
+        run.Screen.Line(
+            $"All members of {cluster.Namespace}/{run.Name} will stop, and clients get no answers until you wake it. " +
+            $"The volumes stay. {(takesSnapshot ? "A snapshot is taken first." : "No snapshot is taken.")}",
+            Tone.Warning);
+        await run.Change.ConfirmAsync();
+        if (run.Of(NoSnapshot))
+            await run.Change.AnnotateAsync(SkipsSnapshot, "true");
+        await run.Change.PatchAsync(JsonPaths.Nest("spec.hibernated", true));
+        cluster = await run.Change.FollowAsync(each =>
+            each.IsAsleep || (each.IsObserved && each.Condition("Degraded").Text("reason") == "HibernationBlocked"));
+        if (!cluster.IsAsleep)
+            throw new PluginException($"{cluster.Status.Text("message")} To withdraw, run kubectl kv wake {run.Name}");
+        run.Screen.Line($"{run.Name} is hibernated. To wake it, run kubectl kv wake {run.Name}", Tone.Good);
+        return 0;
+    }
+
+    private static async Task<int> WakeAsync(Invocation run)
+    {
+        if ((await run.Change.ReadUnpausedAsync()).Annotation(SkipsSnapshot).Length > 0)
+            await run.Change.AnnotateAsync(SkipsSnapshot, null);
+        await run.Change.PatchAsync(JsonPaths.Nest("spec.hibernated", null));
+        await run.Change.FollowAsync(each => each.IsObserved && each.Says("Ready"));
+        run.Screen.Line($"{run.Name} is ready.", Tone.Good);
+        return 0;
+    }
+}

@@ -1,0 +1,69 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+
+namespace Kv.Plugin.Kube;
+
+/// <summary>A local port that leads to a pod's port until it is disposed.</summary>
+internal sealed partial class ForwardedPort : IDisposable
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private readonly Process _process;
+    private readonly TaskCompletionSource<string> _address = new();
+    private string _lastError = "kubectl has ended";
+
+    private ForwardedPort(Process process)
+    {
+        _process = process;
+        AppDomain.CurrentDomain.ProcessExit += OnExit;
+
+        // kubectl prints a line for each connection, and would block if they were not read.
+        process.OutputDataReceived += (_, line) =>
+        {
+            if (Listening().Match(line.Data ?? "") is { Success: true } found)
+                _address.TrySetResult(found.Groups[1].Value);
+        };
+        process.ErrorDataReceived += (_, line) =>
+        {
+            _lastError = line.Data ?? _lastError;
+            if (line.Data is null)
+                _address.TrySetException(new PluginException($"cannot forward a port: {_lastError}"));
+        };
+        process.BeginOutputReadLine();
+        process.BeginErrorReadLine();
+    }
+
+    /// <summary>The host and the port.</summary>
+    public string Address { get; private set; } = "";
+
+    public static async Task<ForwardedPort> OpenAsync(Kubectl kubectl, string pod, int port)
+    {
+        var forward = new ForwardedPort(kubectl.Start("port-forward", $"pod/{pod}", $":{port}"));
+        try
+        {
+            forward.Address = await forward._address.Task.WaitAsync(Patience, kubectl.Interrupted);
+            return forward;
+        }
+        catch (TimeoutException)
+        {
+            throw new PluginException($"cannot forward a port: {pod} did not answer in {Patience.TotalSeconds} s");
+        }
+        finally
+        {
+            if (forward.Address.Length == 0)
+                forward.Dispose();
+        }
+    }
+
+    public void Dispose()
+    {
+        AppDomain.CurrentDomain.ProcessExit -= OnExit;
+        _process.Kill(entireProcessTree: true);
+        _process.Dispose();
+    }
+
+    [GeneratedRegex(@"^Forwarding from (\S+) ->")]
+    private static partial Regex Listening();
+
+    private void OnExit(object? sender, EventArgs details) => _process.Kill(entireProcessTree: true);
+}

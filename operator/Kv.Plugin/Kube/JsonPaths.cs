@@ -1,0 +1,34 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Kv.Plugin.Kube;
+
+/// <summary>Reads fields by dotted paths. A missing field is empty, so objects of any release can be read.</summary>
+internal static class JsonPaths
+{
+    public static JsonNode? At(this JsonNode? node, string path) =>
+        path.Split('.', StringSplitOptions.RemoveEmptyEntries)
+            .Aggregate(node, (each, key) => (each as JsonObject)?[key]);
+
+    public static string Text(this JsonNode? node, string path = "") => (node.At(path) as JsonValue)?.ToString() ?? "";
+
+    public static bool IsTrue(this JsonNode? node, string path) => node.At(path)?.GetValueKind() == JsonValueKind.True;
+
+    public static long? Number(this JsonNode? node, string path) =>
+        long.TryParse(node.Text(path), CultureInfo.InvariantCulture, out long number) ? number : null;
+
+    public static DateTimeOffset? Time(this JsonNode? node, string path) =>
+        DateTimeOffset.TryParse(node.Text(path), CultureInfo.InvariantCulture, out DateTimeOffset time) ? time : null;
+
+    public static JsonNode[] Items(this JsonNode? node, string path) =>
+        [.. (node.At(path) as JsonArray ?? []).OfType<JsonNode>()];
+
+    public static string Name(this JsonNode? node) => node.Text("metadata.name");
+
+    /// <summary>Puts a value at a path, as a merge patch needs it.</summary>
+    public static JsonObject Nest(string path, JsonNode? value) => (JsonObject)path.Split('.').Reverse()
+        .Aggregate(value, (inner, key) => new JsonObject { [key] = inner })!;
+
+    public static JsonArray CopyOf(IEnumerable<JsonNode> items) => new([.. items.Select(each => each.DeepClone())]);
+}

@@ -1,0 +1,126 @@
+using System.IO.Compression;
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+
+namespace Kv.Plugin.Reports;
+
+/// <summary>Collects what is needed to understand a fault. It reads no Secret, and never calls the client port.
+/// </summary>
+internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive archive, Screen screen)
+{
+    private const string LogLines = "--tail=20000";
+    private const string LogBytes = "--limit-bytes=20000000";
+
+    private static readonly string[] Kinds =
+        ["persistentvolumeclaims", "services", "poddisruptionbudgets", "networkpolicies"];
+
+    private readonly Redaction _redaction = new(cluster.Status.Text("image"));
+    private readonly List<string> _missing = [];
+
+    /// <returns>What could not be read, and why.</returns>
+    public async Task<IReadOnlyList<string>> WriteAsync()
+    {
+        await AddAsync("kvcluster.json", () => Task.FromResult(_redaction.OfObjects(cluster.Json)));
+        JsonNode[] snapshots =
+            await AddListAsync("kvsnapshots", each => each.Text("spec.cluster") == cluster.Name, ClusterView.Snapshots);
+        JsonNode[] members = await AddListAsync("pods", _ => true, "pods", $"-l{ClusterView.PodsOf(cluster.Name)}");
+        JsonNode[] archivers =
+            await AddListAsync("archiver", _ => true, "pods", $"-lkvoperator.io/archiver={cluster.Name}");
+        List<JsonNode> known = [cluster.Json, .. snapshots, .. members, .. archivers];
+        foreach (string kind in Kinds)
+            known.AddRange(await AddListAsync(kind, _ => true, kind, $"-lkvoperator.io/cluster={cluster.Name}"));
+
+        // A KvUser's events may name the prefixes that it grants.
+        HashSet<string> names = [.. known.Select(each => each.Name())];
+        await AddListAsync(
+            "events",
+            each => names.Contains(each.Text("involvedObject.name")) && each.Text("involvedObject.kind") != "KvUser",
+            "events");
+        await AddAsync("status.txt", () => Task.FromResult(Status(members, snapshots)));
+        foreach (JsonNode pod in members.Concat(archivers))
+            await AddPodAsync(pod);
+        await AddAsync("logs/operator.log", ReadOperatorLogAsync);
+        if (_missing.Count > 0)
+            await AddAsync("missing.txt", () => Task.FromResult(string.Join('\n', _missing)));
+        return _missing;
+    }
+
+    private string Status(JsonNode[] pods, JsonNode[] snapshots)
+    {
+        using var text = new StringWriter();
+        var clean = new ClusterView(JsonNode.Parse(_redaction.OfObjects(cluster.Json))!);
+        new StatusScreen(new Screen(text, TextReader.Null, 120, hasColor: false), clean, DateTimeOffset.UtcNow).Write(
+            JsonPaths.Nest("items", JsonPaths.CopyOf(pods)), JsonPaths.Nest("items", JsonPaths.CopyOf(snapshots)));
+        return text.ToString();
+    }
+
+    private async Task AddPodAsync(JsonNode pod)
+    {
+        string name = pod.Name();
+        screen.Line($"Reading the logs and metrics of {name}.");
+        string main = pod.Items("spec.containers")[0].Text("name");
+        JsonNode? state = Array.Find(pod.Items("status.containerStatuses"), each => each.Text("name") == main);
+        await AddAsync($"logs/{name}.log", () => ReadLogAsync("--previous=false"));
+        if (state.Number("restartCount") > 0)
+            await AddAsync($"logs/{name}.previous.log", () => ReadLogAsync("--previous"));
+        if (pod.At("metadata.labels")?["kvoperator.io/member"] is not null && state.At("state.running") is not null)
+        {
+            string path = $"/api/v1/namespaces/{cluster.Namespace}/pods/{name}:2381/proxy/metrics";
+            await AddAsync($"metrics/{name}.txt", () => kubectl.RunAsync("get", "--request-timeout=5s", "--raw", path));
+        }
+
+        async Task<string> ReadLogAsync(string which) =>
+            Redaction.OfLog(await kubectl.RunAsync("logs", name, $"--container={main}", which, LogLines, LogBytes));
+    }
+
+    // Only the lines about this cluster, because others may belong to other teams.
+    private async Task<string> ReadOperatorLogAsync()
+    {
+        JsonNode[] pods = (await kubectl.GetAsync("pods", "--all-namespaces", "-lapp.kubernetes.io/name=kv-operator"))
+            .Items("items");
+        List<string> lines = [];
+        foreach (JsonNode pod in pods)
+        {
+            string log = await (kubectl with { Namespace = pod.Text("metadata.namespace") })
+                .RunAsync("logs", pod.Name(), LogLines, LogBytes);
+            lines.AddRange(log.Split('\n').Select(MessageOf)
+                .Where(line => line.Contains($"{cluster.Namespace}/{cluster.Name} ", StringComparison.Ordinal)));
+        }
+
+        return pods.Length == 0
+            ? throw new PluginException("no pod has the operator's label")
+            : string.Join('\n', lines.Select(Redaction.OfText));
+    }
+
+    private static string MessageOf(string line) =>
+        line is ['{', .., '}'] && JsonNode.Parse(line) is var entry
+            ? $"{entry.Text("Timestamp")} {entry.Text("LogLevel")} {entry.Text("Message")}"
+            : line;
+
+    private async Task<JsonNode[]> AddListAsync(string name, Func<JsonNode, bool> belongs, params string[] query)
+    {
+        JsonNode[] items = [];
+        await AddAsync($"{name}.json", async () =>
+        {
+            items = [.. (await kubectl.GetAsync(query)).Items("items").Where(belongs)];
+            return _redaction.OfObjects(JsonPaths.CopyOf(items));
+        });
+        return items;
+    }
+
+    private async Task AddAsync(string name, Func<Task<string>> read)
+    {
+        try
+        {
+            string text = await read();
+            await using var writer = new StreamWriter(await archive.CreateEntry(name).OpenAsync(kubectl.Interrupted));
+            await writer.WriteAsync(text);
+        }
+        catch (PluginException failure)
+        {
+            _missing.Add($"{name}: {Redaction.OfText(failure.Message)}");
+        }
+    }
+}

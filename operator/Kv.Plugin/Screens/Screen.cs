@@ -1,0 +1,123 @@
+using System.Globalization;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Screens;
+
+/// <summary>ANSI codes. These colors are legible on light and dark backgrounds, and are never the only cue.</summary>
+internal enum Tone
+{
+    Plain = 0,
+    Strong = 1,
+    Bad = 31,
+    Good = 32,
+    Warning = 35,
+}
+
+/// <summary>Writes text that fits the terminal. Text from the cluster cannot send control codes to it.</summary>
+internal sealed class Screen(TextWriter output, TextReader input, int width, bool hasColor)
+{
+    private const int LabelWidth = 12;
+    private const int WidthMin = 40;
+
+    public static Screen OfConsole()
+    {
+        bool isTerminal = !Console.IsOutputRedirected;
+        int width = int.TryParse(Environment.GetEnvironmentVariable("COLUMNS"), out int columns) ? columns
+            : isTerminal && Console.WindowWidth > 0 ? Console.WindowWidth : int.MaxValue;
+
+        // Of the terminals on Windows, only Windows Terminal understands the codes without being asked to.
+        bool hasColor = isTerminal && Environment.GetEnvironmentVariable("NO_COLOR") is null or "" &&
+            Environment.GetEnvironmentVariable("TERM") != "dumb" &&
+            (!OperatingSystem.IsWindows() || Environment.GetEnvironmentVariable("WT_SESSION") is not null);
+        return new Screen(Console.Out, Console.In, Math.Max(width, WidthMin), hasColor);
+    }
+
+    public void Line(string text = "", Tone tone = Tone.Plain, int indent = 0)
+    {
+        foreach (string line in Wrap(text, width - indent))
+            output.WriteLine(new string(' ', indent) + Paint(line, tone));
+    }
+
+    /// <summary>Writes text that is meant for a file or another program.</summary>
+    public void Raw(string text) => output.WriteLine(text);
+
+    public void Fact(string label, string text)
+    {
+        foreach ((int index, string line) in Wrap(text, width - LabelWidth).Index())
+            output.WriteLine((index == 0 ? label : "").PadRight(LabelWidth) + line);
+    }
+
+    /// <summary>Leaves out columns from the right if the terminal is too narrow.</summary>
+    public void Table(string[] heads, IEnumerable<(string[] Cells, Tone Tone)> rows)
+    {
+        (string[] Cells, Tone Tone)[] all =
+            [(heads, Tone.Strong), .. rows.Select(row => (Array.ConvertAll(row.Cells, Clean), row.Tone))];
+        int[] widths = [.. heads.Select((_, column) => all.Max(row => row.Cells[column].Length) + 2)];
+        int count = heads.Length;
+        while (count > 2 && widths[..count].Sum() - 2 > width)
+            count--;
+        foreach ((string[] cells, Tone tone) in all)
+        {
+            IEnumerable<string> padded = cells.Take(count).Select((cell, column) => cell.PadRight(widths[column]));
+            output.WriteLine(Paint(string.Concat(padded).TrimEnd(), tone));
+        }
+    }
+
+    /// <summary>Throws unless the user types the name.</summary>
+    public async Task ConfirmAsync(string name, CancellationToken cancellationToken)
+    {
+        await output.WriteAsync($"To go on, type the cluster's name ({name}): ");
+        string? typed = await Task.Run(input.ReadLine, cancellationToken).WaitAsync(cancellationToken);
+        if (Console.IsInputRedirected || typed is null)
+            await output.WriteLineAsync();
+        if (typed?.Trim() == name)
+            return;
+        throw new PluginException(
+            typed is null ? "nothing was changed. In a script, add --yes" : "nothing was changed");
+    }
+
+    public static string Bytes(long? bytes)
+    {
+        if (bytes is not { } count)
+            return "-";
+        int unit = count < 1024 ? 0 : (int)(long.Log2(count) / 10);
+        double value = count / Math.Pow(1024, unit);
+        return value.ToString(unit == 0 || value >= 100 ? "0" : "0.0", CultureInfo.InvariantCulture) +
+            (unit == 0 ? " B" : $" {"KMGTPE"[unit - 1]}iB");
+    }
+
+    public static string Count(long? count) => count?.ToString("#,0", CultureInfo.InvariantCulture) ?? "-";
+
+    public static string Age(TimeSpan? age) => age?.TotalSeconds switch
+    {
+        null => "-",
+        < 120 and var seconds => $"{Math.Max(0, (long)seconds)}s",
+        < 7200 and var seconds => $"{(long)seconds / 60}m",
+        < 172800 and var seconds => $"{(long)seconds / 3600}h",
+        var seconds => $"{(long)seconds / 86400}d",
+    };
+
+    public static string Moment(DateTimeOffset? time) =>
+        time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "-";
+
+    private static string Clean(string text) => string.Concat(text.Select(each => char.IsControl(each) ? ' ' : each));
+
+    private static IEnumerable<string> Wrap(string text, int width)
+    {
+        string rest = Clean(text);
+        while (rest.Length > width)
+        {
+            // A long word stays whole, so that it can be copied.
+            int end = rest.LastIndexOf(' ', width) is > 0 and var space ? space : rest.IndexOf(' ', width);
+            if (end < 0)
+                break;
+            yield return rest[..end];
+            rest = rest[(end + 1)..];
+        }
+
+        yield return rest;
+    }
+
+    private string Paint(string text, Tone tone) =>
+        hasColor && tone != Tone.Plain ? $"\e[{(int)tone}m{text}\e[0m" : text;
+}

@@ -1,0 +1,111 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json.Nodes;
+using Kv.Ctl.Terminals;
+using Kv.Grpc.Tls;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Store;
+
+/// <summary>A certificate and a login from the cluster's Secrets. They are never written to a file.</summary>
+internal sealed class Credentials : ICertificateReader
+{
+    /// <summary>Takes the place of a file's path.</summary>
+    public const string FromSecret = "secret:";
+
+    private JsonNode? _tls;
+
+    public string? ServerName { get; set; }
+
+    public bool HasCertificate => Read(_tls, "tls.key").Length > 0;
+
+    public (string User, string Password)? Login { get; private set; }
+
+    /// <param name="chosen">The name of the one Secret to use; null for the most powerful that may be read.</param>
+    public static async Task<Credentials> FindAsync(Kubectl kubectl, ClusterView cluster, string? chosen)
+    {
+        JsonNode? auth = cluster.Spec.At("auth");
+        JsonNode? own = chosen is null ? null : await kubectl.GetAsync($"secret/{chosen}");
+        var found = new Credentials { _tls = own };
+        if (cluster.UsesTls && own is null)
+        {
+            string[] names = [.. CertificatesOf(cluster).Distinct()];
+            foreach (string name in names)
+                found._tls ??= await kubectl.FindAsync($"secret/{name}");
+            if (found._tls is null)
+            {
+                throw new PluginException(
+                    $"you may read none of the Secrets {string.Join(", ", names)}. Name another one with --secret");
+            }
+        }
+
+        if (cluster.UsesTls && Read(found._tls, "ca.crt").Length == 0)
+            throw new PluginException($"the Secret {found._tls.Name()} has no ca.crt, but {cluster.Name} uses TLS");
+        string source = LoginOf(cluster);
+        JsonNode? login = own ?? (source.Length == 0 ? null : await kubectl.FindAsync($"secret/{source}"));
+        string Setting(string name, string usual) =>
+            login.Name() == auth.Text("secretName") && auth.Text(name) is { Length: > 0 } text ? text : usual;
+        string user = Setting("username", Read(login, Setting("usernameKey", "username")).TrimEnd('\r', '\n'));
+        if (Read(login, Setting("passwordKey", "password")).TrimEnd('\r', '\n') is { Length: > 0 } password)
+            found.Login = (user, password);
+        return found;
+    }
+
+    public TrustAnchors ReadAuthorities(string path) => Parse(() => TrustAnchors.FromPem(Load(path, "ca.crt")));
+
+    public SslStreamCertificateContext ReadIdentity(string certificatePath, string keyPath) => Parse(() =>
+    {
+        string certificates = Load(certificatePath, "tls.crt");
+        var chain = new X509Certificate2Collection();
+        chain.ImportFromPem(certificates);
+        var leaf = X509Certificate2.CreateFromPem(certificates, Load(keyPath, "tls.key"));
+
+        // Windows cannot use a key for TLS that exists only in this process.
+        if (OperatingSystem.IsWindows())
+            leaf = X509CertificateLoader.LoadPkcs12(leaf.Export(X509ContentType.Pkcs12), password: null);
+        return SslStreamCertificateContext.Create(leaf, chain, offline: true);
+    });
+
+    private static IEnumerable<string> CertificatesOf(ClusterView cluster)
+    {
+        JsonNode? tls = cluster.Status.At("tls.settings.client") ?? cluster.Spec.At("tls.client");
+        string[] users = [.. tls.Items("users").Select(user => user.Text())];
+        string SecretOf(string user) => $"{cluster.Name}-user-{user}-tls";
+        if (users.Contains("root"))
+            yield return SecretOf("root");
+        if (tls.Text("operatorUser") is { Length: > 0 } name)
+            yield return SecretOf(name);
+        yield return tls.Text("secretName") is { Length: > 0 } supplied ? supplied : $"{cluster.Name}-user-tls";
+        foreach (string user in users)
+            yield return SecretOf(user);
+    }
+
+    private static string LoginOf(ClusterView cluster) => cluster switch
+    {
+        _ when cluster.Spec.Text("auth.secretName") is { Length: > 0 } name => name,
+        _ when cluster.Status.IsTrue("auth.managed") => $"{cluster.Name}-root-login",
+        _ => cluster.UsesTls && !cluster.Spec.IsTrue("tls.client.requireClientCertificate")
+            ? $"{cluster.Name}-operator-login"
+            : "",
+    };
+
+    private static string Read(JsonNode? secret, string key) =>
+        Encoding.UTF8.GetString(Convert.FromBase64String((secret.At("data")?[key]).Text()));
+
+    private static T Parse<T>(Func<T> parse)
+    {
+        try
+        {
+            return parse();
+        }
+        catch (Exception failure) when (failure is CryptographicException or ArgumentException)
+        {
+            throw new IOException($"a certificate or its key is unusable: {failure.Message}", failure);
+        }
+    }
+
+    private string Load(string path, string key) => path == FromSecret ? Read(_tls, key) : File.ReadAllText(path);
+}

@@ -1,0 +1,111 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Etcdserverpb;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using Grpc.Net.Client;
+using Kv.Ctl;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Store;
+
+/// <summary>A forwarded port to one member, with the credentials for it.</summary>
+internal sealed class StoreSession(ForwardedPort port, Credentials credentials, bool usesTls) : IDisposable
+{
+    private const int ClientPort = 2379;
+
+    /// <summary>Others may be left over from another cluster, and are ignored.</summary>
+    private static readonly string[] Inherited =
+        ["ETCDCTL_WRITE_OUT", "ETCDCTL_COMMAND_TIMEOUT", "ETCDCTL_DIAL_TIMEOUT"];
+
+    private GrpcChannel? _channel;
+
+    private string Endpoint => $"{(usesTls ? "https" : "http")}://{port.Address}";
+
+    /// <param name="member">Null for the leader, or else any member that runs.</param>
+    public static async Task<StoreSession> OpenAsync(Kubectl kubectl, string name, string? member, string? secret)
+    {
+        Task<JsonNode?> listing = kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
+        ClusterView cluster = await ClusterView.ReadAsync(kubectl, name);
+        if (cluster.IsAsleep)
+            throw new PluginException($"{name} is hibernated. To wake it, run kubectl kv wake {name}");
+        Credentials credentials = await Credentials.FindAsync(kubectl, cluster, secret);
+        JsonNode pod = (await listing).Items("items")
+            .Where(each => each.Text("status.phase") == "Running" && (member ?? each.Name()) == each.Name())
+            .OrderBy(each => each.At("metadata.deletionTimestamp") is not null)
+            .ThenBy(each => !each.Items("status.conditions").Any(
+                condition => condition.Text("type") == "Ready" && condition.Text("status") == "True"))
+            .ThenBy(each => each.Name() != cluster.Status.Text("leader")).FirstOrDefault() ??
+            throw new PluginException($"{member ?? name} has no running pod that you may list");
+
+        // Every issuer's certificate has the name that the member advertises.
+        Match domain = Regex.Match(pod["spec"]!.ToJsonString(), $@"\.{name}-peers\.[-.\w]+(?=:{ClientPort})");
+        credentials.ServerName =
+            pod.Name() + (domain.Success ? domain.Value : $".{name}-peers.{cluster.Namespace}.svc");
+        return new StoreSession(
+            await ForwardedPort.OpenAsync(kubectl, pod.Name(), ClientPort), credentials, cluster.UsesTls);
+    }
+
+    public Task<int> RunEtcdctlAsync(string[] arguments, CancellationToken cancellationToken)
+    {
+        bool IsGiven(string flag) => arguments.Any(each => each.Split('=')[0] == flag);
+        var variables = Inherited.Where(name => Environment.GetEnvironmentVariable(name) != null)
+            .ToDictionary(name => name, name => Environment.GetEnvironmentVariable(name)!);
+        variables["ETCDCTL_ENDPOINTS"] = Endpoint;
+        if (usesTls && !IsGiven("--cacert"))
+            variables["ETCDCTL_CACERT"] = Credentials.FromSecret;
+        if (usesTls && credentials.HasCertificate && !IsGiven("--cert"))
+            variables["ETCDCTL_CERT"] = variables["ETCDCTL_KEY"] = Credentials.FromSecret;
+        if (credentials.Login is var (user, password) && !IsGiven("--user") && !IsGiven("--cert"))
+            (variables["ETCDCTL_USER"], variables["ETCDCTL_PASSWORD"]) = (user, password);
+        return Etcdctl.RunEmbeddedAsync(arguments, variables, credentials, RefuseOffline, cancellationToken);
+    }
+
+    public async Task<CallInvoker> ConnectAsync(CancellationToken cancellationToken)
+    {
+        var handler = new SocketsHttpHandler { UseProxy = false, SslOptions = usesTls ? TlsOptions() : new() };
+        _channel = GrpcChannel.ForAddress(
+            Endpoint, new() { HttpHandler = handler, DisposeHttpClient = true, MaxReceiveMessageSize = null });
+        if (credentials.Login is not var (user, password))
+            return _channel.CreateCallInvoker();
+        try
+        {
+            AuthenticateResponse login = await new Auth.AuthClient(_channel).AuthenticateAsync(
+                new() { Name = user, Password = password }, cancellationToken: cancellationToken);
+            return _channel.Intercept(_ => new global::Grpc.Core.Metadata { { "token", login.Token } });
+        }
+        catch (RpcException failure) when (failure.Status.Detail.EndsWith("is not enabled", StringComparison.Ordinal))
+        {
+            return _channel.CreateCallInvoker();
+        }
+    }
+
+    public void Dispose()
+    {
+        _channel?.Dispose();
+        port.Dispose();
+    }
+
+    private static int RefuseOffline(IReadOnlyList<string> arguments, TextWriter output, TextWriter error)
+    {
+        error.WriteLine("Error: this command works on local files. Run it with etcdutl or kv-node.");
+        return 1;
+    }
+
+    private SslClientAuthenticationOptions TlsOptions()
+    {
+        const string Secret = Credentials.FromSecret;
+        X509ChainPolicy policy = credentials.ReadAuthorities(Secret).NewPolicy();
+        return new SslClientAuthenticationOptions
+        {
+            CertificateChainPolicy = policy,
+            ClientCertificateContext = credentials.HasCertificate ? credentials.ReadIdentity(Secret, Secret) : null,
+            RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
+                (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None &&
+                certificate is X509Certificate2 leaf && leaf.MatchesHostname(credentials.ServerName!),
+        };
+    }
+}

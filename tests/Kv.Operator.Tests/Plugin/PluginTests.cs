@@ -1,0 +1,128 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Tests.Pages;
+using Kv.Operator.Tests.Programs;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Commands;
+using Kv.Plugin.Reports;
+using Kv.Plugin.Screens;
+using Kv.Plugin.Store;
+using static System.StringComparison;
+
+namespace Kv.Operator.Tests.Plugin;
+
+public sealed class PluginTests
+{
+    /// <summary>The screen of <c>kubectl kv status</c>.</summary>
+    internal static string StatusOf(V1KvCluster cluster, DateTimeOffset now, int width = int.MaxValue)
+    {
+        using var text = new StringWriter();
+        var view = new ClusterView(JsonNode.Parse(KubernetesJson.Serialize(cluster))!);
+        new StatusScreen(new Screen(text, TextReader.Null, width, hasColor: false), view, now).Write(null, null);
+        return text.ToString();
+    }
+
+    [Fact]
+    public void The_status_fits_a_narrow_terminal_and_passes_on_no_control_code()
+    {
+        V1KvCluster cluster = PageSamples.WithoutQuorum(PageSamples.Healthy("demo"));
+        (cluster.Status.Message, cluster.Status.Members![0].Role) = ("a\e]0;b\a", "\e[2J");
+        cluster.Status.ObservedAt = DateTime.UtcNow.AddHours(-3.5);
+
+        string screen = StatusOf(cluster, DateTimeOffset.UtcNow, width: 40);
+
+        Assert.All(screen.Split('\n'), line => Assert.True(line.Length <= 40 && !line.Any(char.IsControl), line));
+        Assert.Matches("(?s)This status is 3h old.*Fault: QuorumLost.*demo-2 +None +down 12m", screen);
+    }
+
+    [Theory]
+    [InlineData("ctl demo get -n x", "ctl demo -- get -n x")]
+    [InlineData(
+        "-n ctl ctl --secret=s demo --member m -w json get k",
+        "-n ctl ctl --secret=s demo --member m -- -w json get k")]
+    [InlineData("ctl demo -- put -- -k", "ctl demo -- put -- -k")]
+    [InlineData("move-leader ctl ctl-1", "move-leader ctl ctl-1")]
+    public void All_after_the_clusters_name_reaches_etcdctl(string typed, string parsed) =>
+        Assert.Equal(parsed.Split(' '), StoreCommands.MarkEtcdctlArguments(typed.Split(' ')));
+
+    [Theory]
+    [InlineData("/registry/pods/default/web", "/registry/pods/")]
+    [InlineData("app/x", "app/")]
+    [InlineData("/x", "/")]
+    [InlineData("x", "(no prefix)")]
+    public void A_key_is_counted_for_its_prefix(string key, string prefix)
+    {
+        var usage = new PrefixUsage(depth: 2, (byte)'/');
+        usage.Of(Encoding.UTF8.GetBytes(key));
+
+        Assert.Equal([prefix], usage.Prefixes.Keys);
+    }
+
+    [Fact]
+    public void The_number_of_prefixes_has_a_limit()
+    {
+        var usage = new PrefixUsage(depth: 1, (byte)'/');
+        for (int number = 0; number < PrefixUsage.PrefixesMax + 7; number++)
+            usage.Of(Encoding.UTF8.GetBytes($"{number}/key")).AddKey(1);
+
+        Assert.Equal(7, usage.Prefixes[PrefixUsage.Others].Keys);
+    }
+
+    [Fact]
+    public void A_report_keeps_the_facts_and_drops_what_users_wrote()
+    {
+        const string Objects = """
+            {"metadata":{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"planted",
+               "kvoperator.io/recover":"before-deletion-of=planted,confirm=1"}},
+             "containers":[{"image":"ours","args":["--name=kept"],"env":[{"name":"A","value":"planted"}]},
+               {"image":"theirs","command":["planted"],"lifecycle":{"preStop":{"exec":{"command":["planted"]}}}}],
+             "archive":{"beforeDeletionOf":"planted"},
+             "messages":["The cluster's archive has no deletion of the key 'it's planted'. Also kept.",
+               "GET https://user:planted@store/bucket?sig=planted failed"]}
+            """;
+        const string Log = """
+            {"level":"warn","msg":"kept","request":"key:planted","range":{"key":"planted"},"size":7,"size":7}
+            {"level":"warn","msg":"cut off","request":"planted
+            """;
+
+        string kept = new Redaction("ours").OfObjects(JsonNode.Parse(Objects)!) + Redaction.OfLog(Log);
+
+        Assert.DoesNotContain("planted", kept, Ordinal);
+        Assert.Matches("(?s)--name=kept.*Also kept.*store/bucket.*\"msg\":\"kept\".*\"size\":7", kept);
+    }
+
+    [Theory]
+    [InlineData("restore demo", "name one of --to, --before-deletion-of and --snapshot")]
+    [InlineData("restore demo --to 2026-01-31T12:00:00", "a time with a zone")]
+    [InlineData("undo demo --prefix / --to latest", "name a time or a revision")]
+    [InlineData("top demo --separator ab", "one ASCII character")]
+    [InlineData("hibernate", "argument 'cluster' missing")]
+    [InlineData("status demo", "/nowhere: no such file")]
+    public async Task A_mistake_is_named(string command, string message) => Assert.Contains(
+        message,
+        await new KubectlPlugin("/nowhere", "default")
+            .ExpectAsync(1, "", ["--kubeconfig=/nowhere", .. command.Split(' ')]),
+        Ordinal);
+
+    [Fact]
+    public async Task Kubectl_completes_commands_and_flags_with_the_printed_script()
+    {
+        using var folder = new Kv.Testing.TempDirectory();
+        var start = new System.Diagnostics.ProcessStartInfo(
+            "bash",
+            [
+                "-ec",
+                """
+                kubectl kv completion > "$0/kubectl_complete-kv"; chmod +x "$0/kubectl_complete-kv"; PATH+=:$0
+                kubectl __complete kv res; kubectl __complete kv restore demo --in
+                """,
+                folder.Path,
+            ]);
+        foreach ((string name, string value) in new KubectlPlugin("/nowhere", "default").Variables)
+            start.Environment[name] = value;
+
+        Assert.Matches("(?s)^restart\t.*\nrestore\t.*\n--into\n", await Tool.RunAsync(start, TimeSpan.FromMinutes(1)));
+    }
+}

@@ -1,0 +1,103 @@
+using System.IO.Compression;
+using System.Text;
+using System.Text.Json;
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
+using static System.StringComparison;
+
+namespace Kv.Operator.Tests.RealNodes;
+
+/// <summary>Uses kubectl kv on a cluster with TLS, authentication, a log volume and an arbitrary user ID.</summary>
+public sealed class PluginBackupTests : RealNodeTest
+{
+    private const string Key = "/shop/planted-key";
+    private const string Value = "planted-value";
+
+    private KubectlPlugin Kv => new(RealCluster.Kubeconfig, Site.Space);
+
+    [RealFact]
+    public async Task Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data()
+    {
+        var backups = new SnapshotDestination
+        {
+            PersistentVolumeClaim = new ClaimDestination { ClaimName = await Site.NewClaimAsync("backups") },
+        };
+        await using ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(Site, "demo", spec =>
+        {
+            (spec.Replicas, spec.Auth) = (1, new AuthSpec { Enabled = true });
+            spec.Tls = new TlsSpec { Client = new() { RequireClientCertificate = true } };
+            spec.Snapshots = new SnapshotScheduleSpec { Schedule = "0 0 1 1 *", Destination = backups };
+            spec.Archive = new ArchiveSpec { Destination = backups, IntervalSeconds = 1, VerifyEvery = "never" };
+            spec.Storage.Log = new() { Size = "2Gi" };
+            spec.Options = new NodeOptions { LogLevel = LogLevelOption.Debug };
+            spec.Env = [new EnvVariable { Name = "OTEL_EXPORTER_OTLP_HEADERS", Value = "token=planted" }];
+            spec.Pod =
+                new() { SecurityContext = JsonElement.Parse("""{"runAsUser":1000770000,"fsGroup":1000770000}""") };
+        });
+        await cluster.UntilAsync(
+            "archive",
+            current => ScenarioCluster.IsReady(current) && ScenarioCluster.IsTrue(current, "ArchiveReady"),
+            TimeSpan.FromMinutes(3));
+        await Kv.RunAsync("ctl", "demo", "put", Key, Value);
+        Assert.Contains("is verified", await Kv.RunAsync("snapshot", "demo", "--name", "monday"), Ordinal);
+        await Kv.RunAsync("ctl", "demo", "del", "--prefix", "/shop/");
+        await Kv.RunAsync("ctl", "demo", "put", "/later", "x");
+        Assert.Matches(@"/shop/ +0 +0 B +2 ", await Kv.RunAsync("top", "demo"));
+        await cluster.UntilAsync("archive it", current => current.Status.Archive?.UntilRevision >= 4);
+        Assert.Matches("(?s)Restorable +20.*monday +Done", await Kv.RunAsync("backups", "demo"));
+
+        string[] undo = ["undo", "demo", "--prefix", "/shop/", "--before-deletion-of", Key];
+        Assert.Contains($"create \"{Key}\"", await Kv.ExpectAsync(0, "demo\n", undo), Ordinal);
+        Assert.Equal($"/later\nx\n{Key}\n{Value}\n", await Kv.RunAsync("ctl", "demo", "get", "--prefix", "/"));
+
+        string[] restore = ["restore", "demo", "--before-deletion-of", Key];
+        Assert.Contains("after revision 2 will be lost", await Kv.ExpectAsync(1, "no\n", restore), Ordinal);
+        Assert.Null((await cluster.GetAsync()).GetAnnotation(Names.Recover));
+        await Kv.ExpectAsync(0, "demo\n", restore);
+        Assert.Equal($"{Key}\n{Value}\n", await Kv.RunAsync("ctl", "demo", "get", "--prefix", "/"));
+        Assert.NotEmpty(
+            Directory.GetFiles(await Site.VolumeOfAsync("log-demo-1"), "*.wal", SearchOption.AllDirectories));
+        await MustReportNoDataAsync();
+
+        await Kv.RunAsync("restore", "demo", "--snapshot", "monday", "--into", "copy");
+        Assert.Equal($"{Key}\n{Value}\n", await Kv.RunAsync("ctl", "copy", "get", "--prefix", "/"));
+    }
+
+    private async Task MustReportNoDataAsync()
+    {
+        using var folder = new TempDirectory();
+        await KubectlAsync("create", "role", "kv", "--verb=get,list", "--resource=kvclusters,kvsnapshots");
+        await KubectlAsync("create", "rolebinding", "kv", "--role=kv", "--user=viewer");
+        await KubectlAsync("create", "rolebinding", "view", "--clusterrole=view", "--user=viewer");
+        await Kv.RunAsync("report", "demo", "--as", "viewer", "--output", folder["viewer.zip"]);
+        await Kv.RunAsync("report", "demo", "--output", folder["admin.zip"]);
+        string[] secrets =
+        [
+            .. (await KubectlAsync("get", "secrets", "-o", "jsonpath={..data.password} {..data.tls\\.key}"))
+                .Split(' ', StringSplitOptions.RemoveEmptyEntries),
+        ];
+        (string viewer, string admin) = (Unpack(folder["viewer.zip"]), Unpack(folder["admin.zip"]));
+
+        Assert.True(secrets.Length > 4);
+        Assert.All(
+            ["planted", .. secrets, .. secrets.Select(each => Encoding.UTF8.GetString(Convert.FromBase64String(each)))],
+            (string hidden) => Assert.DoesNotContain(hidden, viewer + admin, Ordinal));
+        Assert.All(
+            ["raft: role changed", "BeginRecovery", "\"name\": \"monday\"", "demo-1  Leader", "log-demo-1"],
+            (string shown) => Assert.Contains(shown, viewer, Ordinal));
+        Assert.Contains("etcd_server_has_leader 1", admin, Ordinal);
+    }
+
+    private static string Unpack(string path)
+    {
+        using ZipArchive archive = ZipFile.OpenRead(path);
+        return string.Concat(archive.Entries.Select(entry =>
+        {
+            using var reader = new StreamReader(entry.Open());
+            return reader.ReadToEnd();
+        }));
+    }
+}
