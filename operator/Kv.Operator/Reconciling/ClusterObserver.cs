@@ -45,10 +45,7 @@ public sealed class ClusterObserver(
         SourceObservation? source = await new AdoptionSourceReader(client, calls, state.Access)
             .LookAsync(layout, desired, record, reports, cancellationToken);
         if (source is not null)
-        {
-            endpoints = [.. endpoints, .. source.Endpoints];
-            reports = [.. reports, .. source.Reports];
-        }
+            (endpoints, reports) = ([.. endpoints, .. source.Endpoints], [.. reports, .. source.Reports]);
 
         IReadOnlyList<MemberEntry>? members = MembersOf(layout, reports);
         (IReadOnlyList<ObservedPod> podsFound, HashSet<string> stranded) =

@@ -86,7 +86,7 @@ internal static class StoreCommands
             ["PREFIX", "KEYS", "BYTES", "WRITES", "WRITTEN"],
             sorted.Take(run.Of(Limit)).Select(each => Row(each.Key, [each.Value], Tone.Plain))
                 .Append(Row($"all {Screen.Count(usage.Prefixes.Count)}", [.. usage.Prefixes.Values], Tone.Strong)));
-        run.Screen.Line(usage.Revisions is (> 0 and var first, var last)
+        run.Screen.Line(usage.Revisions is (var first and > 0, var last)
             ? $"Writes are those of the revisions {first} to {last}. They take up space until they are compacted."
             : "The history has no writes since the last compaction.");
         return 0;

@@ -21,7 +21,7 @@ internal sealed partial class Redaction(string image)
 
     public string OfObjects(JsonNode objects) => Clean(objects, "")!.ToJsonString(Indented);
 
-    /// <summary>Of a member's log, only numbers and the texts of known fields are kept.</summary>
+    /// <summary>A member's log keeps only its numbers and the texts of known fields.</summary>
     public static string OfLog(string log) => string.Join('\n', log.Split('\n').Select(OfLogLine));
 
     public static string OfText(string text)

@@ -25,7 +25,7 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
         int width = int.TryParse(Environment.GetEnvironmentVariable("COLUMNS"), out int columns) ? columns
             : isTerminal && Console.WindowWidth > 0 ? Console.WindowWidth : int.MaxValue;
 
-        // Of the terminals on Windows, only Windows Terminal understands the codes without being asked to.
+        // On Windows, only Windows Terminal understands the codes without being asked to.
         bool hasColor = isTerminal && Environment.GetEnvironmentVariable("NO_COLOR") is null or "" &&
             Environment.GetEnvironmentVariable("TERM") != "dumb" &&
             (!OperatingSystem.IsWindows() || Environment.GetEnvironmentVariable("WT_SESSION") is not null);

@@ -44,8 +44,9 @@ internal sealed class Credentials : ICertificateReader
 
         if (cluster.UsesTls && Read(found._tls, "ca.crt").Length == 0)
             throw new PluginException($"the Secret {found._tls.Name()} has no ca.crt, but {cluster.Name} uses TLS");
-        string source = LoginOf(cluster);
-        JsonNode? login = own ?? (source.Length == 0 ? null : await kubectl.FindAsync($"secret/{source}"));
+        JsonNode? login = own;
+        foreach (string name in LoginsOf(cluster))
+            login ??= await kubectl.FindAsync($"secret/{name}");
         string Setting(string name, string usual) =>
             login.Name() == auth.Text("secretName") && auth.Text(name) is { Length: > 0 } text ? text : usual;
         string user = Setting("username", Read(login, Setting("usernameKey", "username")).TrimEnd('\r', '\n'));
@@ -83,13 +84,15 @@ internal sealed class Credentials : ICertificateReader
             yield return SecretOf(user);
     }
 
-    private static string LoginOf(ClusterView cluster) => cluster switch
+    /// <summary>A restored or adopted cluster has no Secret for root, because that user existed before.</summary>
+    private static string[] LoginsOf(ClusterView cluster) => cluster switch
     {
-        _ when cluster.Spec.Text("auth.secretName") is { Length: > 0 } name => name,
-        _ when cluster.Status.IsTrue("auth.managed") => $"{cluster.Name}-root-login",
+        _ when cluster.Spec.Text("auth.secretName") is { Length: > 0 } name => [name],
+        _ when cluster.Status.IsTrue("auth.managed") =>
+            [$"{cluster.Name}-root-login", $"{cluster.Name}-operator-login"],
         _ => cluster.UsesTls && !cluster.Spec.IsTrue("tls.client.requireClientCertificate")
-            ? $"{cluster.Name}-operator-login"
-            : "",
+            ? [$"{cluster.Name}-operator-login"]
+            : [],
     };
 
     private static string Read(JsonNode? secret, string key) =>

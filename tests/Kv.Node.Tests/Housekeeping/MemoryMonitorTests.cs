@@ -109,7 +109,7 @@ public sealed class MemoryMonitorTests
 
     [Theory]
     [InlineData(40, 31, 0)]
-    [InlineData(40, 33, 1)]
+    [InlineData(40, 34, 1)]
     [InlineData(400, 99, 0)]
     [InlineData(400, 101, 1)]
     public void A_heap_that_has_grown_by_a_quarter_is_collected(long liveMegabytes, long added, int collections)

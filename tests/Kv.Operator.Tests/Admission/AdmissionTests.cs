@@ -146,9 +146,6 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         { "{ storage: { storageClassName: a } }", "{ storage: { storageClassName: b } }",
             "spec.storage.storageClassName cannot be changed" },
         { "{ }", "{ storage: { size: '20' } }", "spec.storage.size needs a unit" },
-        { "{ }", "{ tls: { client: { } } }", "spec.tls cannot be added to or removed from" },
-        { "{ tls: { client: { } } }", "{ tls: { client: { }, peer: { } } }",
-            "spec.tls.client and spec.tls.peer cannot be added" },
     };
 
     private SandboxClient Client => fixture.Client;
@@ -190,18 +187,28 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
     [MemberData(nameof(WrongChanges))]
     public async Task An_invalid_update_is_rejected_and_names_the_field(string before, string after, string expected)
     {
-        string path = await PathAsync("kvclusters");
-        await Client.CreateAsync(path, Cluster(before));
-
-        JsonObject formed = await Client.GetAsync(path + "/demo");
-        formed["status"] = new JsonObject { ["clusterId"] = "c1" };
-        await Client.ReplaceAsync(path + "/demo/status", formed);
+        string path = await FormAsync(before);
         JsonObject changed = await WithVersionAsync(Cluster(after), path);
         ApiFaultException refused = await Assert.ThrowsAsync<ApiFaultException>(
             () => Client.ReplaceAsync(path + "/demo", changed));
 
         Assert.Equal(422, refused.Code);
         Assert.Contains(expected, refused.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("{ }", "{ tls: { client: { } } }")]
+    [InlineData("{ tls: { client: { } } }", "{ tls: { client: { }, peer: { } } }")]
+    [InlineData("{ tls: { client: { }, peer: { } } }", "{ }")]
+    public async Task TLS_may_change_after_the_cluster_has_formed(string before, string after)
+    {
+        string path = await FormAsync(before);
+
+        await Client.ReplaceAsync(path + "/demo", await WithVersionAsync(Cluster(after), path));
+
+        JsonNode? tls = (await Client.GetAsync(path + "/demo"))["spec"]!["tls"];
+        Assert.All(["client", "peer"], (string port) =>
+            Assert.Equal(after.Contains(port, StringComparison.Ordinal), tls?[port] is not null));
     }
 
     [Fact]
@@ -284,5 +291,15 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
         ApiFaultException refused = await Assert.ThrowsAsync<ApiFaultException>(() => Client.CreateAsync(path, value));
         Assert.True(refused.Code is 400 or 422, refused.Message);
         return refused.Message;
+    }
+
+    private async Task<string> FormAsync(string spec)
+    {
+        string path = await PathAsync("kvclusters");
+        await Client.CreateAsync(path, Cluster(spec));
+        JsonObject formed = await Client.GetAsync(path + "/demo");
+        formed["status"] = new JsonObject { ["clusterId"] = "c1" };
+        await Client.ReplaceAsync(path + "/demo/status", formed);
+        return path;
     }
 }

@@ -72,7 +72,7 @@ public sealed class ChartRightsTests : IDisposable
             string account = rendered.Single(each => each.Text("kind") == "Deployment").Text(
                 "spec", "template", "spec", "serviceAccountName")!;
             JsonObject[] bindings =
-                [.. rendered.Where(each => each.Text("kind")!.EndsWith("Binding", StringComparison.Ordinal))];
+                [.. rendered.Where(each => each.Text("kind") is "RoleBinding" or "ClusterRoleBinding")];
             Assert.All(bindings.SelectMany(each => each.Items("subjects")), subject => Assert.Equal(
                 ("ServiceAccount", account, "site"),
                 (subject.Text("kind"), subject.Text("name"), subject.Text("namespace"))));

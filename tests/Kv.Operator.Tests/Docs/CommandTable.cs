@@ -121,7 +121,7 @@ internal static class CommandTable
     /// <summary>Commands that the docs only mention, and do not ask readers to run as written.</summary>
     public static IReadOnlySet<string> Names { get; } = new HashSet<string>
     {
-        "dotnet run", "etcdctl make-mirror", "etcdctl member remove", "etcdctl snapshot save", "helm rollback",
+        "dotnet run", "etcdctl member remove", "etcdctl snapshot save", "helm rollback",
         "helm uninstall", "helm upgrade", "kubectl apply", "kubectl describe", "kubectl describe certificate",
         "kubectl drain", "kubectl logs --previous", "kubectl scale", "kv-node snapshot restore --from URL",
         "kv-node snapshot take", "kv-operator probe URL", "etcdctl member add",

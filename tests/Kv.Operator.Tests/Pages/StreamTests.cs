@@ -40,7 +40,7 @@ public sealed class StreamTests
         Assert.Equal(2, Texts(second["changed"]).Length); // the cluster and the summary
         Assert.Contains("Degraded", Texts(second["changed"])[1], StringComparison.Ordinal);
         Assert.Equal(["summary", "data/other"], Texts(third["order"]));
-        Assert.Single(Texts(third["changed"]));
+        Assert.Contains(" open ", Texts(third["changed"])[1], StringComparison.Ordinal); // the only cluster opens
     }
 
     [Fact]

@@ -1,6 +1,9 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Members;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Testing;
 
@@ -8,21 +11,40 @@ namespace Kv.Operator.Tests.RealNodes;
 
 public sealed class IssuerChangeTests : RealNodeTest
 {
+    private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(6);
+
     [RealFact]
-    public async Task The_peers_change_to_a_supplied_certificate_under_load()
+    public async Task Both_ports_change_to_a_supplied_certificate_under_load()
     {
-        await using ScenarioCluster cluster = await CreateAsync(3, spec => spec.Tls = new TlsSpec { Peer = new() });
-        await SupplyAsync($"*.{cluster.Name}-peers.{Site.Space}.svc.cluster.local");
-        await cluster.UntilReadyAsync(TimeSpan.FromMinutes(3));
+        await using ScenarioCluster cluster = await CreateAsync(3, spec =>
+            spec.Tls = new TlsSpec { Client = new() { RequireClientCertificate = true }, Peer = new() });
+        await SupplyAsync($"*.{cluster.Name}-peers.{Site.Space}.svc");
+        await cluster.UntilAsync("be ready", ScenarioCluster.IsReady, ChangeLimit);
+        TlsCredentials old = await ReadAsync($"{cluster.Name}-user-tls");
+        TlsCredentials own = await ReadAsync("own");
+        string both = $"{old.Authorities}\n{own.Authorities}";
+        cluster.Trust = old with { Authorities = both };
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1, clientRate: 5);
 
-        await cluster.ChangeAsync("""{"tls":{"peer":{"issuer":"Secret","secretName":"own"}}}""");
-        V1KvCluster changed = await cluster.UntilReadyAsync(TimeSpan.FromMinutes(6));
+        const string Issuer = """{"issuer":"Secret","secretName":"own"}""";
+        await cluster.ChangeAsync($$$"""{"tls":{"client":{{{Issuer}}},"peer":{{{Issuer}}} }}""");
+        await cluster.UntilAsync(
+            "present it", current => current.Status.Tls!.Client!.IssuerStep is "Presenting" or "Leaving", ChangeLimit);
+        cluster.Trust = own with { Authorities = both };
+        await cluster.UntilReadyAsync(ChangeLimit);
+        cluster.Trust = own;
 
-        Assert.Equal("own", changed.Status.Tls!.Settings!.Peer!.SecretName);
-        Assert.All(cluster.Pods, pod => Assert.Contains(pod.Spec.Volumes!, each => each.Secret?.SecretName == "own"));
+        Assert.All(cluster.Pods, pod => Assert.Equal(
+            ["own", "own"], pod.Spec.Volumes!.Select(each => each.Secret?.SecretName).OfType<string>()));
         await load.MoreAsync(10, ScenarioCluster.WaitTimeout);
         await load.MustHoldAsync();
+    }
+
+    private async Task<TlsCredentials> ReadAsync(string name)
+    {
+        V1Secret secret = (await Site.Client.GetAsync<V1Secret>(name, Site.Space))!;
+        string Text(string key) => Encoding.UTF8.GetString(secret.Data![key]);
+        return new TlsCredentials(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
     }
 
     private async Task SupplyAsync(string host)
@@ -36,6 +58,7 @@ public sealed class IssuerChangeTests : RealNodeTest
         using X509Certificate2 authority = request.CreateSelfSigned(now.AddHours(-1), now.AddDays(90));
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(host);
+        names.AddDnsName($"{host}.cluster.local");
         request = new CertificateRequest("CN=peer", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(names.Build());
         using X509Certificate2 leaf = request.Create(authority, now.AddHours(-1), now.AddDays(60), [1]);

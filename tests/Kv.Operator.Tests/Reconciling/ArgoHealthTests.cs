@@ -38,6 +38,7 @@ public sealed class ArgoHealthTests
         harness.Change(cluster => cluster.Spec.Storage.Quota = null);
         harness.Change(cluster => cluster.Spec.Hibernated = true);
         await harness.StepUntilAsync(() => harness.Cluster!.Status.Phase == "Hibernated");
+        await harness.StepAsync();
         Assert.StartsWith("Suspended: The cluster is hibernated", await HealthAsync(), StringComparison.Ordinal);
 
         harness.Change(cluster => cluster.Spec.Hibernated = null);

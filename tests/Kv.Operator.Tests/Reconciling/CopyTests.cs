@@ -255,7 +255,7 @@ public sealed class CopyTests : IDisposable
     {
         await DeleteAndForgetHomeAsync(isCopy);
 
-        _world.Apply(new KvClusterSpec());
+        _world.Apply(new KvClusterSpec { Tls = new TlsSpec { Peer = new() } });
         await _world.SettleAsync();
 
         Assert.Equal(id, _world.Cluster!.Status.ClusterId);
@@ -267,7 +267,7 @@ public sealed class CopyTests : IDisposable
         await DeleteAndForgetHomeAsync(isCopy: false);
         _world.Kubelet.CanInspect = false;
 
-        _world.Apply(new KvClusterSpec());
+        _world.Apply(new KvClusterSpec { Tls = new TlsSpec { Peer = new() } });
         await UntilAskedAsync("set spec.storage.resumeFrom to \"c1\"");
         _world.Change(cluster => cluster.Spec.Storage.ResumeFrom = "c1");
 
@@ -323,6 +323,8 @@ public sealed class CopyTests : IDisposable
         await _world.DeleteAsync();
         foreach (V1PersistentVolumeClaim claim in _world.Api.All<V1PersistentVolumeClaim>())
             Tool.RestoreClaim(claim, isCopy, restored => restored.SetAnnotation(Names.Home, null));
+        foreach (V1Secret orphan in _world.Api.All<V1Secret>())
+            _world.Api.Remove<V1Secret>(orphan.Name());
     }
 
     private void ChangeClaims(Action<V1PersistentVolumeClaim> change)

@@ -63,7 +63,7 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
                 line.PeerUrl.Contains($"//{pod.Name()}.", StringComparison.Ordinal))?.PeerUrl;
             Demand(
                 url is null || listens.Length == 0 || listens.Contains(url[..6], StringComparison.Ordinal),
-                "a member that refuses the scheme of its own URL");
+                $"a member with {listens} that is listed as {url}");
         }
     }
 

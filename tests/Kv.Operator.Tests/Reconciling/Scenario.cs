@@ -72,8 +72,10 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
         new("move the leader", 3, harness => harness.Change(
             cluster => cluster.SetAnnotation(Names.MoveLeader, "demo-2")))
         {
-            IsDone = harness => harness.Cluster is { Status.Leader: "demo-2" } cluster &&
-                cluster.GetAnnotation(Names.MoveLeader) is null,
+            // If a fault makes the member look unhealthy, the request is dropped with an event.
+            IsDone = harness => harness.Cluster!.GetAnnotation(Names.MoveLeader) is null &&
+                (harness.Cluster!.Status.Leader == "demo-2" || (harness.CallFaultInjector.Strike is not null &&
+                    harness.Events.Exists(line => line.Contains("Leadership stays", StringComparison.Ordinal)))),
         },
         new("grow volumes", 3, harness =>
         {
