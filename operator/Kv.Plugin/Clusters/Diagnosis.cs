@@ -55,7 +55,8 @@ internal static partial class Diagnosis
 
     private static IEnumerable<Finding> Find(ClusterView cluster, DateTimeOffset now)
     {
-        if (cluster.Status is null)
+        // The API server fills in the defaults of a status, so even a new cluster has one.
+        if (cluster.Status.At("phase") is null)
             yield return new Finding("NoStatus", "The operator has not seen this cluster yet.", CheckOperator, true);
         if (now - cluster.Status.Time("observedAt") is { } age && age > StatusAgeMax)
             yield return new Finding("StaleStatus", $"This status is {Screen.Age(age)} old.", CheckOperator, true);

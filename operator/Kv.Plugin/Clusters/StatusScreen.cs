@@ -18,7 +18,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         long members = Math.Max(cluster.Spec.Number("replicas") ?? 0, cluster.Members.Length);
         string ready = $"{cluster.Status.Number("readyReplicas") ?? 0} of {members} ready";
         screen.Line(
-            $"{cluster.Namespace}/{cluster.Name}: {cluster.Status.Text("phase")}, {ready}",
+            $"{cluster.Namespace}/{cluster.Name}: {cluster.Status.At("phase") ?? "Unknown"}, {ready}",
             isWell ? Tone.Good : Tone.Bad);
         if (cluster.Status.Text("message") is var doing && findings.All(each => each.Message != doing))
             screen.Line(doing);

@@ -37,6 +37,15 @@ public sealed class PluginTests
         Assert.Matches("(?s)This status is 3h old.*Fault: QuorumLost.*demo-2 +None +down 12m", screen);
     }
 
+    [Fact]
+    public void A_cluster_that_no_operator_has_seen_has_a_fault()
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Status = new KvClusterStatus { ObservedGeneration = -1 };
+
+        Assert.Matches("(?s)demo: Unknown, 0 of 3.*Fault: NoStatus", StatusOf(cluster, DateTimeOffset.UtcNow));
+    }
+
     [Theory]
     [InlineData("ctl demo get -n x", "ctl demo -- get -n x")]
     [InlineData(
