@@ -119,7 +119,10 @@ internal sealed class PastRevisions
         bool isSparse = left > 0 && left < _entries.Length / 2;
         Entry[] target = isSparse ? new Entry[Math.Max(left, FirstCapacity)] : _entries;
         Array.Copy(_entries, dropped, target, 0, left);
-        _entries = target;
+
+        // Storing even the same reference makes the next collection scan this object, which takes 50 ms per million.
+        if (isSparse)
+            _entries = target;
         _count = left;
     }
 
