@@ -21,18 +21,13 @@ scenarios=("$@")
 source "$(dirname "$0")/measure.sh"
 CATCHUP_MIB=${CATCHUP_MIB:-1024}
 
-endpoints() { # of all running members
-    local number
-    for number in "${!pids[@]}"; do printf 'http://%s ' "$(client_of "$number")"; done
-}
-
 # Each member gets its third of the requests from an h2load of its own, all at the same time.
 load_all() { # method, frame, requests of each, logged or nothing
     local number load=(${on_load_cpus[@]+"${on_load_cpus[@]}"} timeout 300 h2load -c 34 -m 10 -t 1 "--data=$2"
         -H 'content-type: application/grpc' -H 'te: trailers' -n "$3")
     local loads=()
     for number in "${!pids[@]}"; do
-        "${load[@]}" ${4:+--log-file="$data/h2.log$number"} "http://$(client_of "$number")$1" > "$data/out$number" &
+        "${load[@]}" ${4:+--log-file="$data/h2.log$number"} "$(url_of "$number")$1" > "$data/out$number" &
         loads+=($!)
     done
     wait "${loads[@]}"
@@ -72,7 +67,7 @@ run_failover() {
     # shellcheck disable=SC2046
     load=("${bench[@]}" gap --clients 20 --connections 20 --duration 6
         --endpoints $(for number in "${!pids[@]}"; do
-            [ "$number" = "$killed" ] || printf 'http://%s ' "$(client_of "$number")"
+            [ "$number" = "$killed" ] || url_of "$number"
         done))
     timeout 60 "${load[@]}" > "$data/out" &
     pid=$!

@@ -19,7 +19,7 @@ store=${STORES:-$data}/store-$STORE_GIB
 # Both programs use the same files, so kv-node must not raise their version.
 member_flags() { # ours|etcd, number
     extra=(--max-txn-ops 1000 --max-wals 1 --quota-backend-bytes $((2 * STORE_GIB << 30)))
-    [ "$1" = ours ] && extra+=(--announced-version 3.5.30) || extra+=(--snapshot-count 10000)
+    [ "$1" != ours ] || extra+=(--announced-version 3.5.30)
     [ "$2" = 1 ] || extra+=(--initial-cluster-state existing)
 }
 

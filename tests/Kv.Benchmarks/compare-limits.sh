@@ -57,9 +57,9 @@ run_container() {
     local lease renewing load number used peak=0 alive=0 endpoints=() elections
     elections=$(metric "$leader" etcd_server_leader_changes_seen_total)
     lease=$(ctl lease grant 5 | awk '{ print $2 }')
-    timeout 600 "${etcd}ctl" --endpoints "$(client_of "$leader")" lease keep-alive "$lease" > /dev/null 2>&1 &
+    timeout 600 "${etcd}ctl" --endpoints "$(url_of "$leader")" lease keep-alive "$lease" > /dev/null 2>&1 &
     renewing=$!
-    for number in "${!pids[@]}"; do endpoints+=("http://$(client_of "$number")"); done
+    for number in "${!pids[@]}"; do endpoints+=("$(url_of "$number")"); done
     timeout 600 "${bench[@]}" put --endpoints "${endpoints[@]}" --clients "${BURST:-200}" --connections 20 \
         --value-bytes 1400000 --duration "$SECONDS_EACH" > "$data/out" &
     load=$!
@@ -152,7 +152,7 @@ run_beside() {
     local reading
     fill_span
     timeout 600 h2load -c 10 -m 1 -D $((SECONDS_EACH + 5)) "--data=$data/span.frame" \
-        -H 'content-type: application/grpc' "http://$(client_of "$leader")/etcdserverpb.KV/Range" > "$data/ranges" &
+        -H 'content-type: application/grpc' "$(url_of "$leader")/etcdserverpb.KV/Range" > "$data/ranges" &
     reading=$!
     kv_bench watch --watchers 1 --rate 200 --clients 50 --value-bytes 1024 --duration "$SECONDS_EACH"
     note delay_p99_us "$(told p99_us)"

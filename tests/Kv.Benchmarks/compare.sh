@@ -8,7 +8,7 @@
 # Scenarios:  put            h2load, 100 connections x 10 streams, one key, 256-byte values
 #             range          the same for a linearizable range of one key
 #             serializable   the same for a serializable one
-#             put1           one client
+#             put1           one client, and what its puts cannot avoid: a round trip and an fsync
 #             range10k       h2load, 4 connections, ranges of 10,000 keys of 1 KiB, and the server's peak memory
 #             watch          100 watchers of one prefix under 5,000 puts a second
 #             million        1,000,000 keys of 256 bytes: memory after load and after restart, time to serving
@@ -26,6 +26,18 @@ run_put1() {
     note per_second "$(told per_second)"
     note p99_us "$(told p99_us)"
     note cpu_us "$(told cpu_us_per_request)"
+    kv_bench range --serializable --keys 1 --clients 1 --connections 1 --warmup 1 --duration 4
+    note round_trip_us "$(awk -v rate="$(told per_second)" 'BEGIN { print 1e6 / rate }')"
+    note fsync_us "$(fsync_us)"
+}
+
+# The cheapest durable write: a small one into blocks that exist.
+fsync_us() {
+    local began count=5000
+    dd if=/dev/zero of="$data/probe" bs=512 count=$count conv=fsync status=none
+    began=$(date +%s%N)
+    dd if=/dev/zero of="$data/probe" bs=512 count=$count conv=notrunc oflag=dsync status=none
+    echo $((($(date +%s%N) - began) / count / 1000))
 }
 
 run_range10k() {

@@ -5,7 +5,9 @@
 #             DATA (where data goes), SIDES ("ours etcd"; "etcd etcd" tries the script; "ours" runs one side), KV_CACHE,
 #             KV_NODE (a published node; else it is published first, which takes minutes),
 #             KV_BENCH (a built kv-bench.dll; else it is built first),
-#             SERVER_CPUS and LOAD_CPUS (as for taskset: "0" and "1" keep servers and h2load from taking each other's time)
+#             SERVER_CPUS and LOAD_CPUS (as for taskset: "0" and "1" keep servers and h2load from taking each other's time),
+#             TLS=1 (TLS on the client and peer ports, in compare.sh, compare-cluster.sh and compare-limits.sh)
+# etcd gets its best settings: gRPC on a port of its own, and the snapshot count of etcd 3.7.
 # Each server is fresh for each run, with its data on the same disk. Every step has a time limit.
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -24,7 +26,7 @@ headers=()           # extra h2load options
 cgroup=              # if set, member N runs in the cgroup $cgroup-N
 leader=1
 initial=
-: "${scheme:=http}"  # of the client and peer URLs
+scheme=http${TLS:+s} # of the client and peer URLs
 : "${STEP_SECONDS:=590}"
 
 finish() {
@@ -39,12 +41,26 @@ remove_cgroups() {
 }
 trap finish EXIT
 
+issue() { # name, options of openssl
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj "/CN=$1" -days 2 \
+        -keyout "$data/$1.key" -out "$data/$1.crt" "${@:2}" 2> /dev/null
+}
+
+issue_certificates() {
+    issue ca
+    issue member -CA "$data/ca.crt" -CAkey "$data/ca.key" -addext basicConstraints=CA:FALSE \
+        -addext subjectAltName=IP:127.0.0.1,IP:127.0.3.1,IP:127.0.3.2,IP:127.0.3.3
+    bench=(env "SSL_CERT_FILE=$data/ca.crt" "${bench[@]}")
+    export ETCDCTL_CACERT=$data/ca.crt
+}
+
 prepare() {
     etcd=${KV_ETCD:-$("$root/tests/tools/get-etcd.sh" 3.5.30)/usr/bin/etcd}
     [ -n "${KV_BENCH:-}" ] || dotnet build "$root/tests/Kv.Benchmarks" -c Release -v q --nologo >&2
     if [ -z "${KV_NODE:-}" ]; then bash "$root/tests/tools/publish-node.sh" "$data/node" >&2; fi
     bench=(dotnet "${KV_BENCH:-$root/artifacts/bin/Kv.Benchmarks/release/kv-bench.dll}")
     node=("${KV_NODE:-$data/node/kv-node}")
+    [ "$scheme" = http ] || issue_certificates
     "${bench[@]}" frame put > "$data/put.frame"
     "${bench[@]}" frame range > "$data/range.frame"
     "${bench[@]}" frame range --serializable > "$data/serializable.frame"
@@ -56,20 +72,26 @@ prepare() {
 
 client_of() { echo "127.0.3.$1:23790"; }
 peer_of() { echo "127.0.3.$1:23800"; }
-http_of() { echo "http://$(client_of "$1")"; } # where /health and /metrics are
+url_of() { echo "$scheme://$(client_of "$1")"; }
+http_of() { echo "http://127.0.3.$1:23810"; } # where /health and /metrics are
 
 start_member() { # ours|etcd, number
-    local program client peer
+    local program client peer flags=(--listen-metrics-urls "$(http_of "$2")")
     if [ "$1" = ours ]; then program=("${node[@]}"); else program=("$etcd"); fi
     [ -z "${SERVER_CPUS:-}" ] || program=(taskset -c "$SERVER_CPUS" "${program[@]}")
     [ -z "$cgroup" ] || program=(sh -c 'echo $$ > "$0/cgroup.procs" && exec "$@"' "$cgroup-$2" "${program[@]}")
     ! declare -F member_flags > /dev/null || member_flags "$1" "$2"
+    [ "$1" = ours ] || flags+=(--listen-client-http-urls "$scheme://127.0.3.$2:23820" --snapshot-count 10000)
+
+    # Clients need no certificate, because h2load cannot send one.
+    [ "$scheme" = http ] || flags+=(--{,peer-}cert-file="$data/member.crt" --{,peer-}key-file="$data/member.key"
+        --peer-trusted-ca-file="$data/ca.crt" --peer-client-cert-auth)
     client=$(client_of "$2")
     peer=$(peer_of "$2")
     "${program[@]}" --name "m$2" --data-dir "$data/m$2" --log-level warn --quota-backend-bytes 8589934592 \
         --listen-client-urls "$scheme://$client" --advertise-client-urls "$scheme://$client" \
         --listen-peer-urls "$scheme://$peer" --initial-advertise-peer-urls "$scheme://$peer" \
-        --initial-cluster "$initial" ${extra[@]+"${extra[@]}"} > "$data/log$2" 2>&1 &
+        --initial-cluster "$initial" "${flags[@]}" ${extra[@]+"${extra[@]}"} > "$data/log$2" 2>&1 &
     pids[$2]=$!
 }
 
@@ -140,12 +162,12 @@ memory() { awk -v name="$1:" '$1 == name { printf "%.0f\n", $2 * 1024 }' "/proc/
 note() { echo "$scenario $column $1 $2" >> "$results"; } # metric value
 
 kv_bench() {
-    timeout $((STEP_SECONDS + 10)) "${bench[@]}" "$@" --endpoints "http://$(client_of "$leader")" --pid "${pids[$leader]}" \
+    timeout $((STEP_SECONDS + 10)) "${bench[@]}" "$@" --endpoints "$(url_of "$leader")" --pid "${pids[$leader]}" \
         > "$data/out" || { echo "kv-bench $*:" >&2; cat "$data/out" >&2; exit 1; }
 }
 told() { awk -v name="$1" '$1 == name { print $2 }' "$data/out"; }
 
-ctl() { "${etcd}ctl" --endpoints "$(client_of "$leader")" --command-timeout "${STEP_SECONDS}s" "$@"; }
+ctl() { "${etcd}ctl" --endpoints "$(url_of "$leader")" --command-timeout "${STEP_SECONDS}s" "$@"; }
 revision() { metric "$leader" etcd_debugging_mvcc_current_revision; }
 compact() { ctl compaction --physical "$(revision)" > /dev/null; }
 
@@ -175,7 +197,7 @@ p99_of() { sort -n -k3,3 "$1" | awk '{ v[NR] = $3 } END { print v[int(NR * 0.99 
 h2load_measure() { # method, frame, connections, streams, requests to warm up, requests to measure
     local before after url load=(${on_load_cpus[@]+"${on_load_cpus[@]}"} timeout 300 h2load -c "$3" -m "$4" -t 1 "--data=$2"
         -H 'content-type: application/grpc' -H 'te: trailers' ${headers[@]+"${headers[@]}"})
-    url="http://$(client_of "$leader")$1"
+    url="$(url_of "$leader")$1"
     "${load[@]}" -n "$5" "$url" > /dev/null
     before=$(cpu_ticks)
     "${load[@]}" -n "$6" "$url" > "$data/out"

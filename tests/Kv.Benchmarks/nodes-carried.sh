@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Finds the largest Kubernetes cluster whose load three members carry, with TLS and fsync, for kv-node and for etcd.
-# etcd gets its best settings. Each search takes 5 to 10 minutes.
+# Each search takes 5 to 10 minutes.
 #
 #   tests/Kv.Benchmarks/nodes-carried.sh [heartbeats] [pods9] [pods30] [same] [idle]
 #
@@ -13,30 +13,12 @@ set -euo pipefail
 scenarios=("$@")
 [ $# -gt 0 ] || scenarios=(heartbeats pods9 pods30 same idle)
 members=3
-scheme=https
+TLS=1
 source "$(dirname "$0")/measure.sh"
 
-issue() { # name, options of openssl
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj "/CN=$1" -days 2 \
-        -keyout "$data/$1.key" -out "$data/$1.crt" "${@:2}" 2> /dev/null
-}
-
-issue ca
-issue member -CA "$data/ca.crt" -CAkey "$data/ca.key" -addext basicConstraints=CA:FALSE \
-    -addext subjectAltName=IP:127.0.0.1,IP:127.0.3.1,IP:127.0.3.2,IP:127.0.3.3
 tls=(--cacert "$data/ca.crt" --cert "$data/member.crt" --key "$data/member.key")
 
-http_of() { echo "http://127.0.3.$1:23810"; }
-
-member_flags() { # ours|etcd, number
-    local side
-    extra=(--listen-metrics-urls "$(http_of "$2")" --quota-backend-bytes $((32 << 30)))
-    for side in "" peer-; do
-        extra+=("--${side}cert-file=$data/member.crt" "--${side}key-file=$data/member.key")
-        extra+=("--${side}trusted-ca-file=$data/ca.crt" "--${side}client-cert-auth")
-    done
-    [ "$1" = ours ] || extra+=(--listen-client-http-urls "https://127.0.3.$2:23820" --snapshot-count 10000)
-}
+member_flags() { extra=(--quota-backend-bytes $((32 << 30)) --trusted-ca-file "$data/ca.crt" --client-cert-auth); }
 
 search() { # pods per node, options
     timeout 3600 "${bench[@]}" nodes-carried --endpoints "https://"127.0.3.{1,2,3}:23790 "${tls[@]}" \
