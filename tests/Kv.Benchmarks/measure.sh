@@ -26,7 +26,8 @@ headers=()           # extra h2load options
 cgroup=              # if set, member N runs in the cgroup $cgroup-N
 leader=1
 initial=
-scheme=http${TLS:+s} # of the client and peer URLs
+scheme=http          # of the client and peer URLs
+[ "${TLS:-}" != 1 ] || scheme=https
 : "${STEP_SECONDS:=590}"
 
 finish() {

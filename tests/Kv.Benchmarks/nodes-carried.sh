@@ -21,7 +21,7 @@ tls=(--cacert "$data/ca.crt" --cert "$data/member.crt" --key "$data/member.key")
 member_flags() { extra=(--quota-backend-bytes $((32 << 30)) --trusted-ca-file "$data/ca.crt" --client-cert-auth); }
 
 search() { # pods per node, options
-    timeout 3600 "${bench[@]}" nodes-carried --endpoints "https://"127.0.3.{1,2,3}:23790 "${tls[@]}" \
+    timeout 3600 "${bench[@]}" nodes-carried --endpoints "$(url_of 1)" "$(url_of 2)" "$(url_of 3)" "${tls[@]}" \
         --pids "${pids[@]}" --seconds "$TRIAL_SECONDS" --pods-per-node "$@" | tee "$data/out" >&2
 }
 
