@@ -89,6 +89,7 @@ run_upkeep() {
 }
 
 prepare
+: > "$results"
 scenario=$STORE_GIB-GiB
 [ -d "$store" ] || fill
 for side in "${sides[@]}"; do
@@ -101,8 +102,9 @@ for side in "${sides[@]}"; do
             use "$data/copy"
         fi
         [ ${#pids[@]} -gt 0 ] || start
+        seen=$(wc -l < "$results")
         "run_$step"
-        echo "$side: $step done" >&2
+        echo "$step, $side:$(noted_after "$seen")" >&2
     done
     stop_servers
     rm -rf "$data/copy"

@@ -162,6 +162,9 @@ memory() { awk -v name="$1:" '$1 == name { printf "%.0f\n", $2 * 1024 }' "/proc/
 
 note() { echo "$scenario $column $1 $2" >> "$results"; } # metric value
 
+# Prints the results after the given number, so that the spread behind the medians can be seen.
+noted_after() { awk -v seen="$1" 'NR > seen { printf " %s=%s", $3, $4 }' "$results"; }
+
 kv_bench() {
     timeout $((STEP_SECONDS + 10)) "${bench[@]}" "$@" --endpoints "$(url_of "$leader")" --pid "${pids[$leader]}" \
         > "$data/out" || { echo "kv-bench $*:" >&2; cat "$data/out" >&2; exit 1; }
@@ -267,7 +270,7 @@ print_table() { # names of the two columns
 
 # Runs each scenario PAIRS times on both sides, and prints the table.
 run_scenarios() {
-    local pair turn turns side
+    local pair turn turns side seen
     prepare
     : > "$results"
     for scenario in "${scenarios[@]}"; do
@@ -282,11 +285,12 @@ run_scenarios() {
                 [ "$turn" = 0 ] || column=second
                 extra=()
                 ! declare -F "flags_$scenario" > /dev/null || "flags_$scenario"
+                seen=$(wc -l < "$results")
                 start_servers "$side"
                 "run_$scenario"
                 stop_servers
                 remove_cgroups
-                echo "$scenario, pair $pair of $PAIRS: $side done" >&2
+                echo "$scenario, pair $pair of $PAIRS, $side:$(noted_after "$seen")" >&2
             done
         done
     done

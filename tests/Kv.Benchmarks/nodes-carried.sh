@@ -46,7 +46,7 @@ run_same() {
 }
 
 run_idle() {
-    sleep 10
+    sleep 15 # kv-node returns free memory after 10 idle seconds
     note resident_kib $(($(memory VmRSS) >> 10))
     note heap_kib $(($(memory RssAnon) >> 10))
 }
