@@ -132,12 +132,10 @@ internal sealed class OpenedMember : IDisposable
         var compactions = new CompactionOptions
         {
             StepRows = configuration.Compaction.BatchRevisions,
-            SleepInterval = configuration.Compaction.SleepInterval,
-            Sleep = Thread.Sleep,
             Observer = new CompactionObserver(
                 diagnostics.Metrics.Mvcc.Compaction, backend, TimeProvider.System, diagnostics.Log),
         };
-        var paced = new PacedLane(lanes.Compaction, TimeProvider.System, Thread.Sleep);
+        var paced = new PacedLane(lanes.Compaction, TimeProvider.System, pause => Thread.Sleep(pause));
         var kv = MvccStore.Open(backend, leases, paced, compactions);
         kv.AnswerBytesMax = MemoryLimits.AnswerBytesMax;
         Logging.Log.RestoredStore(diagnostics.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));

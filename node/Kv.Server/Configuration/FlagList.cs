@@ -257,9 +257,8 @@ internal static class FlagList
             "revisions in revision mode. 0 disables automatic compaction."),
         Number("compaction-batch-limit", "1000",
             "Number of revisions processed in one compaction batch; 0 means 1000."),
-        Duration("compaction-sleep-interval", "10ms",
-            "Longest pause per compaction batch. A compaction pauses after each MiB that it rewrites, unless no " +
-            "client writes. Raise it if compactions delay writes. 0 means 10ms, and the limit is 1s."),
+        Duration("compaction-sleep-interval", "10ms", "Pause between compaction batches.")
+            .Ignored("batches are short and yield to all other work"),
         Duration("corrupt-check-time", "0s",
             "How often the leader checks for corruption by comparing each member's hash of all keys; 0 disables the " +
             "check."),

@@ -15,10 +15,6 @@ internal static class SettingsBinder
     private const int DefaultBcryptCost = 10;
     private static readonly TimeSpan DefaultBatchInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan DefaultTokenLifetime = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan DefaultCompactionSleep = TimeSpan.FromMilliseconds(10);
-
-    // A member that stops waits for the end of the pause.
-    private static readonly TimeSpan CompactionSleepMax = TimeSpan.FromSeconds(1);
 
     // The revision is sampled ten times per retention, and a timer needs at least a millisecond.
     private static readonly TimeSpan RetentionMin = TimeSpan.FromMilliseconds(10);
@@ -138,14 +134,10 @@ internal static class SettingsBinder
     private static CompactionSettings Compaction(Settings settings)
     {
         int batch = settings.Count("compaction-batch-limit");
-        TimeSpan sleep = settings.Duration("compaction-sleep-interval");
         return new CompactionSettings
         {
             Auto = Auto(settings),
             BatchRevisions = batch == 0 ? DefaultCompactionBatch : batch,
-            SleepInterval = sleep == TimeSpan.Zero
-                ? DefaultCompactionSleep
-                : TimeSpan.FromTicks(Math.Clamp(sleep.Ticks, 0, CompactionSleepMax.Ticks)),
         };
     }
 

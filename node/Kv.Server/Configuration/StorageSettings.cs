@@ -37,14 +37,12 @@ public sealed record StorageSettings
     public MemberFiles Files => new(DataDirectory, DedicatedWalDirectory ?? "");
 }
 
-/// <summary>The auto-compaction policy, and the pace of compactions.</summary>
+/// <summary>The auto-compaction policy and the compaction batch size.</summary>
 public sealed record CompactionSettings
 {
     public required AutoCompaction Auto { get; init; }
 
     public required int BatchRevisions { get; init; }
-
-    public required TimeSpan SleepInterval { get; init; }
 }
 
 /// <summary>How much history auto-compaction keeps.</summary>

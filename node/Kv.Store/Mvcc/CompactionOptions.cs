@@ -9,13 +9,5 @@ public sealed record CompactionOptions
     /// </summary>
     public int StepRows { get; init; } = 1000;
 
-    /// <summary>The pause after a commit that rewrote many pages, if clients have written since the compaction began.
-    /// It is shorter if the commit covered fewer than <see cref="StepRows"/> rows, so that the pauses never add up to
-    /// more than etcd's.</summary>
-    public TimeSpan SleepInterval { get; init; }
-
-    /// <summary>Blocks the compaction thread for the given time.</summary>
-    public Action<TimeSpan>? Sleep { get; init; }
-
     public ICompactionObserver? Observer { get; init; }
 }

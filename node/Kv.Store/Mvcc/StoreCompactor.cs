@@ -31,8 +31,6 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     private bool _isAnyKept;
     private long _deleted;
     private long _rewrittenBytes;
-    private long _scannedRows; // since the last commit
-    private long _revisionAtStart;
     private int _unfinished;
 
     public CompactionHashes Hashes { get; } = new();
@@ -64,7 +62,6 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
         _hash = new RowHash();
         _isAnyKept = false;
         _deleted = 0;
-        _revisionAtStart = space.Current;
         _dropped.Clear();
         options.Observer?.OnStarting(_current.Revision);
         bool isDrained;
@@ -143,7 +140,6 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
 
         Revision last = _group.Rows[_group.Count - 1].Revision;
         _nextRow = last with { Sub = last.Sub + 1 };
-        _scannedRows += _group.Count;
     }
 
     // The index has had every row since it was written or loaded, so only those that it has just dropped are missing.
@@ -169,18 +165,12 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
 
         // Small commits would be too slow at one per batch interval.
         bool commitsNow = _rewrittenBytes >= RewrittenBytesMax;
-        double share = Math.Min(1, (double)_scannedRows / options.StepRows);
         _rewrittenBytes = 0;
-        _scannedRows = 0;
         space.Backend.Prune(new PrunedRows(_file, _dead, finished, () => lane.Post(Resume)), commitsNow);
 
         void Resume()
         {
             _dead.Clear();
-
-            // Commits in a row use up a cloud volume's allowance, and then the WAL's fsync is throttled with them.
-            if (commitsNow && space.Current != _revisionAtStart)
-                options.Sleep?.Invoke(options.SleepInterval * share);
             next();
         }
     }

@@ -67,16 +67,6 @@ public sealed class ConfigurationReaderTests
             new AutoCompaction.ByRevisions(1000),
             Read("--auto-compaction-mode=revision", "--auto-compaction-retention=1000").Compaction.Auto);
 
-    [Theory]
-    [InlineData("50ms", 50)]
-    [InlineData("0", 10)]
-    [InlineData("-1s", 0)]
-    [InlineData("1h", 1000)]
-    public void The_pause_of_compactions_has_a_default_and_limits(string given, int milliseconds) =>
-        Assert.Equal(
-            TimeSpan.FromMilliseconds(milliseconds),
-            Read($"--compaction-sleep-interval={given}").Compaction.SleepInterval);
-
     [Fact]
     public void Zero_and_less_mean_defaults_or_no_limit()
     {

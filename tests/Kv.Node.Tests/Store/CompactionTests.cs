@@ -12,7 +12,14 @@ public sealed class CompactionTests
     public void Scattered_deletions_are_spread_over_small_commits()
     {
         using var harness = new StoreHarness();
-        CompactEveryOtherRow(harness, keptRows: 2000, keptBytes: 1700);
+        for (int count = 0; count < 2000; count++)
+        {
+            harness.Put($"kept{count}", new string('x', 1700));
+            harness.Put("overwritten");
+        }
+
+        harness.Settle();
+        harness.Apply(new CompactionRequest { Revision = harness.Store.CurrentRevision });
         int commits = 0;
         for (int step = 0; step < 1000 && !harness.Store.IsCompactionIdle; step++)
             commits += !harness.CompactionLane.RunOne() && harness.CommitLane.RunOne() ? 1 : 0;
@@ -20,38 +27,6 @@ public sealed class CompactionTests
         Assert.True(harness.Store.IsCompactionIdle);
         Assert.Equal(1 + 4, commits); // the compact revision, then 3.3 MiB of rewritten rows
         Assert.Equal(2001, Rows(harness).Split(' ').Length);
-    }
-
-    [Theory]
-    [InlineData(2000, 1700, 3, 10, 10)] // a commit covers more than a batch of 1,000 rows
-    [InlineData(350, 10_000, 2, 2.5, 2.6)] // a commit covers 256 rows
-    [InlineData(2000, 100, 0, 0, 0)] // the commits are small
-    public void A_compaction_pauses_after_large_commits_while_clients_write(
-        int keptRows, int keptBytes, int pauses, double leastMilliseconds, double mostMilliseconds)
-    {
-        using var harness = new StoreHarness();
-        CompactEveryOtherRow(harness, keptRows, keptBytes);
-        harness.CommitLane.RunOne();
-        Assert.True(harness.CompactionLane.RunOne());
-        harness.Put("meanwhile");
-        harness.Settle();
-
-        Assert.True(harness.Store.IsCompactionIdle);
-        Assert.Equal(pauses, harness.Pauses.Count);
-        Assert.All(
-            harness.Pauses, pause => Assert.InRange(pause.TotalMilliseconds, leastMilliseconds, mostMilliseconds));
-    }
-
-    /// <summary>A store that is over its quota takes no writes, and should be repaired at full speed.</summary>
-    [Fact]
-    public void A_compaction_without_writes_does_not_pause()
-    {
-        using var harness = new StoreHarness();
-        CompactEveryOtherRow(harness, keptRows: 2000, keptBytes: 1700);
-        harness.Settle();
-
-        Assert.True(harness.Store.IsCompactionIdle);
-        Assert.Empty(harness.Pauses);
     }
 
     [Fact]
@@ -257,18 +232,6 @@ public sealed class CompactionTests
         }
 
         Assert.NotEqual(0, drains);
-    }
-
-    private static void CompactEveryOtherRow(StoreHarness harness, int keptRows, int keptBytes)
-    {
-        for (int count = 0; count < keptRows; count++)
-        {
-            harness.Put($"kept{count}", new string('x', keptBytes));
-            harness.Put("overwritten");
-        }
-
-        harness.Settle();
-        harness.Apply(new CompactionRequest { Revision = harness.Store.CurrentRevision });
     }
 
     private static string Rows(StoreHarness harness)

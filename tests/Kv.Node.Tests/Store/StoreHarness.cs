@@ -34,9 +34,6 @@ internal sealed class StoreHarness : IDisposable
 
     public ManualLane CompactionLane { get; } = new();
 
-    /// <summary>The pauses of compactions, whose sleep interval is 10 ms.</summary>
-    public List<TimeSpan> Pauses { get; } = [];
-
     public FakeLeases Leases { get; private set; } = new();
 
     public Backend Backend { get; private set; } = null!;
@@ -68,11 +65,7 @@ internal sealed class StoreHarness : IDisposable
             BatchOperationsMax = 100,
             Pages = new PageFileOptions { GrowBytes = 1 << 16, ReservedBytes = 1 << 26 },
         });
-        Store = MvccStore.Open(Backend, Leases, CompactionLane, new CompactionOptions
-        {
-            SleepInterval = TimeSpan.FromMilliseconds(10),
-            Sleep = Pauses.Add,
-        });
+        Store = MvccStore.Open(Backend, Leases, CompactionLane);
         Index = Backend.ConsistentIndex;
     }
 
