@@ -14,7 +14,8 @@
 #             ranges      ranges of SPAN (10000) keys of 1 KiB
 #             beside      delay of watch events at 200 puts a second, beside ten clients that read such ranges
 #             values      puts and ranges of one value of VALUE_BYTES (1000000)
-#             upkeep      100 puts a second while STORE_MIB (1024) are compacted to half, and then defragmented
+#             upkeep      100 puts a second while STORE_MIB (1024) are compacted to half, and then defragmented,
+#                         after a rest of REST (45) seconds
 # Settings:   MEMBERS (1; "full", "hash" and "upkeep" need 1), STORES (a directory that keeps the large stores for
 #             later runs), and those of measure.sh
 set -euo pipefail
@@ -172,6 +173,9 @@ run_values() {
 flags_upkeep() { use_store $((STORE_MIB * 320)) $((STORE_MIB * 512)) 1700 512; }
 run_upkeep() {
     note store_mib $(($(metric 1 etcd_mvcc_db_total_size_in_bytes) >> 20))
+
+    # A virtual disk may still be busy with the copy of the store.
+    measure_during rest sleep "${REST:-45}"
     measure_during compact compact
     measure_during defrag ctl defrag
 }
