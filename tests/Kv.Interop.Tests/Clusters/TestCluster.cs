@@ -76,6 +76,8 @@ public sealed class TestCluster : IAsyncDisposable
         MemberAddResponse added = await AskAsync<MemberAddResponse>("Cluster/MemberAdd", request);
         string members = string.Join(',', added.Members.Select(member =>
             $"{(member.ID == added.Member.ID ? name : member.Name)}={member.PeerURLs[0]}"));
+        if (!program.IsOurs)
+            await AllMustListAsync(added.Member.ID);
         _nodes = _nodes.Add(
             name, await NodeProcess.StartAsync(program, settings with { InitialCluster = members }));
         if (program.IsOurs)
@@ -86,6 +88,14 @@ public sealed class TestCluster : IAsyncDisposable
         // The member applies its promotion later than the others, and rejects requests as a learner until then.
         await UntilAsync($"{name} knows that it votes", async () => !(await StatusAsync(name)).IsLearner);
     }
+
+    // A joining etcd exits if the first member that it asks has not applied the addition. A kv-node asks again.
+    private Task AllMustListAsync(ulong id) => UntilAsync("all members list the new one", async () =>
+    {
+        MemberListResponse[] lists = await Task.WhenAll(_nodes.Keys.Select(name =>
+            AskAsync<MemberListResponse>(name, "Cluster/MemberList", new MemberListRequest())));
+        return lists.All(list => list.Members.Any(member => member.ID == id));
+    });
 
     private static async Task MustAnswerAsLearnerAsync(NodeProcess learner)
     {
