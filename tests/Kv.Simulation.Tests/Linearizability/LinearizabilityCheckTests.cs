@@ -1,14 +1,9 @@
-using System.Diagnostics;
 using Kv.Testing.Linearizability;
 
 namespace Kv.Simulation.Tests.Linearizability;
 
-[CollectionDefinition(nameof(LinearizabilityCheckTests), DisableParallelization = true)]
-public sealed class LinearizabilityMeasurements;
-
 /// <summary>Examples of histories that the checker accepts and rejects. <see cref="BruteForceCheckTests"/> covers
 /// random histories.</summary>
-[Collection(nameof(LinearizabilityCheckTests))] // runs alone: one test measures time
 public sealed class LinearizabilityCheckTests
 {
     private readonly History _history = new();
@@ -274,21 +269,14 @@ public sealed class LinearizabilityCheckTests
         Check();
     }
 
-    [Fact]
-    public void Twenty_thousand_operations_are_checked_in_a_second_or_so()
+    [Theory]
+    [InlineData(20_000, VerdictKind.Linearizable)]
+    [InlineData(1_000, VerdictKind.Undecided)]
+    public void Twenty_thousand_operations_need_at_most_a_step_each(int stepsMax, VerdictKind expected)
     {
         History history = RandomHistory.MakeSound(new Random(1), operations: 20_000, clients: 20, keys: 50);
-        var fastest = TimeSpan.MaxValue;
-        for (int round = 0; round < 3; round++)
-        {
-            long start = Stopwatch.GetTimestamp();
-            Verdict verdict = LinearizabilityCheck.Run(history);
-            TimeSpan took = Stopwatch.GetElapsedTime(start);
-            Assert.True(verdict.IsLinearizable, verdict.Finding);
-            fastest = took < fastest ? took : fastest;
-        }
 
-        Assert.True(fastest < TimeSpan.FromSeconds(3), $"It took {fastest.TotalMilliseconds} ms.");
+        Assert.Equal(expected, LinearizabilityCheck.Run(history, stepsMax).Kind);
     }
 
     private void Put(string key, string value, long called, long returned, long revision) =>

@@ -16,12 +16,14 @@ public sealed class LinearizabilityCheck
     private readonly Influence _influence;
     private readonly List<Gap> _gaps = [];
     private readonly Dictionary<Unanswered, Gap> _takenBy = [];
+    private readonly int _stepsMax;
     private KeySpaceModel _model;
     private Mismatch? _furthest;
     private int _steps;
 
-    private LinearizabilityCheck(History history)
+    private LinearizabilityCheck(History history, int stepsMax)
     {
+        _stepsMax = stepsMax;
         _order = HistoryOrder.Of(history);
         _evidence = Evidence.Of(history);
         _influence = Influence.Of(history);
@@ -34,19 +36,19 @@ public sealed class LinearizabilityCheck
         }
     }
 
-    public static Verdict Run(History history)
+    public static Verdict Run(History history, int stepsMax = StepsMax)
     {
-        var check = new LinearizabilityCheck(history);
+        var check = new LinearizabilityCheck(history, stepsMax);
         return check._order.Finding is { } finding ? new Verdict(VerdictKind.Violated, finding) : check.Follow();
     }
 
     private Verdict Follow()
     {
         bool fits = Compare(_model, by: null) is null;
-        while (fits && _model.Revision < _order.Last && _steps < StepsMax)
+        while (fits && _model.Revision < _order.Last && _steps < _stepsMax)
             fits = Step() is not { } culprits || TryOtherwise(culprits);
 
-        if (_steps >= StepsMax)
+        if (_steps >= _stepsMax)
             return new Verdict(VerdictKind.Undecided, $"given up after {_steps} steps; {_furthest}");
         return fits ? Verdict.Linearizable : new Verdict(VerdictKind.Violated, _furthest!.ToString());
     }
@@ -85,7 +87,7 @@ public sealed class LinearizabilityCheck
     // Jumps back to the latest gap in the conflict set. Later choices did not contribute to the conflict.
     private bool TryOtherwise(SortedSet<int> culprits)
     {
-        while (culprits.Count > 0 && _steps < StepsMax)
+        while (culprits.Count > 0 && _steps < _stepsMax)
         {
             Gap gap = _gaps[culprits.Max];
             BackTo(gap);
@@ -115,7 +117,7 @@ public sealed class LinearizabilityCheck
 
     private bool TryNext(Gap gap)
     {
-        while (gap.Next < gap.Candidates.Count && _steps < StepsMax)
+        while (gap.Next < gap.Candidates.Count && _steps < _stepsMax)
         {
             _steps++;
             Unanswered candidate = gap.Candidates[gap.Next++];
