@@ -176,16 +176,19 @@ revision() { metric "$leader" etcd_debugging_mvcc_current_revision; }
 compact() { ctl compaction --physical "$(revision)" > /dev/null; }
 
 # Runs a command under 100 puts a second. The load stops at the end of its input.
+# A put that times out is a result: etcd's defragmentation blocks the one that it finds in flight.
 measure_during() { # name, command
     local name=$1 start
     shift
     {
         sleep 2
         start=$(date +%s%N)
-        "$@" > /dev/null
+        "$@" > /dev/null || exit # the "||" below turns "set -e" off here
         note "${name}_ms" $((($(date +%s%N) - start) / 1000000))
         sleep 0.5
-    } | kv_bench put --rate 100 --clients 50 --warmup 1.5 --duration "$STEP_SECONDS" --until-input-ends
+    } | kv_bench put --rate 100 --clients 50 --warmup 1.5 --duration "$STEP_SECONDS" --until-input-ends ||
+        { [ "${PIPESTATUS[0]}" = 0 ] && grep -q '^first_error.*request timed out' "$data/out"; } || exit 1
+    note "${name}_put_errors" "$(told errors)"
     note "${name}_put_p99_us" "$(told p99_us)"
     note "${name}_put_max_us" "$(told max_us)"
 }
