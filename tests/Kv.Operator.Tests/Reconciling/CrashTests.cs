@@ -53,6 +53,11 @@ public sealed class CrashTests
         ("PVC put aside", "recover from a snapshot", call => call.What == "update V1PersistentVolumeClaim" &&
             ((V1PersistentVolumeClaim)call.After!).GetAnnotation(Names.Fenced) is not null),
         ("pod that restores again", "recover from a snapshot", IsRestoringPod),
+        ("dry run started", "restore from the archive", call => call is { What: "create V1Job", After: V1Job job } &&
+            job.Spec.Template.Spec!.Containers![0].Args!.Contains("--dry-run")),
+        ("dry run accepted", "restore from the archive", call => StatusOf(call)?.Archive?.DryRun?.Timeline is not null),
+        ("healthy member stopped", "restore from the archive", call => call.What == "delete V1Pod"),
+        ("archive replayed", "restore from the archive", IsRestoringPod),
         ("cluster taken over", "adopt", call => StatusOf(call)?.ClusterId is not null),
         ("learner beside etcds", "adopt", call => call.What == "add"),
         ("vote beside etcds", "adopt", call => call.What == "promote"),

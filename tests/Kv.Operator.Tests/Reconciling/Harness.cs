@@ -82,6 +82,9 @@ public sealed class Harness : IDisposable
     /// <summary>Used from the operator's next start. Without it, the operator uses finalizers.</summary>
     public DeletionWatch? Deletions { get; set; }
 
+    /// <summary>If set, each pass also runs the archive's controller.</summary>
+    internal SimulatedArchive? Archive { get; set; }
+
     public int Deaths { get; private set; }
 
     public V1KvCluster? Cluster => Api.All<V1KvCluster>().SingleOrDefault();
@@ -158,7 +161,10 @@ public sealed class Harness : IDisposable
     {
         try
         {
-            return await reconciler.ReconcileAsync("default", "demo", CancellationToken.None);
+            TimeSpan? again = await reconciler.ReconcileAsync("default", "demo", CancellationToken.None);
+            if (Archive is not null)
+                await Archive.PassAsync();
+            return again;
         }
         catch (OperatorDiedException death)
         {
@@ -180,6 +186,7 @@ public sealed class Harness : IDisposable
         Kubelet.Tick();
         Members.Tick();
         Snapshots.Tick();
+        Archive?.Tick();
         Cache.Tick();
         _rivalCache.Tick();
         Clock.Advance(TimeSpan.FromSeconds(2));
@@ -218,7 +225,7 @@ public sealed class Harness : IDisposable
 
         int replicas = cluster.Spec.Replicas;
         var layout = new ClusterLayout(cluster, new OperatorDefaults());
-        V1Pod[] pods = [.. Api.All<V1Pod>().Where(IsOurs)];
+        V1Pod[] pods = [.. Api.All<V1Pod>().Where(pod => IsOurs(pod) && pod.GetLabel(Names.Member) is not null)];
         V1PersistentVolumeClaim[] claims =
         [
             .. Api.All<V1PersistentVolumeClaim>()

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Archives;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Planning;
@@ -70,8 +71,7 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
     private void RefuseForeign(Call call)
     {
         bool isForeign = call.Before is k8s.IKubernetesObject<V1ObjectMeta> there and not V1KvCluster &&
-            !IsOurs(there) && !(there is V1Job && there.OwnerReferences() is [{ } owner] && owner.Uid == ClusterUid) &&
-            !call.What.StartsWith("create", StringComparison.Ordinal);
+            !IsOurs(there) && !IsOurTool(there) && !call.What.StartsWith("create", StringComparison.Ordinal);
         bool isResumed = call is { Before: V1PersistentVolumeClaim old, After: V1PersistentVolumeClaim taken } &&
             IsOurs(taken) && old.GetAnnotation(Names.ClusterUid) is not null &&
             old.GetAnnotation(Names.Removed) is null && old.GetAnnotation(Names.Fenced) is null;
@@ -79,6 +79,11 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
             service.GetAnnotation(Names.HandOverTo) == "demo";
         Demand(!isForeign || isResumed || isHandedOver || IsRestored(call), $"{call.What} of what is not ours");
     }
+
+    /// <summary>Jobs and the archiver's pod have only an owner reference.</summary>
+    private bool IsOurTool(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
+        (entity is V1Job || entity.GetLabel(ArchiverPod.Label) is not null) &&
+        entity.OwnerReferences() is [{ } owner] && owner.Uid == ClusterUid;
 
     /// <summary>What a backup tool has restored may be adopted, and such a pod may be stopped. Unmarked claims may be
     /// taken on request.</summary>

@@ -111,6 +111,18 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
             Adds = 2,
             Volumes = 3,
         },
+        new("restore from the archive", 3, harness =>
+        {
+            harness.Archive = new SimulatedArchive(harness);
+            harness.Change(cluster =>
+                cluster.SetAnnotation(Names.Recover, $"archive=41,confirm={cluster.Status.ClusterId}"));
+        })
+        {
+            Adds = 2,
+            Volumes = 3,
+            IsDone = harness => harness.Cluster!.Status.LastRecovery?.Number == 1 &&
+                harness.Api.All<V1PersistentVolumeClaim>().Count(each => each.GetAnnotation(Names.Fenced) == "1") == 3,
+        },
         new("adopt", 0, _ => { }) { Etcds = 3, Adds = 3, Removes = 3, Volumes = 3 },
         new("finalize", 0, harness => harness.Change(cluster => cluster.Spec.Bootstrap!.FromEtcd!.Finalize = true))
         {

@@ -66,7 +66,7 @@ public static class ClusterPlan
         new("wait for TLS change", ProgressReason.SwitchingTls, TlsRules.Await),
         new("wait for expansion", ProgressReason.GrowingVolumes, VolumeRules.AwaitGrowth),
         new("wait for cleanup", ProgressReason.Removing, RemovalRules.AwaitCleanup),
-        new("reject unneeded recovery", ProgressReason.AllAsWanted, RecoveryRules.RefuseUnneeded),
+        new("reject unneeded recovery", ProgressReason.Recovering, RecoveryRules.RefuseUnneeded),
         new("wait for ready pods", ProgressReason.Joining, JoiningRules.AwaitReadiness),
         new("move member", ProgressReason.Repairing, PlacementRules.Move),
     ];

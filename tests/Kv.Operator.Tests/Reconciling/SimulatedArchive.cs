@@ -1,0 +1,44 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Archives;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>Adds the archive's controller, an archiver that keeps up, and its Jobs to the world of a cluster.</summary>
+internal sealed class SimulatedArchive : IArchiverClient
+{
+    private readonly Harness _world;
+    private readonly SnapshotHarness _jobs;
+    private readonly DateTime _began;
+
+    public SimulatedArchive(Harness world)
+    {
+        (_world, _jobs, _began) = (world, new SnapshotHarness(world), world.Clock.GetUtcNow().UtcDateTime);
+        _jobs.AddSecret();
+        world.Change(cluster => cluster.Spec.Archive = new ArchiveSpec { Destination = SnapshotHarness.ToS3() });
+    }
+
+    /// <summary>Each pass has a new controller, as after a crash.</summary>
+    public Task PassAsync() =>
+        _jobs.CreateArchiveReconciler(this).ReconcileAsync("default", "demo", CancellationToken.None);
+
+    public void Tick()
+    {
+        _jobs.RunJobs();
+        foreach (V1Pod pod in _world.Api.All<V1Pod>())
+        {
+            if (pod.GetLabel(ArchiverPod.Label) is not null && pod.Status.PodIP is null)
+                _world.Api.Change<V1Pod>(pod.Name(), started => started.Status.PodIP = "10.0.0.1");
+        }
+    }
+
+    public Task<ArchiverReport?> AskAsync(string address, CancellationToken cancellationToken) =>
+        Task.FromResult<ArchiverReport?>(new ArchiverReport
+        {
+            Timeline = 1,
+            ClusterId = _world.Cluster!.Status.ClusterId,
+            From = _began,
+            Until = _world.Clock.GetUtcNow().UtcDateTime,
+            UntilRevision = 41,
+        });
+}
