@@ -1,10 +1,12 @@
-# Runs test programs and counts their test methods. Sourced by run.sh, which sets scratch, wrap and project_seconds_max.
+# Runs test programs and counts their test methods. Sourced by run.sh, which sets scratch, wrap, hang_seconds
+# and project_seconds_max.
 #
 # A failure is final unless it is known to be harmless, because a second try can hide a lost write. A test is run once
 # more only if each of its failures starts with a message in `retryable` and contains nothing in `unsafe`. If it then
 # passes, it is reported as FLAKY. More than three flaky tests fail the run.
 
 flaky_max=3
+slowest_count=20
 
 # A busy machine causes these: the operator did not finish a step in time, or the etcd to compare with did not start.
 retryable='^[a-z0-9-]+ did not come to |^System\.InvalidOperationException : etcd [0-9.]+ does not serve\.'
@@ -19,6 +21,7 @@ harmless_exit_codes='[^0-9](0|137|143)$'
 declare -A outcomes=() # Pass, Fail or Skip for each test method and each step
 declare -A causes=()   # the start of each failed test's message
 flaky=()
+run_count=0
 
 say() { printf '== %s\n' "$*"; }
 
@@ -34,16 +37,17 @@ fail() { # NAME
     record "$1" Fail
 }
 
-# Writes the results to REPORT.xml and the exit code to REPORT.code.
+# Writes the results to REPORT.xml, the output to REPORT.out and the exit code to REPORT.code. A test that runs for
+# hang_seconds ends the program; see HangWatch.cs. A skipped test fails, because each run must be the same.
 execute() { # REPORT PROJECT FILTER...
-    local code=0
     rm -f "$1.xml" "$1.code"
-    timeout --kill-after 30 "$project_seconds_max" "${wrap[@]}" dotnet "artifacts/bin/$2/release/$2.dll" \
-        -noLogo -noColor "${@:3}" -result-xml "$1.xml" < /dev/null 2>&1 || code=$?
-    echo "$code" > "$1.code"
+    KV_HANG_SECONDS=$hang_seconds timeout --kill-after 30 "$project_seconds_max" "${wrap[@]}" \
+        dotnet "artifacts/bin/$2/release/$2.dll" -noLogo -noColor -failSkips "${@:3}" -result-xml "$1.xml" \
+        < /dev/null 2>&1 | tee "$1.out"
+    echo "${PIPESTATUS[0]}" > "$1.code"
 }
 
-# Prints a line for each row of each test: outcome, method, and for a failure its message and output.
+# Prints a line for each row of each test: outcome, method, seconds, and for a failure its message and output.
 rows() { # REPORT
     tr '\n\r' '  ' < "$1.xml" | sed -E 's/<test (id|name)=/\n&/g; s/&quot;/"/g' | awk '
         function attribute(name) {
@@ -60,7 +64,7 @@ rows() { # REPORT
                 text = start ? substr($0, start + 9) " " substr($0, 1, start) : $0
                 sub(/^<!\[CDATA\[/, "", text)
             }
-            print outcome, attribute("type") "." attribute("method"), text
+            print outcome, attribute("type") "." attribute("method"), attribute("time"), text
         }'
 }
 
@@ -93,7 +97,11 @@ judge_failure() { # PROJECT METHOD FAILURES
 }
 
 count_results() { # REPORT PROJECT
-    local report=$1 project=$2 outcome method
+    local report=$1 project=$2 outcome method hung
+    if hung=$(sed -nE 's/^== hung after [0-9:]+: //p' "$report.out") && [ -n "$hung" ]; then
+        fail "$hung hung, so $project has no results"
+        return
+    fi
     if [ ! -s "$report.xml" ] || ! rows "$report" > "$report.rows" || [ ! -s "$report.rows" ]; then
         fail "$project ended without results"
         return
@@ -104,9 +112,10 @@ count_results() { # REPORT PROJECT
         0:* | 1:[1-9]*) ;;
         *) fail "$project exited with $(< "$report.code")" ;;
     esac
+    cut -d' ' -f2,3 "$report.rows" >> "$scratch/durations"
     while read -r outcome method; do
         if [ "$outcome" = Fail ]; then
-            judge_failure "$project" "$method" "$(grep -aF "Fail $method " "$report.rows" | cut -d' ' -f3-)"
+            judge_failure "$project" "$method" "$(grep -aF "Fail $method " "$report.rows" | cut -d' ' -f4-)"
         else
             record "$method" "$outcome"
         fi
@@ -114,8 +123,9 @@ count_results() { # REPORT PROJECT
 }
 
 run_tests() { # PROJECT FILTER...
-    execute "$scratch/tests" "$@" | grep -a --line-buffered -v '^ *$'
-    count_results "$scratch/tests" "$1"
+    local report=$scratch/$((++run_count))-$1
+    execute "$report" "$@" | grep -a --line-buffered -v '^ *$'
+    count_results "$report" "$1"
 }
 
 names_with() { # OUTCOME
@@ -125,10 +135,19 @@ names_with() { # OUTCOME
     done | sort
 }
 
+# A method with many rows counts with their sum. Tests that run side by side each count in full.
+print_slowest() {
+    [ -s "$scratch/durations" ] || return 0
+    say "the $slowest_count slowest tests, in seconds"
+    awk '{ sum[$1] += $2 } END { for (name in sum) printf "%7.1f %s\n", sum[name], name }' "$scratch/durations" |
+        LC_ALL=C sort -rn | sed -n "1,${slowest_count}p"
+}
+
 # Prints the last lines of the run; fails if the run did.
 finish() {
     local failed name
     failed=$(names_with Fail | wc -l)
+    print_slowest
     names_with Skip | sed 's/^/== skipped: /'
     [ "${#flaky[@]}" -eq 0 ] || printf '== flaky: %s\n' "${flaky[@]}"
     while read -r name; do

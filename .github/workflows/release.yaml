@@ -1,4 +1,4 @@
-# Publishes a release for each version tag, once the variable REGISTRY is set. See docs/releases.md.
+# Runs all tests for each version tag, and then publishes it if the variable REGISTRY is set. See docs/releases.md.
 name: release
 
 on:
@@ -8,7 +8,15 @@ on:
 permissions: {}
 
 jobs:
+  test:
+    permissions:
+      contents: read
+    uses: ./.github/workflows/tests.yaml
+    with:
+      tier: all
+
   publish:
+    needs: test
     if: vars.REGISTRY != ''
     runs-on: ubuntu-24.04
     timeout-minutes: 90

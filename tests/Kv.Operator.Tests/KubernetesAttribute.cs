@@ -7,7 +7,8 @@ namespace Kv.Operator.Tests;
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 public sealed class KubernetesAttribute(string which) : Attribute, ITraitAttribute
 {
-    /// <summary>Runs on both, which verifies that the sandbox behaves like upstream Kubernetes.</summary>
+    /// <summary>Runs on the upstream control plane. <c>tests/run.sh --all</c> runs it on the sandbox too, which
+    /// verifies that the sandbox behaves like upstream Kubernetes.</summary>
     public const string Both = "both";
 
     /// <summary>Runs on the upstream control plane, if it is available.</summary>
@@ -16,6 +17,9 @@ public sealed class KubernetesAttribute(string which) : Attribute, ITraitAttribu
     /// <summary>Runs with real kubelets on the cluster from <c>tests/tools/cluster.sh</c>, if it is available.
     /// </summary>
     public const string Real = "real";
+
+    /// <summary>Runs on the sandbox in the gate. <c>tests/run.sh --all</c> runs it with real kubelets too.</summary>
+    public const string RealInAll = "real-in-all";
 
     /// <summary>Runs only on the sandbox; for individual tests in a class marked Both.</summary>
     public const string Sandbox = "sandbox";

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that the long tests need (as root or with sudo), and downloads their other tools into
-# the cache. No service is started. If something is unavailable, the script names it, and the tests that need it fail.
+# Installs the Debian packages that the gate needs (as root or with sudo), and downloads its other tools into the cache.
+# No service is started. If something is unavailable, the script names it, and the tests that need it fail.
 #
-#   tests/tools/install-tools.sh [PACKAGE...]      also installs these packages
+#   tests/tools/install-tools.sh [--all] [PACKAGE...]
+#
+# --all adds the tools of the tests outside the gate. The named packages are installed too.
 set -uo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -25,6 +27,8 @@ install_packages() {
     return "$status"
 }
 
+all=no tools=(s3rver object-stores kubernetes-models kubectl promtool actionlint kubernetes coredns)
+[ "${1:-}" != --all ] || { all=yes tools+=(azurite); shift; }
 missing=("$@")
 command -v etcd >/dev/null || missing+=(etcd-server)
 command -v etcdctl >/dev/null || missing+=(etcd-client)
@@ -40,12 +44,14 @@ command -v lua5.1 >/dev/null || missing+=(lua5.1)
 command -v npm >/dev/null || missing+=(npm)
 command -v unzip >/dev/null || missing+=(unzip)
 command -v buildah >/dev/null || missing+=(buildah)
-command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
 command -v debootstrap >/dev/null || missing+=(debootstrap)
 command -v ip >/dev/null || missing+=(iproute2)
-compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql)
-/usr/bin/python3 -c 'import etcd, idna, psycopg2, psutil, yaml, dateutil' 2>/dev/null || # for Patroni
-    missing+=(python3-etcd python3-idna python3-psycopg2 python3-psutil python3-yaml python3-dateutil)
+if [ "$all" = yes ]; then
+    command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
+    compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql)
+    /usr/bin/python3 -c 'import etcd, idna, psycopg2, psutil, yaml, dateutil' 2>/dev/null || # for Patroni
+        missing+=(python3-etcd python3-idna python3-psycopg2 python3-psutil python3-yaml python3-dateutil)
+fi
 if [ "${#missing[@]}" -gt 0 ]; then
     echo "installing ${missing[*]}"
     install_packages "${missing[@]}" || echo "could not install ${missing[*]}: tests that need them will fail"
@@ -55,7 +61,8 @@ for version in "${etcd_versions[@]}"; do
     bash tests/tools/get-etcd.sh "$version" > /dev/null || echo "no etcd $version: tests that need it will fail"
 done
 # The Patroni of Debian 12 cannot log in to a current etcd.
-bash tests/tools/get-package.sh patroni sid > /dev/null || echo "no Patroni: tests that need it will fail"
-for tool in s3rver azurite object-stores kubernetes-models kubectl promtool; do
+[ "$all" = no ] || bash tests/tools/get-package.sh patroni sid > /dev/null ||
+    echo "no Patroni: tests that need it will fail"
+for tool in "${tools[@]}"; do
     bash "tests/tools/get-$tool.sh" > /dev/null || echo "no $tool: tests that need it will fail"
 done

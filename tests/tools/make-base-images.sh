@@ -43,9 +43,9 @@ fi
 dotnet=$(dirname "$(readlink -f "$(command -v dotnet)")")
 made=$(buildah from scratch)
 buildah add -q "$made" "$tarball" / > /dev/null
-# Point to the path where a build mounts the SDK, and run the SDK without ICU.
+# Point to the path where a build mounts the SDK, and run the SDK without ICU and, as tests/run.sh does, without profiles.
 buildah config --env PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/share/dotnet \
-    --env DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 "$made"
+    --env DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 --env DOTNET_TieredPGO=0 "$made"
 buildah commit -q "$made" localhost/kv-base > /dev/null
 for part in dotnet host shared; do
     if [ -d "$dotnet/$part" ]; then

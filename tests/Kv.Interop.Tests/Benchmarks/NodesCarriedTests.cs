@@ -6,10 +6,12 @@ using Grpc.Net.Client;
 using Kv.Benchmarks.Kubernetes;
 using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
+using Kv.Testing;
 
 namespace Kv.Interop.Tests.Benchmarks;
 
 /// <summary>Checks that the benchmark "nodes carried" does its work, and not how fast the store is.</summary>
+[OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class NodesCarriedTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

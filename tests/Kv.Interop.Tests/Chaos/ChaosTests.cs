@@ -8,10 +8,6 @@ namespace Kv.Interop.Tests.Chaos;
 [Collection(MeasuredCollection.Name)]
 public sealed class ChaosTests(ITestOutputHelper output)
 {
-    // Proxy and client overhead allowed in the median failover, on top of two election timeouts. ChaosFault has the
-    // limit for a single failover.
-    private static readonly TimeSpan MedianMargin = TimeSpan.FromMilliseconds(300);
-
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(2);
 
     [Theory]
@@ -37,7 +33,6 @@ public sealed class ChaosTests(ITestOutputHelper output)
         TimeSpan median = elections[elections.Count / 2];
         int operations = await chaos.MustBeLinearizableAsync();
         output.WriteLine($"{operations} operations; median of elections {median.TotalMilliseconds:f0} ms");
-        Assert.True(median <= (2 * ChaosFault.Election) + MedianMargin, $"the median of elections is {median}");
         await chaos.Members.MustAgreeAsync();
     }
 

@@ -78,7 +78,7 @@ public sealed class CorruptionTests
         ulong named = leadsOurs ? wrong : 0;
         Assert.True(alarm.MemberID == named && alarm.Alarm == AlarmType.Corrupt, $"{alarm} for {wrong:x}\n{reported}");
         string finding = leadsOurs ? "Detected compaction hash mismatch" : "failed compaction hash check";
-        Assert.Contains(finding, reported, StringComparison.Ordinal);
+        Assert.True(await cluster.Nodes[leader].WaitForOutputAsync(finding, ProgramRun.TimeMax), reported);
         using var client = new ApiClient(cluster.Nodes["m1"].Url);
         ApiException refused = await Assert.ThrowsAsync<ApiException>(
             () => client.CallAsync<PutResponse>("KV/Put", Put("b", "refused")));

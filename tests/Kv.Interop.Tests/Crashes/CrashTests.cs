@@ -1,4 +1,5 @@
 using Kv.Interop.Tests.Processes;
+using Kv.Testing;
 
 namespace Kv.Interop.Tests.Crashes;
 
@@ -22,6 +23,7 @@ public sealed class CrashTests
 
     /// <summary>Validates the test harness against etcd.</summary>
     [Fact]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public Task Etcd_keeps_every_acknowledged_write() => LiveAsync(NodeProgram.Etcd35, Seed(), RoundsOfJudge);
 
     private static async Task<int> LiveAsync(NodeProgram program, int seed, int count)

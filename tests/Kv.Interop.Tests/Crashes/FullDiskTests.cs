@@ -20,6 +20,7 @@ public sealed class FullDiskTests
 
     /// <summary>Validates against etcd that the test fills the disk.</summary>
     [Fact]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public Task Etcd_loses_nothing_when_the_disk_is_full() => FillAsync(NodeProgram.Etcd35);
 
     [Fact]

@@ -73,6 +73,7 @@ public sealed class DamagedDirectoryTests
     [InlineData("db-flip-value")]
     [InlineData("db-meta0")]
     [InlineData("wal-torn-tail")]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public Task Etcd_serves_as_recorded(string name) =>
         ServeAsync(NodeProgram.Etcd35, "3.5.30", name, name);
 

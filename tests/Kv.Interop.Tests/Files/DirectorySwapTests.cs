@@ -39,6 +39,7 @@ public sealed class DirectorySwapTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public Task From_etcd_3_4_to_etcd_3_5(bool killed) => SwapAsync([NodeProgram.Etcd34, NodeProgram.Etcd35], killed);
 
     private static async Task SwapAsync(IReadOnlyList<NodeProgram> programs, bool killed, bool withAuth = false)

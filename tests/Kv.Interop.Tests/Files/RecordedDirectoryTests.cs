@@ -42,6 +42,7 @@ public sealed class RecordedDirectoryTests
     /// <summary>Validates the comparison against etcd.</summary>
     [Theory]
     [MemberData(nameof(OldDirectories))]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public Task Etcd_opens_a_recorded_etcd_data_directory(string archive, string recording, string place) =>
         OpenAsync(NodeProgram.Etcd35, archive, recording, place);
 

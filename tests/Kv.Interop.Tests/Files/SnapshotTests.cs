@@ -24,6 +24,7 @@ public sealed class SnapshotTests
 
     /// <summary>Validates the comparison against etcd.</summary>
     [Fact]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public Task Etcd_restores_what_was_saved_from_etcd() =>
         SaveAndRestoreAsync(NodeProgram.Etcd35, SnapshotTool.Etcdutl35, NodeProgram.Etcd35);
 

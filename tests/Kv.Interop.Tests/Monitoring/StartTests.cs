@@ -8,6 +8,7 @@ namespace Kv.Interop.Tests.Monitoring;
 /// <summary>Measures how soon a new node serves. To exclude other load on the machine, the node runs at high priority
 /// on a tmpfs where permitted, and the best of several starts counts.</summary>
 [Collection(MeasuredCollection.Name)]
+[OutsideGate("It checks a speed target, which depends on the machine.")]
 public sealed class StartTests(ITestOutputHelper output) : IDisposable
 {
     private const int Attempts = 10;

@@ -15,6 +15,7 @@ public sealed class RecordedSessionTests
 
     /// <summary>Validates the replay against etcd, apart from version differences.</summary>
     [Fact]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public Task Etcd_answers_as_recorded() =>
         ReplayAsync(NodeProgram.Etcd35, RecordedExclusions.OfEtcd35);
 

@@ -21,6 +21,7 @@ public sealed class SessionTests
     }
 
     [Fact]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public async Task A_session_with_etcd_is_deterministic()
     {
         await CompareAsync(EtcdRelease.V35, NodeProgram.Etcd35, NodeProgram.Etcd35);

@@ -22,6 +22,7 @@ public sealed class ApiReplayTests
 
     /// <summary>Validates the replay against etcd.</summary>
     [Fact]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public async Task Etcd_matches_its_own_recording()
     {
         var rules = new ApiRules(authEnforced: true, clusterVersionHeld: false);
@@ -35,6 +36,7 @@ public sealed class ApiReplayTests
 
     /// <summary>Validates against etcd the subset that is replayed with authentication off.</summary>
     [Fact]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public async Task Etcd_matches_its_own_recording_with_authentication_off()
     {
         var rules = new ApiRules(authEnforced: false, clusterVersionHeld: false);

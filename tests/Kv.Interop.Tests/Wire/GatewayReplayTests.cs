@@ -14,6 +14,7 @@ public sealed class GatewayReplayTests
 
     /// <summary>Validates the replay against etcd.</summary>
     [Fact]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public Task The_etcd_gateway_matches_its_own_recording() =>
         ReplayAsync(NodeProgram.Etcd35, new GatewayRules(isOurs: false), "api-diff-3.5.30.jsonl", """
             1148 compared, 1 left out

@@ -15,6 +15,7 @@ public sealed class WatchReplayTests
 
     /// <summary>Validates the replay: etcd 3.5.30 behaves like the 3.7.1 recording.</summary>
     [Fact]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public Task Etcd_watches_as_3_7_1_did() =>
         ReplayAsync(NodeProgram.Etcd35, flagPrefix: "--experimental-", $"""
             193 compared, 11 left out

@@ -16,6 +16,7 @@ namespace Kv.Operator.Tests.Charts;
 
 /// <summary>Installs, upgrades, rolls back and uninstalls a release with the real helm. The operator runs in the
 /// chart's pod with the chart's RBAC rules.</summary>
+[OutsideGate("ReadmeTests installs the charts on real nodes, and ChartRightsTests checks their rights.")]
 public sealed partial class InstallTests : IAsyncLifetime
 {
     private const string Demo =

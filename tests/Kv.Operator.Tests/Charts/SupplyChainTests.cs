@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Xml.Linq;
 using Kv.Operator.Tests.Programs;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Charts;
 
@@ -12,6 +13,7 @@ public sealed class SupplyChainTests
 
     /// <summary>The node contains its runtime, so a new base image does not give it .NET's fixes.</summary>
     [Fact]
+    [OutsideGate("It fails on the day of a .NET patch, whatever the change.")]
     public async Task The_node_uses_the_newest_patch_of_dotnet_that_the_feed_serves()
     {
         var newest = Version.Parse(await Tool.RunAsync(

@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using Kv.Operator.Tests.Programs;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Commands;
 
 /// <summary>Checks the README's getting-started promises by running the sandbox's printed commands with the real
 /// kubectl and etcdctl.</summary>
+[OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class NewcomerTests(DetachedSandbox sandbox) : IClassFixture<DetachedSandbox>
 {
     private Kubectl Kubectl => sandbox.Kubectl;

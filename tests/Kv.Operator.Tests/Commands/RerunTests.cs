@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Commands;
 
-/// <summary>How <c>tests/run.sh</c> counts tests, and which failures it retries.</summary>
+/// <summary>How <c>tests/run.sh</c> counts and reports tests, and which failures it retries.</summary>
 public sealed class RerunTests : IDisposable
 {
     private const string Slow = "store did not come to be ready.";
@@ -20,7 +20,7 @@ public sealed class RerunTests : IDisposable
 
     private const string Script = """
         set -uo pipefail
-        scratch=$FOLDER project_seconds_max=60 wrap=(bash -c "$1" program)
+        scratch=$FOLDER hang_seconds=60 project_seconds_max=60 wrap=(bash -c "$1" program)
         source tests/count-tests.sh
         run_tests P
         finish
@@ -108,6 +108,42 @@ public sealed class RerunTests : IDisposable
         await ExpectAsync(passed: 1, failed: 1, exitCode: 134);
     }
 
+    [Fact]
+    public async Task The_twenty_slowest_methods_are_listed_with_the_sum_of_their_rows()
+    {
+        IEnumerable<XElement> others = Enumerable.Range(1, 30).Select(number => Timed($"Takes{number}", number));
+        Report("first", [.. others, Timed("Seeded", 20.25), Timed("Seeded", 80.25)]);
+
+        string[] lines = (await ExpectAsync(passed: 31, failed: 0)).Split('\n', StringSplitOptions.TrimEntries);
+
+        Assert.Equal(
+            ["100.5 A.Seeded", .. Enumerable.Range(12, 19).Reverse().Select(number => $"{number}.0 A.Takes{number}")],
+            lines[1..^2]);
+    }
+
+    /// <summary>Runs a test of this program that never ends.</summary>
+    [Fact]
+    public async Task A_test_that_hangs_is_named_and_its_processes_are_ended()
+    {
+        if (Environment.GetEnvironmentVariable("HANGS_IN") is { } folder)
+        {
+            using var child = Process.Start("sh", ["-c", $"echo $$ > {folder}/child; exec sleep 300"]);
+            await child.WaitForExitAsync();
+            return;
+        }
+
+        string name = $"{typeof(RerunTests)}.{nameof(A_test_that_hangs_is_named_and_its_processes_are_ended)}";
+        string program = $$"""
+            HANGS_IN=$FOLDER KV_HANG_SECONDS=4 exec dotnet {{typeof(RerunTests).Assembly.Location}} -method {{name}}
+            """;
+
+        string output = await ExpectAsync(passed: 0, failed: 1, program: program);
+
+        Assert.Contains($"== failed: {name} hung, so P has no results\n", output, StringComparison.Ordinal);
+        string command = $"/proc/{File.ReadAllText(_folder["child"]).Trim()}/cmdline";
+        Assert.True(Record.Exception(() => Assert.NotEmpty(File.ReadAllText(command))) is not null, "The child runs.");
+    }
+
     public void Dispose() => _folder.Dispose();
 
     private static XElement Row(string method, string result, string message = "") => new(
@@ -118,12 +154,19 @@ public sealed class RerunTests : IDisposable
         new XAttribute("method", method),
         result == "Fail" ? new XElement("failure", new XElement("message", message)) : null);
 
+    private static XElement Timed(string method, double seconds)
+    {
+        XElement row = Row(method, "Pass");
+        row.SetAttributeValue("time", seconds);
+        return row;
+    }
+
     private void Report(string name, params XElement[] rows) =>
         new XElement("assembly", new XAttribute("name", "P"), new XAttribute("errors", 0), rows).Save(_folder[name]);
 
-    private async Task<string> ExpectAsync(int passed, int failed, int exitCode = 0)
+    private async Task<string> ExpectAsync(int passed, int failed, int exitCode = 0, string program = Program)
     {
-        var start = new ProcessStartInfo("bash", ["-c", Script, "run", Program])
+        var start = new ProcessStartInfo("bash", ["-c", Script, "run", program])
         {
             WorkingDirectory = ChartFiles.Root,
             Environment = { ["FOLDER"] = _folder.Path, ["CODE"] = $"{exitCode}" },

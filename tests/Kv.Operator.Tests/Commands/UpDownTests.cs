@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
 using Kv.Sandbox.Kubelet;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Commands;
 
 /// <summary>Tests the cleanup and error messages of <c>up</c> and <c>down</c>.</summary>
+[OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class UpDownTests : IDisposable
 {
     private const int Interrupt = 2;

@@ -81,6 +81,7 @@ internal static class CommandTable
         ("KV_KUBERNETES=", Verification.Not("it runs these very tests")),
         ("dotnet build", Verification.Not("tests/run.sh does so before any test")),
         ("dotnet artifacts/bin/Kv.Node.Tests", Verification.Not("tests/run.sh runs these tests")),
+        ("tests/tools/record-release.sh", Verification.Not("it writes the fixtures of StoredByReleaseTests")),
         ("tests/tools/regenerate.sh", Verification.Not("it rewrites the files that the tests compare")),
         ("kubectl delete pod kv-operator", Verification.Not("it prepares a session in a debugger")),
         ("tests/tools/fuzz.sh", Verification.Not("it takes minutes; FuzzTests runs the same targets briefly")),

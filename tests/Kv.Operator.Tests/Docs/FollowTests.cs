@@ -97,6 +97,7 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
+    [OutsideGate("ReadmeTests installs as the README says, and QuickStartTests restores.")]
     public async Task The_README_leads_from_helm_install_to_a_restored_key()
     {
         string output = await FollowAsync([.. Of(Readme).SkipWhile(each => !IsInstall(each))]);
@@ -109,6 +110,7 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
+    [OutsideGate("CommandTests runs most commands of the pages, and UninstallTests uninstalls.")]
     public async Task The_pages_lead_from_install_to_an_uninstall_that_keeps_the_backups()
     {
         DocCommand[] install = [.. Of(InstallPage)];
@@ -138,6 +140,7 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
+    [OutsideGate("AuthScenarios scales and takes snapshots with authentication.")]
     public async Task Snapshots_and_scaling_work_after_authentication_is_enabled_as_documented()
     {
         await FollowAsync(Of(InstallPage).First());
@@ -164,6 +167,7 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
+    [OutsideGate("ChartTests renders the charts, and UninstallTests installs without Helm.")]
     public async Task The_READMEs_of_the_charts_and_the_install_without_Helm_can_be_followed()
     {
         await FollowAsync([.. Of(OperatorReadme)]);

@@ -149,7 +149,7 @@ public sealed partial class HostTests : IAsyncLifetime
             users: [{ name: test, user: {} }]
             """);
         var start = new ProcessStartInfo(
-            Environment.GetEnvironmentVariable("KV_EARLIER_OPERATOR") ?? OperatorRun.Program,
+            OperatorRun.Program,
             ["--kubeconfig", _folder["kubeconfig"], "--metrics-address", _metrics, "--health-address", _metrics])
         {
             RedirectStandardOutput = true,

@@ -14,6 +14,7 @@ namespace Kv.Operator.Tests.Monitoring;
 /// <summary>A real Prometheus scrapes the operator, a healthy cluster and an etcd. All scrapes must succeed, every
 /// dashboard panel must have data, every alert's metrics must exist, and no alert may fire.</summary>
 [Collection(ScenarioCollection.Name)]
+[OutsideGate("AlertTests, DashboardTests and ClusterMetricsTests check the same files without Prometheus.")]
 public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<MonitoredSandbox>
 {
     private const string Etcd = "etcd-0";

@@ -2,6 +2,7 @@ using Kv.Operator.Tests.Admission;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Commands;
 using Kv.Operator.Tests.Docs;
+using Kv.Operator.Tests.EarlierReleases;
 using Kv.Operator.Tests.Monitoring;
 using Kv.Operator.Tests.Ordering;
 using Kv.Operator.Tests.RealNodes;
@@ -22,12 +23,12 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Long =
     [
-        DocsCollection.Name, UntimedScenarioCollection.Name, nameof(StormTests), nameof(CrashTests),
-        nameof(ArchiveTests),
-        nameof(InstallTests), nameof(StagedAlertTests), nameof(RecoveryScenarios), nameof(NodeLossTests),
-        nameof(ContainerTests), nameof(AuthScenarios), nameof(RestoredObjectTests), nameof(ReplacementTests),
-        nameof(VolumeProtectionTests), "RestoreDrillTests", nameof(ScaleScenarios), nameof(SnapshotScenarios),
-        nameof(ResumeScenarios), nameof(ReleaseUpgradeScenarios), nameof(UpDownTests), nameof(RightsTests),
+        nameof(ArchiveTests), "RestoreDrillTests", nameof(NodeLossTests), nameof(IssuerChangeTests),
+        nameof(ReleaseUpgradeScenarios), nameof(MemberScenarios), DocsCollection.Name, UntimedScenarioCollection.Name,
+        nameof(StormTests), nameof(CrashTests), nameof(InstallTests), nameof(StagedAlertTests),
+        nameof(RecoveryScenarios), nameof(AdoptionScenarios), nameof(StoredByReleaseTests), nameof(BitnamiTests),
+        nameof(ContainerTests), nameof(AuthScenarios), nameof(ReplacementTests), nameof(VolumeProtectionTests),
+        nameof(ScaleScenarios), nameof(SnapshotScenarios), nameof(UpDownTests), nameof(RightsTests),
     ];
 
     public IReadOnlyCollection<T> OrderTestCollections<T>(IReadOnlyCollection<T> testCollections)

@@ -1,10 +1,12 @@
 using System.Text.Json.Nodes;
 using Kv.Operator.Pages;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Pages;
 
 /// <summary>Tests the status page in Chromium: rendering, light and dark themes, narrow screens, keyboard access, live
 /// updates, and use without scripts. Set <c>KV_PAGES=FOLDER</c> to keep the screenshots.</summary>
+[OutsideGate("PageTests and StreamTests check the status page without a browser.")]
 public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>
 {
     private const int Width = 1180;

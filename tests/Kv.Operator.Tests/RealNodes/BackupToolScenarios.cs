@@ -13,6 +13,7 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Backups of a cluster whose objects are lost, restored or applied again.</summary>
+[Kubernetes(KubernetesAttribute.RealInAll)]
 public abstract class BackupToolScenario : RealNodeTest
 {
     private protected static readonly ByteString Key = ByteString.CopyFromUtf8("kept");
@@ -163,35 +164,6 @@ public sealed class EmptyClusterScenarios : BackupToolScenario
         Assert.Equal(2, store.Objects.Count());
         await UntilAsync("the event", async () =>
             (await KubectlAsync("get", "events")).Contains("ForeignBackups", StringComparison.Ordinal));
-    }
-}
-
-public sealed class MistypedRestoreScenarios : BackupToolScenario
-{
-    [Fact]
-    public async Task A_mistyped_source_can_be_corrected_until_the_cluster_has_formed()
-    {
-        SnapshotDestination to = await NewClaimAsync();
-        string path;
-        await using (ScenarioCluster first = await CreateAsync(1))
-        {
-            await PutAsync(first);
-            path = (await TakeAsync(first, "monday", to)).Status.Location!;
-        }
-
-        var file = new ClaimLocation { ClaimName = to.PersistentVolumeClaim!.ClaimName, Path = "mondya.db" };
-        var source = new SnapshotSource { Location = new() { PersistentVolumeClaim = file } };
-        await using ScenarioCluster successor =
-            await CreateAsync(1, spec => spec.Bootstrap = new() { FromSnapshot = source });
-        await successor.UntilAsync("fail", current => ConditionOf(current, "Ready")?.Reason == "RestoreFailed");
-
-        Task CorrectAsync(string text) => successor.ChangeAsync($$"""
-            { "bootstrap": { "fromSnapshot": { "location": { "persistentVolumeClaim": { "path": "{{text}}" } } } } }
-            """);
-        await CorrectAsync(path);
-
-        await MustServeKeyAsync(successor);
-        await Assert.ThrowsAsync<KubernetesException>(() => CorrectAsync("tuesday.db"));
     }
 }
 

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Planning;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
@@ -43,6 +44,7 @@ public sealed class ContainerTests : RealNodeTest
     }
 
     [RealFact]
+    [OutsideGate("The tests of snapshots simulate a sidecar.")]
     public async Task A_snapshot_completes_beside_a_healthy_sidecar()
     {
         await InjectSidecarsAsync();
@@ -60,6 +62,7 @@ public sealed class ContainerTests : RealNodeTest
     }
 
     [RealFact]
+    [OutsideGate("VolumeSafetyTests and StormTests simulate pods that do not run.")]
     public async Task A_crashing_sidecar_does_not_cost_a_member_its_volume()
     {
         await InjectSidecarsAsync();

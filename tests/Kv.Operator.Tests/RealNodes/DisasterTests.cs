@@ -9,6 +9,7 @@ namespace Kv.Operator.Tests.RealNodes;
 /// <summary>Deletes everything except the bucket and the private key, and follows docs/disaster.md.</summary>
 [Collection(nameof(ReadmeTests))] // alone, because it deletes the CRDs
 [Kubernetes(KubernetesAttribute.Real)]
+[OutsideGate("SnapshotScenarios and SecondDestinationScenarios restore from a destination alone.")]
 public sealed class DisasterTests : IAsyncLifetime
 {
     public const string Page = "docs/disaster.md";

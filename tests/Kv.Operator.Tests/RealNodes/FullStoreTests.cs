@@ -2,9 +2,11 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[OutsideGate("SpaceScenarios fills a store and frees it.")]
 public sealed class FullStoreTests : RealNodeTest
 {
     private const int PutsMax = 1000;

@@ -1,9 +1,11 @@
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>A pod that does not start is reported, and keeps its volume.</summary>
+[OutsideGate("ContainerErrorTests and ReasonTests simulate pods that do not start.")]
 public sealed class HeldPodTests : RealNodeTest
 {
     private const string StuckSidecar = """

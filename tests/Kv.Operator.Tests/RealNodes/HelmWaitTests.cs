@@ -3,10 +3,12 @@ using Kv.Operator.Api;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Helm 4 waits by the same rules as Flux.</summary>
+[OutsideGate("DeploymentToolTests simulates the conditions that Helm waits for.")]
 public sealed class HelmWaitTests : RealNodeTest
 {
     [RealFact]
@@ -34,6 +36,7 @@ public sealed class HelmWaitTests : RealNodeTest
     }
 }
 
+[OutsideGate("MemberScenarios kills the operator during a replacement.")]
 public sealed class OperatorOutageScenarios : RealNodeTest
 {
     [Fact]

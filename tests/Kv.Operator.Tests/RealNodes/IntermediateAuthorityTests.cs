@@ -5,6 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[OutsideGate("ChainTests checks chains of certificates.")]
 public sealed class IntermediateAuthorityTests : RealNodeTest
 {
     private readonly CompanyAuthority _company = new();

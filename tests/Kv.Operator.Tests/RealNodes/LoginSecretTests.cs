@@ -1,8 +1,10 @@
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[OutsideGate("AuthScenarios corrects a wrong login.")]
 public sealed class LoginSecretTests : RealNodeTest
 {
     /// <summary>Less than the minute for which the operator keeps a login that works.</summary>

@@ -2,9 +2,11 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[OutsideGate("AuthorityLossTests simulates a deleted CA.")]
 public sealed class LostAuthorityTests : RealNodeTest
 {
     [RealFact]

@@ -2,24 +2,16 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Namespaces whose administrator restricts what pods may use and do.</summary>
+[OutsideGate("GoldenTests checks the security context, and RefusalTests simulates quotas.")]
 public sealed class NamespacePolicyTests : RealNodeTest
 {
     [RealFact]
-    public async Task Members_snapshots_and_restores_run_under_restricted_pod_security()
-    {
-        await KubectlAsync("label", "namespace", Site.Space, "pod-security.kubernetes.io/enforce=restricted");
-        await UntilPlainPodIsRejectedAsync("violates PodSecurity");
-
-        await using ScenarioCluster cluster = await CreateAsync(1);
-        await BackUpAndRestoreAsync(cluster);
-    }
-
-    [RealFact]
-    public async Task Members_snapshots_and_restores_run_under_a_quota_with_a_limit_range()
+    public async Task Members_snapshots_and_restores_run_under_restricted_pod_security_and_a_quota()
     {
         await SetQuotaAsync("limits.memory=4Gi,requests.cpu=2,requests.storage=3Gi");
         await ApplyAsync("""
@@ -29,6 +21,8 @@ public sealed class NamespacePolicyTests : RealNodeTest
             spec:
               limits: [{ type: Container, default: { memory: 256Mi }, defaultRequest: { cpu: 10m } }]
             """);
+        await KubectlAsync("label", "namespace", Site.Space, "pod-security.kubernetes.io/enforce=restricted");
+        await UntilPlainPodIsRejectedAsync("violates PodSecurity");
 
         await using ScenarioCluster cluster = await CreateAsync(1);
         await BackUpAndRestoreAsync(cluster);

@@ -10,6 +10,7 @@ namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Archives the store of the real Kubernetes itself, deletes a namespace, and follows docs/undo.md.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
+[OutsideGate("ArchiveCommandTests undoes changes to a prefix.")]
 public sealed class NamespaceUndoTests : IDisposable
 {
     private const string Store = "http://127.0.0.1:6479";

@@ -1,8 +1,10 @@
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[OutsideGate("ReadmeTests scales a cluster behind a NetworkPolicy.")]
 public sealed class NetworkPolicyTests : RealNodeTest
 {
     private static readonly int[] Ports = [2379, 2380, 2381];

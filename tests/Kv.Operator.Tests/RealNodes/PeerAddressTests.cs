@@ -1,9 +1,11 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[OutsideGate("PeerTlsTests checks the addresses of peers, and RollScenarios restarts them with TLS.")]
 public sealed class PeerAddressTests : RealNodeTest
 {
     /// <summary>A rejected peer dials again ten times a second.</summary>

@@ -10,6 +10,7 @@ using static System.StringComparison;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Follows docs/plugin.md on three members that have additions to their pods, and then breaks them.</summary>
+[OutsideGate("RollScenarios and RecoveryScenarios run the operations that the plugin requests.")]
 public sealed class PluginRoutineTests : RealNodeTest
 {
     private const string Idle = """["timeout","1h","sleep","1h"]"""; // as process 1, sleep ignores SIGTERM

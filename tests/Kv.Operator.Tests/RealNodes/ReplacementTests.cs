@@ -3,9 +3,11 @@ using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[OutsideGate("NodeLossTests loses a node with a local volume, and RepairTests simulates a deleted one.")]
 public sealed class ReplacementTests : RealNodeTest
 {
     // The operator waits five minutes for a deleted node to return. This makes the wait look finished.

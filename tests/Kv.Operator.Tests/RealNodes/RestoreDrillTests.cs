@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Text;
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Google.Protobuf;
@@ -26,9 +25,10 @@ public abstract class RestoreDrill : RealNodeTest
     private static int Drills =>
         int.Parse(Environment.GetEnvironmentVariable("KV_DRILLS") ?? "1", CultureInfo.InvariantCulture);
 
-    private protected async Task DrillAsync(bool hasTls)
+    /// <summary>Copies a cluster under load into another namespace.</summary>
+    private protected static async Task DrillAsync(ScenarioCluster original)
     {
-        await using ScenarioCluster original = await StartAsync(Site, "store", hasTls);
+        bool hasTls = original.Trust is not null;
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1, clientRate: 10);
         long start = Stopwatch.GetTimestamp();
         for (int drill = 1; drill <= Drills; drill++)
@@ -59,9 +59,8 @@ public abstract class RestoreDrill : RealNodeTest
         await load.MustHoldAsync();
     }
 
-    private protected async Task CloneUnderAnotherNameAsync()
+    private protected async Task CloneUnderAnotherNameAsync(ScenarioCluster original)
     {
-        await using ScenarioCluster original = await StartAsync(Site, "store", hasTls: false);
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1, clientRate: 10);
         RangeResponse before = await ReadAsync(original, revision: 0);
 
@@ -72,15 +71,15 @@ public abstract class RestoreDrill : RealNodeTest
         await load.MustHoldAsync();
     }
 
-    private protected async Task RestoreInPlaceAsync()
+    /// <summary>Deletes the cluster, and restores its objects onto the volumes that it had.</summary>
+    private protected async Task RestoreInPlaceAsync(ScenarioCluster first)
     {
         JsonObject[] claims, others;
         RangeResponse before;
         TlsCredentials? trust;
-        await using (ScenarioCluster first = await StartAsync(Site, "store", hasTls: true))
+        await using (first)
         {
-            await using (await ScenarioLoad.StartAsync(first, seed: 1))
-                before = await ReadAsync(first, revision: 0);
+            before = await ReadAsync(first, revision: 0);
             trust = first.Trust;
             others = await BackupTool.SaveAsync(first, $"{Others},pods");
             claims = await BackupTool.SaveAsync(first, "persistentvolumeclaims");
@@ -122,18 +121,13 @@ public abstract class RestoreDrill : RealNodeTest
             $".{copy.Name}-peers.{copy.Site.Space}.", member.PeerUrl, StringComparison.Ordinal));
     }
 
-    private static async Task<ScenarioCluster> StartAsync(ScenarioFixture site, string name, bool hasTls)
+    private protected static async Task<ScenarioCluster> StartAsync(ScenarioFixture site, string name, bool hasTls)
     {
         ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(site, name, spec => spec.Tls =
             hasTls ? new TlsSpec { Client = new() { RequireClientCertificate = true }, Peer = new() } : null);
         await cluster.UntilAsync("be ready", ScenarioCluster.IsReady, FormingMax);
         if (hasTls)
-        {
-            V1Secret? secret = await site.Client.GetAsync<V1Secret>($"{name}-user-tls", site.Space);
-            string Text(string key) => Encoding.UTF8.GetString(secret!.Data![key]);
-            cluster.Trust = new TlsCredentials(Text("ca.crt"), Text("tls.crt"), Text("tls.key"));
-        }
-
+            cluster.Trust = await EtcdTrust.ReadAsync(site, $"{name}-user-tls");
         return cluster;
     }
 
@@ -164,20 +158,23 @@ public abstract class RestoreDrill : RealNodeTest
 public sealed class PlainRestoreDrillTests : RestoreDrill
 {
     [RealFact]
-    public Task A_copy_in_another_namespace_serves_its_keys_and_never_harms_the_original() => DrillAsync(hasTls: false);
+    public async Task Copies_in_another_namespace_and_under_another_name_serve_and_never_harm_the_original()
+    {
+        await using ScenarioCluster original = await StartAsync(Site, "store", hasTls: false);
+
+        await DrillAsync(original);
+        await CloneUnderAnotherNameAsync(original);
+    }
 }
 
 public sealed class TlsRestoreDrillTests : RestoreDrill
 {
     [RealFact]
-    public Task A_copy_in_another_namespace_serves_its_keys_and_never_harms_the_original() => DrillAsync(hasTls: true);
-}
+    public async Task A_copy_never_harms_the_original_and_restored_objects_keep_their_CA_their_ID_and_their_keys()
+    {
+        ScenarioCluster original = await StartAsync(Site, "store", hasTls: true);
 
-public sealed class RestoredObjectTests : RestoreDrill
-{
-    [RealFact]
-    public Task Volumes_cloned_under_another_name_become_a_cluster_of_their_own() => CloneUnderAnotherNameAsync();
-
-    [RealFact]
-    public Task Restored_objects_become_ready_with_their_CA_their_ID_and_their_keys() => RestoreInPlaceAsync();
+        await DrillAsync(original);
+        await RestoreInPlaceAsync(original);
+    }
 }

@@ -8,6 +8,7 @@ using Kv.Operator.Tests.Scenarios;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[Kubernetes(KubernetesAttribute.RealInAll)]
 public sealed class ResumeScenarios : RealNodeTest
 {
     [Fact]

@@ -2,11 +2,13 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>A real kube-apiserver and a real Patroni share a cluster, as docs/adopters describes. Their pods get the
 /// programs from this machine, and the address and credentials only from their Secrets.</summary>
+[OutsideGate("UserScenarios and AdopterTests check the logins that these programs use.")]
 public sealed class SharedStoreTests : RealNodeTest
 {
     private const string Patroni = """

@@ -10,7 +10,7 @@ namespace Kv.Operator.Tests.RealNodes;
 /// <summary>Removes and reinstalls the operator without Helm, while a cluster and a backup exist whose policies both
 /// say Delete.</summary>
 [Collection(nameof(ReadmeTests))] // alone, because it deletes the CRDs
-[Kubernetes(KubernetesAttribute.Real)]
+[Kubernetes(KubernetesAttribute.RealInAll)]
 public sealed class UninstallTests : IAsyncLifetime
 {
     private const string Demo = """

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
@@ -25,6 +26,7 @@ public sealed class VolumeProtectionTests : RealNodeTest
     }
 
     [RealFact]
+    [OutsideGate("MemberScenarios replaces a member whose volume was deleted.")]
     public async Task A_cluster_is_degraded_until_the_replacement_of_a_dead_member_votes()
     {
         await using ScenarioCluster cluster = await CreateAsync(3);
@@ -44,6 +46,7 @@ public sealed class VolumeProtectionTests : RealNodeTest
     }
 
     [RealFact]
+    [OutsideGate("NodeLossTests drains a node.")]
     public async Task The_only_member_can_be_evicted_unless_its_volume_is_local()
     {
         await using ScenarioCluster local = await CreateAsync(1, spec => spec.Storage.StorageClassName = "node-local");

@@ -1,10 +1,12 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Volumes that a real kubelet mounts for a process that is not root.</summary>
+[OutsideGate("StorageChangeTests simulates changes of volumes.")]
 public sealed class VolumeTests : RealNodeTest
 {
     [RealFact]

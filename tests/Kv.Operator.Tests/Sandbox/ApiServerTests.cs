@@ -1,11 +1,13 @@
 using System.Text.Json.Nodes;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Sandbox;
 
 /// <summary>Tests the read, write and delete semantics that clients rely on.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
+[OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class ApiServerTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>
 {
     private SandboxClient Client => fixture.Client;

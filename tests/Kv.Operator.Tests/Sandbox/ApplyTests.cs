@@ -1,11 +1,13 @@
 using System.Text.Json.Nodes;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Sandbox;
 
 /// <summary>Tests field ownership in server-side apply.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
+[OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class ApplyTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>
 {
     private SandboxClient Client => fixture.Client;

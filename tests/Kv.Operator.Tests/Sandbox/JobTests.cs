@@ -1,10 +1,12 @@
 using System.Text.Json.Nodes;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Sandbox;
 
 /// <summary>Tests the Job behaviour that the operator relies on.</summary>
+[OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class JobTests(SandboxFixture sandbox) : IClassFixture<SandboxFixture>
 {
     [Fact]

@@ -1,9 +1,11 @@
 using Kv.Operator.Tests.Programs;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Sandbox;
 
 /// <summary>The real kubectl against the embedded API server.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
+[OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class KubectlTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>
 {
     private const string Manifest =

@@ -1,11 +1,13 @@
 using System.Text.Json.Nodes;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Sandbox;
 
 /// <summary>Tests that sandbox pods run as real processes with the files, host names and variables from their spec.
 /// </summary>
+[OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class PodTests(SandboxFixture sandbox) : IClassFixture<SandboxFixture>
 {
     // A pod that reads everything that its spec provides.

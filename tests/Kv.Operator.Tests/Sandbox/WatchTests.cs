@@ -2,11 +2,13 @@ using System.Text.Json.Nodes;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Json;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Sandbox;
 
 /// <summary>A watch must deliver each change once and in order, as seen through its selector.</summary>
 [Kubernetes(KubernetesAttribute.Both)]
+[OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class WatchTests(ApiServerFixture fixture) : IClassFixture<ApiServerFixture>
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);

@@ -6,8 +6,7 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Adopts a real etcd cluster under client load.</summary>
-[Collection(ScenarioCollection.Name)]
-public sealed class AdoptionScenarios(ScenarioFixture site, ITestOutputHelper output)
+public sealed class AdoptionScenarios(ScenarioFixture site, ITestOutputHelper output) : IClassFixture<ScenarioFixture>
 {
     // An etcd leader returns this during a leadership transfer. The request was not proposed.
     private const string Dropped = "raft proposal dropped";

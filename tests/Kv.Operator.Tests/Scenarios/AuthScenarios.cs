@@ -54,7 +54,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
     }
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.Real)]
+    [Kubernetes(KubernetesAttribute.RealInAll)]
     public async Task With_client_certificates_the_status_names_the_user_to_add()
     {
         site.Operator.Start();
@@ -80,7 +80,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
     }
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.Real)]
+    [Kubernetes(KubernetesAttribute.RealInAll)]
     public async Task With_TLS_alone_the_operator_and_the_Jobs_have_generated_passwords()
     {
         site.Operator.Start();

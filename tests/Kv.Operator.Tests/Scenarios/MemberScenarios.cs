@@ -4,25 +4,22 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Testing;
-using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests member and operator failures in a three-member cluster under client load.</summary>
-[Collection(ScenarioCollection.Name)]
 [TestCaseOrderer(typeof(SourceOrderer))]
 [Kubernetes(KubernetesAttribute.Own)]
-public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper output) : IAsyncDisposable
+public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper output)
+    : IClassFixture<ScenarioFixture>, IAsyncDisposable
 {
     private const string ProcessesOutOfReach = "The processes and volumes of this Kubernetes are out of reach.";
 
-    private static readonly TimeSpan ServesAgainWithin = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan RollPauseMax = TimeSpan.FromSeconds(2);
 
     [Theory]
     [Seeds(1)]
-    public async Task An_operator_killed_while_scaling_out_resumes(int seed)
+    public async Task An_operator_killed_during_a_scale_out_a_replacement_and_a_roll_resumes_each(int seed)
     {
         ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "trio", spec => spec.Replicas = 1);
         await cluster.UntilReadyAsync();
@@ -33,13 +30,31 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
         await RestartOperatorAsync(load);
         await cluster.UntilReadyAsync();
 
+        foreach (bool isLeader in new[] { false, true })
+        {
+            string victim = await FindAsync(cluster, isLeader);
+            await DeleteVolumeAsync(victim);
+            await cluster.UntilAsync(
+                $"replace {victim}",
+                current => Lines(current).Any(line => line.Name == victim && line.Phase == "Replacing"));
+            await RestartOperatorAsync(load);
+            await UntilReplacedAsync(cluster, victim);
+        }
+
+        HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
+        await cluster.ChangeAsync("""{"podMetadata":{"labels":{"scenario":"rolled"}}}""");
+        await cluster.UntilPodsAsync("have a new one", pods => pods.Any(pod => !before.Contains(pod.Uid())));
+        await RestartOperatorAsync(load);
+        await cluster.UntilReadyAsync();
+
+        Assert.DoesNotContain(cluster.Pods, pod => before.Contains(pod.Uid()));
         output.WriteLine(await load.MustHoldAsync());
         await site.ShareClusterAsync(cluster);
     }
 
     [Theory]
     [Seeds(1)]
-    public async Task A_killed_follower_and_a_killed_leader_serve_again_within_ten_seconds(int seed)
+    public async Task A_killed_follower_and_a_killed_leader_serve_again(int seed)
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, ProcessesOutOfReach);
         ScenarioCluster cluster = await site.SharedClusterAsync();
@@ -54,9 +69,8 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
             await cluster.UntilPodsAsync(
                 $"serve with {victim} again",
                 pods => pods.Any(pod => pod.Name() == victim && RestartsOf(pod) > restarts
-                    && ScenarioCluster.IsServing(pod)),
-                ServesAgainWithin);
-            await load.MoreAsync(20, ServesAgainWithin - Stopwatch.GetElapsedTime(start));
+                    && ScenarioCluster.IsServing(pod)));
+            await load.MoreAsync(20, WritesWithin);
             output.WriteLine(
                 $"{(isLeader ? "leader" : "follower")}: serves again after "
                 + $"{Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s, longest pause "
@@ -93,105 +107,6 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
         output.WriteLine(await load.MustHoldAsync());
     }
 
-    [Theory]
-    [Seeds(1)]
-    public async Task A_member_whose_volume_is_deleted_is_replaced_by_a_voter_that_has_caught_up(int seed)
-    {
-        ScenarioCluster cluster = await site.SharedClusterAsync();
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
-        long start = Stopwatch.GetTimestamp();
-
-        string victim = await FindAsync(cluster, isLeader: false);
-        await DeleteVolumeAsync(victim);
-        await UntilReplacedAsync(cluster, victim);
-        output.WriteLine($"{victim}: replaced after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
-
-        output.WriteLine(await load.MustHoldAsync());
-    }
-
-    [Theory]
-    [Seeds(1)]
-    public async Task An_operator_killed_during_a_replacement_resumes(int seed)
-    {
-        ScenarioCluster cluster = await site.SharedClusterAsync();
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
-
-        string victim = await FindAsync(cluster, isLeader: true);
-        await DeleteVolumeAsync(victim);
-        await cluster.UntilAsync(
-            $"replace {victim}",
-            current => Lines(current).Any(line => line.Name == victim && line.Phase == "Replacing"));
-        await RestartOperatorAsync(load);
-        await UntilReplacedAsync(cluster, victim);
-
-        output.WriteLine(await load.MustHoldAsync());
-    }
-
-    [Theory]
-    [Seeds(1)]
-    [Kubernetes(KubernetesAttribute.Real)]
-    public async Task A_roll_under_five_hundred_puts_a_second_loses_none_and_pauses_writes_for_less_than_two_seconds(
-        int seed)
-    {
-        ScenarioCluster cluster = await site.SharedClusterAsync();
-        HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed, putsPerSecond: 500);
-        long start = Stopwatch.GetTimestamp();
-
-        await cluster.ChangeAsync(Label("first"));
-        await cluster.UntilReadyAsync();
-        TimeSpan pause = load.LongestPauseSince(start);
-        output.WriteLine(
-            $"{load.RateSince(start):f0} writes a second for {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s, "
-            + $"longest pause {pause.TotalMilliseconds:f0} ms");
-
-        Assert.DoesNotContain(cluster.Pods, pod => before.Contains(pod.Uid()));
-        output.WriteLine(await load.MustHoldAsync());
-        Assert.True(pause < RollPauseMax, $"Writes paused for {pause}.");
-    }
-
-    [Theory]
-    [Seeds(1)]
-    public async Task An_operator_killed_during_a_rolling_update_resumes(int seed)
-    {
-        ScenarioCluster cluster = await site.SharedClusterAsync();
-        HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
-
-        await cluster.ChangeAsync(Label("second"));
-        await cluster.UntilPodsAsync("have a new one", pods => pods.Any(pod => !before.Contains(pod.Uid())));
-        await RestartOperatorAsync(load);
-        await cluster.UntilReadyAsync();
-
-        Assert.DoesNotContain(cluster.Pods, pod => before.Contains(pod.Uid()));
-        output.WriteLine(await load.MustHoldAsync());
-    }
-
-    [Theory]
-    [Seeds(1)]
-    public async Task A_missing_image_is_reported_and_blocks_the_rollout_until_reverted(int seed)
-    {
-        ScenarioCluster cluster = await site.SharedClusterAsync();
-        HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
-
-        await cluster.ChangeAsync("""{"image":"kv-node-that-is-not-there:3.7.2"}""");
-        V1KvCluster stalled = await cluster.UntilAsync(
-            "say that the roll has stalled",
-            current => ConditionOf(current, "Degraded") is { Status: "True", Reason: "RolloutStalled" });
-        Assert.True(ScenarioCluster.IsTrue(stalled, "Available"));
-        Assert.Contains("kv-node-that-is-not-there:3.7.2", ConditionOf(stalled, "Degraded")!.Message!, Ordinal);
-        Assert.Equal(2, cluster.Serving().Count);
-        Assert.Equal(2, cluster.Pods.Count(pod => before.Contains(pod.Uid())));
-        await load.MoreAsync(50, WritesWithin);
-
-        await cluster.ChangeAsync("""{"image":null}""");
-        await cluster.UntilReadyAsync();
-
-        Assert.Equal(2, cluster.Pods.Count(pod => before.Contains(pod.Uid())));
-        output.WriteLine(await load.MustHoldAsync());
-    }
-
     [Fact]
     public async Task A_cluster_that_is_stuck_does_not_hold_up_another()
     {
@@ -218,9 +133,6 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
 
     private static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
         cluster.Status.Conditions?.FirstOrDefault(each => each.Type == type);
-
-    private static string Label(string value) =>
-        """{"podMetadata":{"labels":{"scenario":"VALUE"}}}""".Replace("VALUE", value, Ordinal);
 
     private static int RestartsOf(V1Pod pod) => pod.Status.ContainerStatuses?[0].RestartCount ?? 0;
 

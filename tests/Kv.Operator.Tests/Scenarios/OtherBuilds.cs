@@ -10,20 +10,8 @@ internal static class OtherBuilds
     public const string NextVersion = "3.7.2";
     public const string BrokenVersion = "3.7.3";
 
-    /// <summary>The tag of the releases that have no number of their own.</summary>
-    public const string EarlierVersion = "3.7.1";
-
-    private static readonly string? EarlierNode = Environment.GetEnvironmentVariable("KV_EARLIER_NODE");
-
-    /// <summary>Whether <see cref="EarlierVersion"/> is an earlier release instead of this build.</summary>
-    public static bool HasEarlierNode => ScenarioFixture.IsForeign
-        ? Environment.GetEnvironmentVariable("KV_EARLIER_IMAGE_STORAGE") is not null
-        : EarlierNode is not null;
-
     public static ImageTable AddTo(ImageTable images, string folder)
     {
-        if (EarlierNode is not null)
-            images.Add($"kv-node:{EarlierVersion}", EarlierNode);
         Directory.CreateDirectory(folder);
         string broken = Path.Combine(folder, "broken");
         WriteScript(broken, "echo 'this build is broken' >&2\nexit 3");

@@ -14,7 +14,6 @@ using static System.StringComparison;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests restoring from snapshots and recovering from a surviving member.</summary>
-[Kubernetes(KubernetesAttribute.Real)]
 [TestCaseOrderer(typeof(SourceOrderer))]
 public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper output) : IClassFixture<ScenarioFixture>
 {
@@ -28,6 +27,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
 
     [Fact]
+    [Kubernetes(KubernetesAttribute.Real)]
     public async Task A_snapshot_restores_to_three_members_with_the_same_keys_and_a_bumped_revision()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
@@ -40,11 +40,15 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         Dictionary<string, string> expected = await ReadAllAsync(source);
 
         string claim = await site.NewClaimAsync("backups");
-        await using ScenarioCluster copy = await BeginAsync(claim, "source/of a day.db", replicas: 3);
+        await using ScenarioCluster copy = await BeginAsync(claim, "source/of a dya.db", replicas: 3);
+        Task CorrectAsync(string text) => copy.ChangeAsync($$"""
+            { "bootstrap": { "fromSnapshot": { "location": { "persistentVolumeClaim": { "path": "{{text}}" } } } } }
+            """);
 
-        // The missing file is reported, and the restore succeeds once it exists.
-        await UntilReportedAsync(copy, "RestoreFailed", "day.db: no such object");
+        // A mistyped source is reported, and can be corrected until the cluster has formed.
+        await UntilReportedAsync(copy, "RestoreFailed", "dya.db: no such object");
         await WriteAsync(claim, "source/of a day.db", snapshot);
+        await CorrectAsync("source/of a day.db");
         long start = Stopwatch.GetTimestamp();
         await copy.UntilReadyAsync();
         output.WriteLine($"restored and three members after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
@@ -56,9 +60,11 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         WatchResponse refused = await WatchAsync(copy, last);
         Assert.True(refused.Canceled);
         Assert.True(refused.CompactRevision >= last + Bump, $"{refused.CompactRevision}");
+        await Assert.ThrowsAsync<KubernetesException>(() => CorrectAsync("another.db"));
     }
 
     [Fact]
+    [Kubernetes(KubernetesAttribute.RealInAll)]
     public async Task A_snapshot_of_a_real_etcd_becomes_a_cluster_and_a_damaged_one_does_not()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
@@ -90,6 +96,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     }
 
     [Fact]
+    [Kubernetes(KubernetesAttribute.Real)]
     public async Task A_permanent_quorum_loss_is_reported_and_recovered_only_on_request()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
@@ -135,6 +142,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     }
 
     [Fact]
+    [Kubernetes(KubernetesAttribute.RealInAll)]
     public async Task A_cluster_that_lost_all_volumes_is_restored_in_place_from_a_snapshot()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);

@@ -154,6 +154,16 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         return ready;
     }
 
+    /// <summary>Changes the spec in a way that does not affect the pods, and waits until the cluster is ready with it.
+    /// That proves that the running operator, and not the one before it, wrote the status.</summary>
+    public async Task UntilReconciledAgainAsync()
+    {
+        long? generation = (await GetAsync()).Generation();
+        await ChangeAsync($$"""{"upgrade":{"resources":{"requests":{"cpu":"{{generation + 10}}m"} } } }""");
+        await UntilAsync(
+            "be reconciled", current => current.Status.ObservedGeneration > generation && IsReady(current));
+    }
+
     public static bool IsReady(V1KvCluster cluster) =>
         cluster.Status.ObservedGeneration == cluster.Generation() && IsTrue(cluster, "Ready") &&
         cluster.Status.ReadyReplicas == cluster.Spec.Replicas;
@@ -223,6 +233,10 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     public static V1ContainerStatus? NodeOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == "kv-node");
 
+    /// <summary>The ID of a member's process in the sandbox.</summary>
+    public static int ProcessOf(V1Pod pod) =>
+        int.Parse(NodeOf(pod)!.ContainerID!.Split("://")[1], System.Globalization.CultureInfo.InvariantCulture);
+
     /// <summary>Suspends a member, erases its volume and kills it, so that the kubelet restarts it with an empty
     /// volume.</summary>
     public async Task EmptyAsync(string member)
@@ -261,15 +275,11 @@ internal sealed class ScenarioCluster : IAsyncDisposable
 
     private async Task SignalAsync(string member, int signal)
     {
-        string id = NodeOf(PodOf(member))!.ContainerID!;
+        V1Pod pod = PodOf(member);
         if (RealCluster.IsPresent)
-        {
-            await RealCluster.RunAsync("signal", PodOf(member).Spec.NodeName!, id, $"{signal}");
-            return;
-        }
-
-        int process = int.Parse(id.Split("://")[1], System.Globalization.CultureInfo.InvariantCulture);
-        Assert.True(SystemCalls.Send(process, signal), $"{member} has no process {process}.");
+            await RealCluster.RunAsync("signal", pod.Spec.NodeName!, NodeOf(pod)!.ContainerID!, $"{signal}");
+        else
+            Assert.True(SystemCalls.Send(ProcessOf(pod), signal), $"{member} has no process {ProcessOf(pod)}.");
     }
 
     private MemberEndpoint EndpointOf(V1Pod pod)

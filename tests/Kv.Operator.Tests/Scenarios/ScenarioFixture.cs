@@ -56,7 +56,10 @@ public sealed class ScenarioFixture : IAsyncLifetime
 
     internal Kubectl Kubectl { get; private set; } = null!;
 
-    internal string Space { get; } = $"kv-scenarios-{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
+    internal string Space { get; init; } = $"kv-scenarios-{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
+
+    /// <summary>The images of a sandbox. A test may add one before a pod uses it.</summary>
+    internal ImageTable Images { get; } = new();
 
     /// <summary>Operator and sandbox logs, for failure messages.</summary>
     internal string Log => $"operator:\n{Operator.Output}\nsandbox:\n{string.Join('\n', _log.TakeLast(40))}";
@@ -151,6 +154,16 @@ public sealed class ScenarioFixture : IAsyncLifetime
             await RealCluster.ReportAsync(Space);
     }
 
+    /// <summary>Replaces the operator, its CRDs and its rights with those of a release, as Helm does in an upgrade or
+    /// a rollback. Other tests must not share this Kubernetes.</summary>
+    internal async Task InstallAsync(ReleaseBuild release)
+    {
+        await Operator.KillAsync();
+        await ApplyDefinitionsAsync(release);
+        await ApplyRightsAsync(release);
+        Operator.Start(release.Operator);
+    }
+
     public async ValueTask InitializeAsync()
     {
         string kubeconfig = IsForeign ? Foreign() : await StartSandboxAsync();
@@ -192,7 +205,7 @@ public sealed class ScenarioFixture : IAsyncLifetime
             new SandboxOptions
             {
                 Directory = _folder["sandbox"],
-                Images = OtherBuilds.AddTo(new ImageTable(), _folder["builds"])
+                Images = OtherBuilds.AddTo(Images, _folder["builds"])
                     .Add("kv-node", StoreNode.Program).Add(RealEtcd.Image, RealEtcd.Program)
                     .Add(RealEtcd.OldImage, RealEtcd.ProgramOf(RealEtcd.OldVersion)),
                 BackoffFirst = TimeSpan.FromMilliseconds(200),
@@ -206,19 +219,30 @@ public sealed class ScenarioFixture : IAsyncLifetime
     /// <returns>The kubeconfig for the operator.</returns>
     private async Task<string> InstallAsync(string kubeconfig)
     {
-        string home = AppContext.BaseDirectory;
         await Installing.WaitAsync();
         try
         {
-            await Kubectl.RunAsync("apply", "--server-side", "-f", Path.Combine(home, "crds"));
-            if (IsForeign)
-                await Kubectl.RunAsync("wait", "--for=condition=Established", "-f", Path.Combine(home, "crds"));
+            await ApplyDefinitionsAsync(ReleaseBuild.Current);
             return IsOutOfReach ? kubeconfig : await WriteAccountAsync();
         }
         finally
         {
             Installing.Release();
         }
+    }
+
+    private async Task ApplyDefinitionsAsync(ReleaseBuild release)
+    {
+        await Kubectl.RunAsync("apply", "--server-side", "-f", release.Definitions);
+        if (IsForeign)
+            await Kubectl.RunAsync("wait", "--for=condition=Established", "-f", release.Definitions);
+    }
+
+    private Task<string> ApplyRightsAsync(ReleaseBuild release)
+    {
+        IEnumerable<string> rights = OperatorManifest.Read(release.Rules).Split("\n---\n")
+            .Where(each => !each.Contains("kind: Pod", StringComparison.Ordinal));
+        return Kubectl.RunWithAsync(string.Join("\n---\n", rights), "apply", "--server-side", "-f", "-");
     }
 
     /// <summary>The operator has ended, so its finalizers would keep the namespace forever.</summary>
@@ -231,10 +255,7 @@ public sealed class ScenarioFixture : IAsyncLifetime
     /// <summary>Sets up an account with exactly the operator's RBAC rules.</summary>
     private async Task<string> WriteAccountAsync()
     {
-        string manifest = OperatorManifest.Read();
-        IEnumerable<string> rights = manifest.Split("\n---\n")
-            .Where(each => !each.Contains("kind: Pod", StringComparison.Ordinal));
-        await Kubectl.RunWithAsync(string.Join("\n---\n", rights), "apply", "--server-side", "-f", "-");
+        await ApplyRightsAsync(ReleaseBuild.Current);
         string token = await Kubectl.RunAsync("create", "token", Account, "--namespace", Account);
         string path = _folder["operator-kubeconfig"];
         Uri url = _sandbox?.Url ?? RealCluster.Url;

@@ -3,6 +3,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Operator.Members;
+using Kv.Testing;
 using Kv.Testing.Linearizability;
 
 namespace Kv.Operator.Tests.Scenarios;
@@ -71,6 +72,9 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         ScenarioCluster cluster, int seed, int putsPerSecond = 0, int clientRate = 40)
     {
         const int MixedClients = 4;
+        Assert.False(
+            TestContext.Current.Test!.Traits.ContainsKey(OutsideGateAttribute.Trait),
+            "A test that checks for lost writes must be in the gate.");
         var load = new ScenarioLoad(cluster, await RevisionAsync(cluster));
         List<Task> clients = [];
         int all = MixedClients + (putsPerSecond / clientRate);

@@ -13,7 +13,6 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Snapshots are taken while clients write and read.</summary>
-[Kubernetes(KubernetesAttribute.Real)]
 public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper output)
     : IClassFixture<ScenarioFixture>, IAsyncDisposable
 {
@@ -23,6 +22,7 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
 
     [Theory]
     [Seeds(1)]
+    [Kubernetes(KubernetesAttribute.RealInAll)]
     public async Task A_snapshot_to_a_claim_under_load_is_verified_and_real_tools_accept_it(int seed)
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The volumes of this Kubernetes are out of reach.");
@@ -51,6 +51,7 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
     /// <summary>Restores by KvSnapshot name, and by S3 location for the case that the object was lost in a disaster.
     /// </summary>
     [Fact]
+    [Kubernetes(KubernetesAttribute.Real)]
     public async Task An_S3_snapshot_bootstraps_clusters_by_name_and_by_location()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The store is out of reach for this Kubernetes.");

@@ -6,6 +6,7 @@ using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
+using Kv.Testing;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Operator.Tests.Scenarios;
@@ -140,6 +141,7 @@ public sealed class UserScenarios(ScenarioFixture site, ITestOutputHelper output
     }
 
     [Fact]
+    [OutsideGate("It is a test of scale. The other tests of this class cover what happens to a user.")]
     public async Task A_thousand_users_settle_and_then_cause_no_writes()
     {
         const int Count = 1000;

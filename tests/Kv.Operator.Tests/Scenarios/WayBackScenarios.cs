@@ -8,8 +8,7 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Follows "Move back to etcd" in docs/migrate.md, with the real etcd and etcdctl.</summary>
-[Collection(ScenarioCollection.Name)]
-public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper output)
+public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper output) : IClassFixture<ScenarioFixture>
 {
     private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(30);
 

@@ -17,14 +17,8 @@ ensure_images() {
 export_images() {
     local version image
     version=$(sed -nE 's/^appVersion: "?([^"]+)"?$/\1/p' "$root/charts/kv-operator/Chart.yaml")
-    for image in "$node_image:$version" "$node_image:$version-etcd" "$operator_image:$version"; do
+    for image in "$node_image":{"$version",3.7.1}{,-etcd} "$operator_image:$version"; do
         buildah --root "$KV_IMAGE_STORAGE/root" --runroot "$KV_IMAGE_STORAGE/run" \
-            push --quiet --disable-compression "$image" "oci:$layout:$image"
-    done
-    # The etcd version is the other tag of this build, or the tag of an earlier release; see OtherBuilds.cs.
-    local earlier=${KV_EARLIER_IMAGE_STORAGE:-$KV_IMAGE_STORAGE}
-    for image in "$node_image:3.7.1" "$node_image:3.7.1-etcd"; do
-        buildah --root "$earlier/root" --runroot "$earlier/run" \
             push --quiet --disable-compression "$image" "oci:$layout:$image"
     done
     # The images of build-images.sh are based on Debian, so they have a shell and sleep.
@@ -64,9 +58,7 @@ unpack_images() {
     kill "$containerd"
     wait "$containerd" || true
     rm -r "$layout"
-    for node in "$dir"/images/*.overlayfs/snapshots/*/fs/app/kv-node; do # one may be an earlier release
-        [[ $("$node" --version) != *"kv-node release:"* ]] || ln -sf "$node" "$dir/bin/kv-node"
-    done
+    for node in "$dir"/images/*.overlayfs/snapshots/*/fs/app/kv-node; do ln -sf "$node" "$dir/bin/kv-node"; done
 }
 
 copy_images() { # CONTAINERD-ROOT

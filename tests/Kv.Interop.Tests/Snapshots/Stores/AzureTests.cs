@@ -7,6 +7,7 @@ using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;
 namespace Kv.Interop.Tests.Snapshots.Stores;
 
 /// <summary>Azurite has no token service and no immutable blobs, so the proxy stands in for them.</summary>
+[OutsideGate(OutsideGateAttribute.FurtherStore)]
 public sealed class AzureTests(AzuriteServer server) : CloudStoreTests<AzuriteServer>(server)
 {
     [Fact]

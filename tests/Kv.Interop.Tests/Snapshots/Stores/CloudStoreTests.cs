@@ -110,4 +110,5 @@ public abstract class CloudStoreTests<TServer>(TServer server) : StoreTests<TSer
     }
 }
 
+[OutsideGate(OutsideGateAttribute.FurtherStore)]
 public sealed class SeaweedTests(SeaweedServer server) : CloudStoreTests<SeaweedServer>(server);

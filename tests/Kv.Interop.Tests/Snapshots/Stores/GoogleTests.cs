@@ -1,8 +1,10 @@
 using Kv.Snapshots;
+using Kv.Testing;
 using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;
 
 namespace Kv.Interop.Tests.Snapshots.Stores;
 
+[OutsideGate(OutsideGateAttribute.FurtherStore)]
 public sealed class GoogleTests(GoogleMock server) : CloudStoreTests<GoogleMock>(server)
 {
     [Fact]

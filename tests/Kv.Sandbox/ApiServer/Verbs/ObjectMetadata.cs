@@ -10,6 +10,10 @@ namespace Kv.Sandbox.ApiServer.Verbs;
 /// <summary>Maintains server-managed metadata (UID, timestamps and generation) and protects it from writes.</summary>
 internal static class ObjectMetadata
 {
+    /// <summary>With this annotation, a test loads a recorded object under its old UID. Kubernetes has no such way.
+    /// </summary>
+    public const string RecordedUid = "sandbox.kvoperator.io/recorded-uid";
+
     private static readonly string[] Kept =
         ["uid", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "generation", "generateName"];
 
@@ -24,7 +28,7 @@ internal static class ObjectMetadata
                 metadata.Remove(name);
         }
 
-        metadata["uid"] = Guid.NewGuid().ToString();
+        metadata["uid"] = metadata.Text("annotations", RecordedUid) ?? Guid.NewGuid().ToString();
         metadata["creationTimestamp"] = ManagedFields.Writer.Now;
         metadata["generation"] = 1;
     }

@@ -1,0 +1,20 @@
+using Xunit.v3;
+
+namespace Kv.Testing;
+
+/// <summary>Marks a test that only <c>tests/run.sh --all</c> runs. Every other test is in the gate. A test that checks
+/// for lost writes must not have this mark.</summary>
+/// <param name="reason">Why the gate does not need the test, or which test covers its subject there.</param>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
+public sealed class OutsideGateAttribute(string reason) : Attribute, ITraitAttribute
+{
+    public const string Trait = "Tier";
+
+    public const string TestsTheHarness = "It tests the test tools, not the product.";
+
+    public const string FurtherStore = "The gate runs the same tests with a volume and with MinIO.";
+
+    public string Reason { get; } = reason;
+
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new(Trait, "all")];
+}

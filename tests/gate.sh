@@ -1,0 +1,169 @@
+# The phases of the gate, and of the tests that --all adds to it. Sourced by run.sh.
+#
+# Tests of whole programs mostly wait, but they time out if other work competes with them. So they run one after the
+# other, and the work that needs only CPU time runs beside them at idle priority.
+
+idle=(bash tests/tools/idle.sh)
+idle_hang_seconds=1500 # a test at idle priority can wait for minutes without hanging
+
+# The operator's tests of whole programs, by the Kubernetes that they run on; see KubernetesAttribute.cs.
+in_sandbox=(-trait- Kubernetes=real -trait- Kubernetes=own -trait- Kubernetes=both)
+on_control_plane=(-trait Kubernetes=own -trait Kubernetes=both -trait- Kubernetes=real -trait- Kubernetes=sandbox)
+on_real_nodes=(-trait Kubernetes=real)
+
+# Without these, a part of the tests could not run, and the result would depend on the machine.
+check_machine() {
+    [ "$(id -u)" = 0 ] || { echo "These tests need root. The quick tier, tests/run.sh, does not."; return 1; }
+    has micromamba || { echo "These tests need micromamba on the PATH, to fetch Kubernetes and MinIO."; return 1; }
+}
+
+install_tools() {
+    local packages=() more=()
+    ! selected Kv.Operator.Tests || mapfile -t packages < <(bash tests/tools/cluster.sh packages)
+    [ "$tier" = gate ] || more=(--all)
+    bash tests/tools/install-tools.sh "${more[@]}" "${packages[@]}"
+}
+
+use_tools() {
+    local tool folder
+    await_job tools || return
+    grep -aE '^(installing|could not|no) ' "$scratch/tools.log"
+    for tool in kubectl promtool actionlint; do
+        folder=$(bash "tests/tools/get-$tool.sh") || return
+        export PATH=$folder:$PATH
+    done
+}
+
+# Tests start hundreds of nodes, and the native binary starts quickly. Only the operator's tests need the images.
+build_native() {
+    if selected Kv.Operator.Tests; then
+        "${idle[@]}" bash tests/tools/build-images.sh --node "$PWD/artifacts/images" artifacts/published
+    else
+        "${idle[@]}" bash tests/tools/publish-node.sh artifacts/published -p:RunAnalyzers=false \
+            -p:UseSharedCompilation=false
+    fi
+}
+
+use_native() {
+    await_job native || return
+    export KV_NODE=$PWD/artifacts/published/kv-node KV_IMAGE_STORAGE=$PWD/artifacts/images
+}
+
+# These two stay in the session of the tests, and so come before the other background work.
+build_images() { chrt --idle 0 bash tests/tools/build-images.sh "$PWD/artifacts/images"; }
+
+build_previous_release() { chrt --idle 0 bash tests/tools/get-release.sh; }
+
+simulated_projects() {
+    local project
+    for project in "${projects[@]}"; do [ -z "${classes[$project simulated]:-}" ] || echo "$project"; done
+}
+
+# The names of slow and hung tests go to descriptor 3 at once. The rest of the output is shown at the end.
+run_simulated_tests() {
+    local wrap=("${idle[@]}") hang_seconds=$idle_hang_seconds project
+    for project in $(simulated_projects); do
+        execute "$scratch/$project" "$project" $(filters "$project" -class simulated)
+    done | while IFS= read -r line; do
+        if [[ $line == "== "* ]]; then echo "$line" >&3; elif [ -n "$line" ]; then echo "$line"; fi
+    done
+}
+
+count_simulated_tests() {
+    local project
+    await_job simulations && cat "$scratch/simulations.log"
+    for project in $(simulated_projects); do
+        count_results "$scratch/$project" "$project"
+    done
+}
+
+# The analyzers enforce all style rules except the order of usings and the few rules that the compiler cannot run.
+check_format() {
+    "${idle[@]}" dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049
+}
+
+# These tests often wait for elections, so more of them run at once than there are cores.
+run_interop_tests() { # NAME FILTER...
+    phase "Kv.Interop.Tests$1" run_tests Kv.Interop.Tests -maxThreads 3 "${@:2}"
+}
+
+run_in_sandbox() { # NAME FILTER...
+    phase "Kv.Operator.Tests, sandbox$1" run_tests Kv.Operator.Tests -maxThreads 4 "${@:2}"
+}
+
+# The upstream API server, controllers and scheduler store their objects in kv-node. The pods are the sandbox's.
+run_on_control_plane() { # NAME FILTER...
+    local wrap=(bash tests/tools/in-network.sh) programs
+    programs=$(bash tests/tools/get-kubernetes.sh) || { fail "fetch Kubernetes"; return; }
+    KV_KUBERNETES=$programs phase "Kv.Operator.Tests, real control plane$1" run_tests Kv.Operator.Tests "${@:2}"
+}
+
+# These tests mostly wait, so more of them run at once than there are cores. If this script dies, the cluster ends too.
+run_on_real_nodes() { # NAME FILTER...
+    local -x KV_CLUSTER_DIR=/var/tmp/kv-cluster-$$
+    local wrap=(bash tests/tools/cluster.sh run) failed_before
+    failed_before=$(names_with Fail)
+    step "start the real cluster$1" bash tests/tools/cluster.sh up --owner $$ || return
+    phase "Kv.Operator.Tests, real nodes$1" run_tests Kv.Operator.Tests -maxThreads 5 "${@:2}"
+    [ "$(names_with Fail)" = "$failed_before" ] || bash tests/tools/cluster.sh report
+    step "end the real cluster$1" bash tests/tools/cluster.sh down
+}
+
+run_gate() {
+    local built=yes gate=(-trait- Tier=all)
+    step "check the machine" check_machine || return
+    start_job tools install_tools
+    step "build" build || built=no
+    step "wait for the tools" use_tools || return # also after a failed build, so that apt is not interrupted
+    [ "$built" = yes ] || return
+
+    ! checks_form || step "actionlint" actionlint
+    start_job native build_native
+    run_quick_tests quick
+    step "wait for the native build" use_native || return
+
+    ! selected Kv.Operator.Tests || { start_job images build_images; start_job release build_previous_release; }
+    start_job simulations run_simulated_tests 3>&1
+    ! checks_form || start_job format check_format
+    ! selected Kv.Interop.Tests || run_interop_tests "" "${gate[@]}"
+    if selected Kv.Operator.Tests; then
+        step "wait for the images" await_job images
+        run_in_sandbox "" "${gate[@]}" "${in_sandbox[@]}" $(filters Kv.Operator.Tests -class- quick simulated)
+        step "wait for the previous release" await_job release
+        run_on_control_plane "" "${gate[@]}" "${on_control_plane[@]}"
+        run_on_real_nodes "" "${gate[@]}" "${on_real_nodes[@]}"
+    fi
+    phase "wait for the simulated tests" count_simulated_tests
+    ! checks_form || step "wait for the format check" await_job format
+    check_that_all_ran "${gate[@]}"
+    return 0
+}
+
+run_beyond_gate() {
+    local name=", outside the gate"
+    say "the gate has ended after $(clock "$SECONDS"), with $(names_with Fail | wc -l) failures"
+    ! selected Kv.Interop.Tests || run_interop_tests "$name" -trait Tier=all
+    if selected Kv.Operator.Tests; then
+        run_in_sandbox "$name" -filter '/[(Kubernetes=both)]' \
+            -filter '/[(Tier=all)&(Kubernetes!=real)&(Kubernetes!=own)]'
+        run_on_control_plane "$name" -filter '/[(Tier=all)&(Kubernetes=both)&(Kubernetes!=sandbox)]' \
+            -filter '/[(Tier=all)&(Kubernetes=own)]'
+        run_on_real_nodes "$name" -filter '/[(Tier=all)&(Kubernetes=real)]' -filter '/[Kubernetes=real-in-all]'
+        # OpenShift assigns user IDs like this one.
+        KV_CLUSTER_IPV6=1 KV_SCENARIOS_USER=1000680000 run_on_real_nodes " with IPv6 and an arbitrary user" \
+            -class '*.ScaleScenarios' -class '*.RollScenarios' -method '*.A_member_whose_volume_is_emptied_*'
+    fi
+    check_that_all_ran
+}
+
+# A filter that leaves a test out of every phase must not go unnoticed.
+check_that_all_ran() { # FILTER...
+    local project method missing
+    for project in "${projects[@]}"; do
+        missing=()
+        for method in $(list_tests "$project" methods "$@"); do
+            [ -n "${outcomes[$method]:-}" ] || missing+=("$method")
+        done
+        [ "${#missing[@]}" = 0 ] || fail "${#missing[@]} tests of $project did not run, such as ${missing[0]}"
+    done
+}
