@@ -41,9 +41,10 @@ fail() { # NAME
 # hang_seconds ends the program; see HangWatch.cs. A skipped test fails, because each run must be the same.
 execute() { # REPORT PROJECT FILTER...
     rm -f "$1.xml" "$1.code"
-    KV_HANG_SECONDS=$hang_seconds timeout --kill-after 30 "$project_seconds_max" "${wrap[@]}" \
-        dotnet "artifacts/bin/$2/release/$2.dll" -noLogo -noColor -failSkips "${@:3}" -result-xml "$1.xml" \
-        < /dev/null 2>&1 | tee "$1.out"
+    # Bash ignores SIGINT in a job, and the tests' servers must not inherit that.
+    KV_HANG_SECONDS=$hang_seconds env --default-signal=INT,QUIT timeout --kill-after 30 "$project_seconds_max" \
+        "${wrap[@]}" dotnet "artifacts/bin/$2/release/$2.dll" -noLogo -noColor -failSkips "${@:3}" \
+        -result-xml "$1.xml" < /dev/null 2>&1 | tee "$1.out"
     echo "${PIPESTATUS[0]}" > "$1.code"
 }
 
@@ -124,7 +125,9 @@ count_results() { # REPORT PROJECT
 
 run_tests() { # PROJECT FILTER...
     local report=$scratch/$((++run_count))-$1
-    execute "$report" "$@" | grep -a --line-buffered -v '^ *$'
+    # The program is in another process group, so Ctrl-C reaches only this shell, and only while it waits for a job.
+    (execute "$report" "$@" | grep -a --line-buffered -v '^ *$') &
+    wait $!
     count_results "$report" "$1"
 }
 

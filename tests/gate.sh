@@ -1,10 +1,9 @@
 # The phases of the gate, and of the tests that --all adds to it. Sourced by run.sh.
 #
-# Tests of whole programs mostly wait, but they time out if other work competes with them. So they run one after the
-# other, and the work that needs only CPU time runs beside them at idle priority.
+# Tests of whole programs time out if other work competes with them. So their phases run one after the other, and the
+# build of the previous release and the format check run beside them at idle priority.
 
 idle=(bash tests/tools/idle.sh)
-idle_hang_seconds=1500 # a test at idle priority can wait for minutes without hanging
 
 # The operator's tests of whole programs, by the Kubernetes that they run on; see KubernetesAttribute.cs.
 in_sandbox=(-trait- Kubernetes=real -trait- Kubernetes=own -trait- Kubernetes=both)
@@ -15,6 +14,7 @@ on_real_nodes=(-trait Kubernetes=real)
 check_machine() {
     [ "$(id -u)" = 0 ] || { echo "These tests need root. The quick tier, tests/run.sh, does not."; return 1; }
     has micromamba || { echo "These tests need micromamba on the PATH, to fetch Kubernetes and MinIO."; return 1; }
+    ! selected Kv.Operator.Tests || bash tests/tools/get-release.sh --check
 }
 
 install_tools() {
@@ -22,6 +22,8 @@ install_tools() {
     ! selected Kv.Operator.Tests || mapfile -t packages < <(bash tests/tools/cluster.sh packages)
     [ "$tier" = gate ] || more=(--all)
     bash tests/tools/install-tools.sh "${more[@]}" "${packages[@]}"
+    # This mostly uses one core, so it fits beside the build.
+    ! selected Kv.Operator.Tests || bash tests/tools/make-base-images.sh "$PWD/artifacts/images"
 }
 
 use_tools() {
@@ -37,10 +39,9 @@ use_tools() {
 # Tests start hundreds of nodes, and the native binary starts quickly. Only the operator's tests need the images.
 build_native() {
     if selected Kv.Operator.Tests; then
-        "${idle[@]}" bash tests/tools/build-images.sh --node "$PWD/artifacts/images" artifacts/published
+        nice bash tests/tools/build-images.sh --node "$PWD/artifacts/images" artifacts/published
     else
-        "${idle[@]}" bash tests/tools/publish-node.sh artifacts/published -p:RunAnalyzers=false \
-            -p:UseSharedCompilation=false
+        nice bash tests/tools/publish-node.sh artifacts/published -p:RunAnalyzers=false -p:UseSharedCompilation=false
     fi
 }
 
@@ -49,33 +50,7 @@ use_native() {
     export KV_NODE=$PWD/artifacts/published/kv-node KV_IMAGE_STORAGE=$PWD/artifacts/images
 }
 
-# These two stay in the session of the tests, and so come before the other background work.
-build_images() { chrt --idle 0 bash tests/tools/build-images.sh "$PWD/artifacts/images"; }
-
-build_previous_release() { chrt --idle 0 bash tests/tools/get-release.sh; }
-
-simulated_projects() {
-    local project
-    for project in "${projects[@]}"; do [ -z "${classes[$project simulated]:-}" ] || echo "$project"; done
-}
-
-# The names of slow and hung tests go to descriptor 3 at once. The rest of the output is shown at the end.
-run_simulated_tests() {
-    local wrap=("${idle[@]}") hang_seconds=$idle_hang_seconds project
-    for project in $(simulated_projects); do
-        execute "$scratch/$project" "$project" $(filters "$project" -class simulated)
-    done | while IFS= read -r line; do
-        if [[ $line == "== "* ]]; then echo "$line" >&3; elif [ -n "$line" ]; then echo "$line"; fi
-    done
-}
-
-count_simulated_tests() {
-    local project
-    await_job simulations && cat "$scratch/simulations.log"
-    for project in $(simulated_projects); do
-        count_results "$scratch/$project" "$project"
-    done
-}
+build_previous_release() { "${idle[@]}" bash tests/tools/get-release.sh; }
 
 # The analyzers enforce all style rules except the order of usings and the few rules that the compiler cannot run.
 check_format() {
@@ -88,7 +63,7 @@ run_interop_tests() { # NAME FILTER...
 }
 
 run_in_sandbox() { # NAME FILTER...
-    phase "Kv.Operator.Tests, sandbox$1" run_tests Kv.Operator.Tests -maxThreads 4 "${@:2}"
+    phase "Kv.Operator.Tests, sandbox$1" run_tests Kv.Operator.Tests "${@:2}"
 }
 
 # The upstream API server, controllers and scheduler store their objects in kv-node. The pods are the sandbox's.
@@ -119,21 +94,19 @@ run_gate() {
 
     ! checks_form || step "actionlint" actionlint
     start_job native build_native
-    run_quick_tests quick
+    ! checks_form || start_job format check_format
+    run_quick_tests
     step "wait for the native build" use_native || return
 
-    ! selected Kv.Operator.Tests || { start_job images build_images; start_job release build_previous_release; }
-    start_job simulations run_simulated_tests 3>&1
-    ! checks_form || start_job format check_format
-    ! selected Kv.Interop.Tests || run_interop_tests "" "${gate[@]}"
     if selected Kv.Operator.Tests; then
-        step "wait for the images" await_job images
-        run_in_sandbox "" "${gate[@]}" "${in_sandbox[@]}" $(filters Kv.Operator.Tests -class- quick simulated)
+        step "build the other images" bash tests/tools/build-images.sh "$KV_IMAGE_STORAGE"
+        start_job release build_previous_release
+        run_on_real_nodes "" "${gate[@]}" "${on_real_nodes[@]}"
         step "wait for the previous release" await_job release
         run_on_control_plane "" "${gate[@]}" "${on_control_plane[@]}"
-        run_on_real_nodes "" "${gate[@]}" "${on_real_nodes[@]}"
+        run_in_sandbox "" "${gate[@]}" "${in_sandbox[@]}" $(quick_filters Kv.Operator.Tests -class-)
     fi
-    phase "wait for the simulated tests" count_simulated_tests
+    ! selected Kv.Interop.Tests || run_interop_tests "" "${gate[@]}"
     ! checks_form || step "wait for the format check" await_job format
     check_that_all_ran "${gate[@]}"
     return 0
@@ -151,17 +124,19 @@ run_beyond_gate() {
         run_on_real_nodes "$name" -filter '/[(Tier=all)&(Kubernetes=real)]' -filter '/[Kubernetes=real-in-all]'
         # OpenShift assigns user IDs like this one.
         KV_CLUSTER_IPV6=1 KV_SCENARIOS_USER=1000680000 run_on_real_nodes " with IPv6 and an arbitrary user" \
-            -class '*.ScaleScenarios' -class '*.RollScenarios' -method '*.A_member_whose_volume_is_emptied_*'
+            -method '*.ScaleScenarios.*' -method '*.RollScenarios.*' \
+            -method '*.MemberScenarios.A_member_whose_volume_is_emptied_*'
     fi
     check_that_all_ran
 }
 
 # A filter that leaves a test out of every phase must not go unnoticed.
 check_that_all_ran() { # FILTER...
-    local project method missing
+    local project method methods missing
     for project in "${projects[@]}"; do
         missing=()
-        for method in $(list_tests "$project" methods "$@"); do
+        methods=$(list_tests "$project" methods "$@") || fail "list the tests of $project"
+        for method in $methods; do
             [ -n "${outcomes[$method]:-}" ] || missing+=("$method")
         done
         [ "${#missing[@]}" = 0 ] || fail "${#missing[@]} tests of $project did not run, such as ${missing[0]}"

@@ -17,14 +17,15 @@ source tests/count-tests.sh
 source tests/phases.sh
 
 # The compiler and most programs that the tests start end before profile-guided optimization pays off.
-export DOTNET_TieredPGO=0
+# Threads that spin while they wait take the CPU from the other programs of a test.
+export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 
-hang_seconds=600         # a test that takes this long counts as hung
+hang_seconds=${KV_HANG_SECONDS:-720} # a test that takes this long counts as hung
 project_seconds_max=2700 # the limit for a whole test program
 wrap=()                  # command that wraps each test run
 tier=quick               # quick, gate, all, or named for the projects on the command line
 projects=()
-declare -A classes=()    # the test classes for each "PROJECT GROUP"
+declare -A quick_classes=() # for each project
 
 usage() { sed -n '2,/^set /s/^# \?//p' tests/run.sh; }
 
@@ -33,6 +34,8 @@ refuse() {
     usage >&2
     exit 2
 }
+
+all_projects() { basename -s .csproj tests/*.Tests/*.Tests.csproj; }
 
 choose_tier() {
     [[ $tier == quick || $tier == "$1" ]] || refuse "Give only one of --gate, --all and a list of projects."
@@ -49,7 +52,7 @@ parse_arguments() {
             -h | --help) usage; exit ;;
             *)
                 [[ $argument == *.Tests && -f tests/$argument/$argument.csproj ]] ||
-                    refuse "$argument is neither an option nor a test project."
+                    refuse "$argument is neither an option nor a test project:" $(all_projects)
                 choose_tier named
                 selected "$argument" || projects+=("$argument")
                 ;;
@@ -57,7 +60,7 @@ parse_arguments() {
     done
     case $tier in
         quick) projects=(Kv.Node.Tests Kv.Operator.Tests Kv.Simulation.Tests) ;;
-        gate | all) mapfile -t projects < <(basename -s .csproj tests/*.Tests/*.Tests.csproj) ;;
+        gate | all) mapfile -t projects < <(all_projects) ;;
     esac
 }
 
@@ -65,19 +68,14 @@ selected() { [[ " ${projects[*]} " == *" $1 "* ]]; }
 
 checks_form() { [[ $tier == gate || $tier == all ]]; }
 
-# The group of a test class. The quick tier has the groups "quick" and "simulated", which need no other program.
-# Simulated classes do not depend on real time, so the gate runs them at idle priority.
-group_of() {
-    case $1 in
-        Kv.Simulation.Tests.* | Kv.Node.Tests.Archives.ArchiveStormTests) echo simulated; return ;;
-        Kv.Node.Tests.*) echo quick; return ;;
-    esac
+# Whether a test class is in the quick tier. Such a class needs no other program.
+is_quick() {
+    [[ $1 != Kv.Node.Tests.* && $1 != Kv.Simulation.Tests.* ]] || return 0
     case ${1#Kv.Operator.Tests.} in
-        Reconciling.ArgoHealthTests | Kubernetes.EndToEndTests | Objects.ResumeTests) echo programs ;;
-        Planning.* | Reconciling.*) echo simulated ;;
-        Kubernetes.* | Members.* | Objects.* | Snapshots.* | Trust.* | Api.CrdTests) echo quick ;;
-        Commands.RerunTests | Docs.ApiReferenceTests | Docs.LinkTests | Hosting.ClusterMetricsTests) echo quick ;;
-        *) echo programs ;;
+        Kv.* | Reconciling.ArgoHealthTests | Kubernetes.EndToEndTests | Objects.ResumeTests) return 1 ;;
+        Planning.* | Reconciling.* | Kubernetes.* | Members.* | Objects.* | Snapshots.* | Trust.* | Api.CrdTests) ;;
+        Commands.RerunTests | Docs.ApiReferenceTests | Docs.LinkTests | Hosting.Cluster*Tests) ;;
+        *) return 1 ;;
     esac
 }
 
@@ -85,20 +83,18 @@ list_tests() { # PROJECT classes|methods FILTER...
     dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor -list "${@:2}" | grep '^Kv\.'
 }
 
-group_classes() {
+find_quick_classes() {
     local project class found
     for project in "${projects[@]}"; do
-        found=$(list_tests "$project" classes) || return
-        for class in $found; do classes[$project $(group_of "$class")]+=" $class"; done
+        found=$(list_tests "$project" classes) || { echo "$project cannot list its tests."; return 1; }
+        for class in $found; do ! is_quick "$class" || quick_classes[$project]+=" $class"; done
     done
 }
 
-# Prints OPTION before each class of the groups, or nothing if they have no class in this project.
-filters() { # PROJECT OPTION GROUP...
-    local group class
-    for group in "${@:3}"; do
-        for class in ${classes[$1 $group]:-}; do echo "$2" "$class"; done
-    done
+# Prints OPTION before each quick class of the project.
+quick_filters() { # PROJECT OPTION
+    local class
+    for class in ${quick_classes[$1]:-}; do echo "$2" "$class"; done
 }
 
 prerequisites() { need_dotnet && need_nghttp2 && need_program xz xz-utils; }
@@ -111,22 +107,35 @@ build() {
         dotnet build "$target" -c Release -v q --nologo -p:RestoreLockedMode=true "${options[@]}" || { status=1; break; }
     done
     dotnet build-server shutdown --vbcscompiler > /dev/null
-    [ "$status" = 0 ] && group_classes
+    [ "$status" = 0 ] && find_quick_classes
 }
 
-run_quick_tests() { # GROUP...
+run_quick_tests() {
     local project chosen
     for project in "${projects[@]}"; do
-        chosen=$(filters "$project" -class "$@")
-        [ -z "$chosen" ] || phase "$project, quick" run_tests "$project" $chosen
+        chosen=$(quick_filters "$project" -class)
+        [ -z "$chosen" ] || phase "$project, in process" run_tests "$project" $chosen
     done
+}
+
+# Two runs would build into the same folders, and overwrite each other's results.
+claim_checkout() {
+    local other
+    if other=$(cat "$scratch/pid" 2> /dev/null) && grep -qsa run.sh "/proc/$other/cmdline"; then
+        echo "Another test run (process $other) is using this checkout. Wait for it, or use another clone." >&2
+        return 1
+    fi
+    rm -rf "$scratch" && mkdir -p "$scratch" && echo $$ > "$scratch/pid" && return
+    echo "Cannot write to $scratch. If root ran the tests here before, delete the folder artifacts." >&2
+    return 1
 }
 
 parse_arguments "$@"
 scratch=$PWD/artifacts/test-results # the report of each test program and the log of each background job
-rm -rf "$scratch"
-mkdir -p "$scratch"
+[[ $hang_seconds =~ ^[1-9][0-9]*$ ]] || refuse "KV_HANG_SECONDS must be a number of seconds, not $hang_seconds."
+claim_checkout || exit 1
 trap stop_jobs EXIT
+trap 'exit 130' INT
 seeds=${KV_FIRST_SEED:+"seeds start at $KV_FIRST_SEED; to repeat this run, set KV_FIRST_SEED=$KV_FIRST_SEED"}
 [ -z "$seeds" ] || say "$seeds"
 
@@ -135,7 +144,7 @@ if step "prerequisites" prerequisites; then
         source tests/gate.sh
         run_gate && [ "$tier" != gate ] && run_beyond_gate
     else
-        step "build" build && run_quick_tests quick simulated
+        step "build" build && run_quick_tests
         [ "$tier" != quick ] || say "this was the quick tier; a change must also pass tests/run.sh --gate"
     fi
 fi

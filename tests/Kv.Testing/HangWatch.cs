@@ -8,38 +8,42 @@ namespace Kv.Testing;
 /// <summary>Names the tests that run for too long, and ends the program if one hangs. Each test project has this as an
 /// assembly fixture. It is active only if <c>KV_HANG_SECONDS</c> sets the limit, as <c>tests/run.sh</c> does, so it
 /// never interrupts a debugger.</summary>
-public sealed class HangWatch : INotifyTestClassLifecycle, INotifyTestLifecycle, IDisposable
+public sealed class HangWatch : INotifyTestCollectionLifecycle, INotifyTestLifecycle, IDisposable
 {
     private static readonly TimeSpan NoticeInterval = TimeSpan.FromMinutes(4);
 
-    private static readonly TimeSpan? Limit = Environment.GetEnvironmentVariable("KV_HANG_SECONDS") is { } seconds
-        ? TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture))
-        : null;
-
-    // The tests of a class run one at a time. Before, between and after them, its fixtures run.
-    private readonly ConcurrentDictionary<string, Work> _byClass = [];
+    private readonly ConcurrentDictionary<string, Work> _tests = [];
+    private readonly ConcurrentDictionary<string, string> _collections = [];
     private readonly ManualResetEventSlim _stop = new();
     private readonly Thread? _thread;
+    private volatile Work _betweenTests = new("a fixture");
 
     public HangWatch()
     {
-        if (Limit is not { } limit)
+        if (Environment.GetEnvironmentVariable("KV_HANG_SECONDS") is not { Length: > 0 } text)
             return;
+        TimeSpan limit = uint.TryParse(text, CultureInfo.InvariantCulture, out uint seconds)
+            ? TimeSpan.FromSeconds(seconds)
+            : throw new FormatException($"KV_HANG_SECONDS must be a number of seconds, not {text}.");
 
         // A timer would not fire if the tests block all threads of the pool.
         _thread = new Thread(() => Watch(limit)) { IsBackground = true, Name = nameof(HangWatch) };
         _thread.Start();
     }
 
-    public void OnTestClassStarting(IXunitTestClass testClass) =>
-        _byClass[testClass.UniqueID] = new Work($"a fixture of {testClass.TestClassName}");
+    public void OnTestCollectionStarting(IXunitTestCollection testCollection) =>
+        _collections[testCollection.UniqueID] = testCollection.TestCollectionDisplayName;
 
-    public void OnTestStarting(IXunitTest test) =>
-        _byClass[test.TestCase.TestClass.UniqueID] = new Work(test.TestDisplayName);
+    public void OnTestCollectionFinished(IXunitTestCollection testCollection) =>
+        _collections.TryRemove(testCollection.UniqueID, out _);
 
-    public void OnTestFinished(IXunitTest test) => OnTestClassStarting(test.TestCase.TestClass);
+    public void OnTestStarting(IXunitTest test) => _tests[test.UniqueID] = new Work(test.TestDisplayName);
 
-    public void OnTestClassFinished(IXunitTestClass testClass) => _byClass.TryRemove(testClass.UniqueID, out _);
+    public void OnTestFinished(IXunitTest test)
+    {
+        _betweenTests = new Work("a fixture");
+        _tests.TryRemove(test.UniqueID, out _);
+    }
 
     public void Dispose()
     {
@@ -53,18 +57,21 @@ public sealed class HangWatch : INotifyTestClassLifecycle, INotifyTestLifecycle,
         using var errors = new StreamWriter(Console.OpenStandardError()) { AutoFlush = true };
         while (!_stop.Wait(TimeSpan.FromSeconds(1)))
         {
-            foreach (Work work in _byClass.Values)
+            // Fixtures send no events. While no test runs, one of them holds up the program.
+            ICollection<Work> tests = _tests.Values;
+            string where = tests.Count == 0 ? string.Concat(_collections.Values.Select(name => $" [{name}]")) : "";
+            foreach (Work work in tests.Count == 0 ? [_betweenTests] : tests)
             {
                 TimeSpan age = Stopwatch.GetElapsedTime(work.Start);
                 if (age >= limit)
                 {
-                    errors.WriteLine($"== hung after {age:m\\:ss}: {work.Name}");
-                    EndProgram();
+                    errors.WriteLine($"== hung after {age:m\\:ss}: {work.Name}{where}");
+                    EndProgram(errors);
                 }
 
                 if (age >= NoticeInterval * (work.Notices + 1))
                 {
-                    errors.WriteLine($"== still running after {age:m\\:ss}: {work.Name}");
+                    errors.WriteLine($"== still running after {age:m\\:ss}: {work.Name}{where}");
                     work.Notices++;
                 }
             }
@@ -73,14 +80,17 @@ public sealed class HangWatch : INotifyTestClassLifecycle, INotifyTestLifecycle,
 
     /// <summary>A thread cannot be stopped from outside, so the whole program ends, with the servers that it started.
     /// </summary>
-    private static void EndProgram()
+    private static void EndProgram(StreamWriter errors)
     {
         foreach (string task in Directory.GetDirectories("/proc/self/task"))
         {
             try
             {
                 foreach (string child in File.ReadAllText($"{task}/children").Split(' ').Where(id => id.Length > 0))
+                {
+                    errors.WriteLine($"== ending {File.ReadAllText($"/proc/{child}/cmdline").Replace('\0', ' ')}");
                     Process.GetProcessById(int.Parse(child, CultureInfo.InvariantCulture)).Kill(true);
+                }
             }
             catch (Exception ended) when (ended is IOException or ArgumentException or InvalidOperationException)
             {
@@ -88,6 +98,7 @@ public sealed class HangWatch : INotifyTestClassLifecycle, INotifyTestLifecycle,
             }
         }
 
+        errors.WriteLine("== killing the test program. To run the test alone, start the program with -method NAME.");
         Process.GetCurrentProcess().Kill();
     }
 

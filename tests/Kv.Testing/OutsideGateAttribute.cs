@@ -12,7 +12,7 @@ public sealed class OutsideGateAttribute(string reason) : Attribute, ITraitAttri
 
     public const string TestsTheHarness = "It tests the test tools, not the product.";
 
-    public const string FurtherStore = "The gate runs the same tests with a volume and with MinIO.";
+    public const string FurtherStore = "The gate tests only a volume and MinIO as destinations.";
 
     public string Reason { get; } = reason;
 

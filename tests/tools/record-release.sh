@@ -7,7 +7,8 @@
 # and age. tests/fixtures/files/README.md describes the result.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-release=$(bash "$root/tests/tools/get-release.sh" "${1:?usage: record-release.sh COMMIT}")
+[[ $# = 1 && $1 != -* ]] || { sed -n '2,/^set /s/^# \?//p' "$0" >&2; exit 2; }
+release=$(bash "$root/tests/tools/get-release.sh" "$1")
 fixture=$root/tests/fixtures/files/releases/${release##*-}.tar.xz
 [ ! -e "$fixture" ] || { echo "record-release.sh: $fixture exists. A release is recorded only once." >&2; exit 1; }
 PATH=$(bash "$root/tests/tools/get-kubectl.sh"):$PATH

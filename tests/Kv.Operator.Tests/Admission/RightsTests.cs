@@ -14,6 +14,7 @@ namespace Kv.Operator.Tests.Admission;
 
 /// <summary>Checks that the operator's RBAC rules are sufficient and minimal. The sandbox API server enforces them and
 /// records every request over the life of a cluster that uses all features.</summary>
+[OutsideGate("Every scenario runs the operator with only the rights of the chart.")]
 public sealed class RightsTests : IAsyncLifetime
 {
     private const string Account = "kv-operator";

@@ -3,6 +3,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Admission;
 
@@ -10,6 +11,7 @@ namespace Kv.Operator.Tests.Admission;
 /// problem within 30 seconds, other owners' objects must stay untouched, and the cluster must recover once the cause is
 /// fixed.</summary>
 [Collection(UntimedScenarioCollection.Name)]
+[OutsideGate("ReasonTests and SpecCorrectionTests simulate problems and their correction.")]
 public sealed class TroubleTests(ScenarioFixture site)
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(30);

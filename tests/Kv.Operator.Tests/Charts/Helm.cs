@@ -16,15 +16,12 @@ internal sealed class Helm : IDisposable
     private readonly string _program;
 
     /// <param name="kubeconfig">The kubeconfig path; null if no cluster is needed.</param>
-    /// <param name="program">One of <see cref="Programs"/>.</param>
+    /// <param name="program"><c>helm</c> for Helm 4, or <c>helm3</c>.</param>
     public Helm(string? kubeconfig = null, string program = "helm")
     {
         _kubeconfig = kubeconfig;
         _program = program;
     }
-
-    /// <summary>The executables of Helm 4 and Helm 3.</summary>
-    public static TheoryData<string> Programs => ["helm", "helm3"];
 
     /// <summary>Runs helm and asserts that it succeeds.</summary>
     public Task<string> RunAsync(params string[] arguments) => Tool.RunAsync(Start(arguments), WaitTimeout);

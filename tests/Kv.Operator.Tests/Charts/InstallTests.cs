@@ -16,7 +16,6 @@ namespace Kv.Operator.Tests.Charts;
 
 /// <summary>Installs, upgrades, rolls back and uninstalls a release with the real helm. The operator runs in the
 /// chart's pod with the chart's RBAC rules.</summary>
-[OutsideGate("ReadmeTests installs the charts on real nodes, and ChartRightsTests checks their rights.")]
 public sealed partial class InstallTests : IAsyncLifetime
 {
     private const string Demo =
@@ -49,9 +48,14 @@ public sealed partial class InstallTests : IAsyncLifetime
     private Helm _helm = null!;
     private Kubectl _kubectl = null!;
 
-    [Theory]
-    [MemberData(nameof(Helm.Programs), MemberType = typeof(Helm))]
-    public async Task Clusters_and_their_data_outlive_all_that_is_done_to_the_release(string program)
+    [Fact]
+    public Task Clusters_and_their_data_outlive_all_that_is_done_to_the_release() => ChangeReleaseAsync("helm");
+
+    [Fact]
+    [OutsideGate("The gate runs the same steps with Helm 4.")]
+    public Task Helm_3_leaves_clusters_and_their_data_alone_too() => ChangeReleaseAsync("helm3");
+
+    private async Task ChangeReleaseAsync(string program)
     {
         using var helm = new Helm(_sandbox.KubeconfigPath, program);
         await helm.RunAsync(["install", "kvo", ChartFiles.Operator, .. AsRelease]);
@@ -91,6 +95,7 @@ public sealed partial class InstallTests : IAsyncLifetime
     }
 
     [Fact]
+    [OutsideGate("ReadmeTests installs with watchNamespaces, and checks the limits of its rights.")]
     public async Task An_operator_with_watchNamespaces_needs_no_access_to_other_namespaces()
     {
         await _kubectl.RunAsync("create", "namespace", "team-a");

@@ -121,25 +121,18 @@ public sealed class RerunTests : IDisposable
             lines[1..^2]);
     }
 
-    /// <summary>Runs a test of this program that never ends.</summary>
-    [Fact]
-    public async Task A_test_that_hangs_is_named_and_its_processes_are_ended()
+    [Theory]
+    [InlineData("test", "Kv.Operator.Tests.Commands.HangingTests.Ends_at_once_unless_it_is_asked_to_hang")]
+    [InlineData("fixture", "a fixture [Test collection for Kv.Operator.Tests.Commands.HangingTests")]
+    public async Task A_hang_is_named_and_its_processes_are_ended(string place, string name)
     {
-        if (Environment.GetEnvironmentVariable("HANGS_IN") is { } folder)
-        {
-            using var child = Process.Start("sh", ["-c", $"echo $$ > {folder}/child; exec sleep 300"]);
-            await child.WaitForExitAsync();
-            return;
-        }
-
-        string name = $"{typeof(RerunTests)}.{nameof(A_test_that_hangs_is_named_and_its_processes_are_ended)}";
-        string program = $$"""
-            HANGS_IN=$FOLDER KV_HANG_SECONDS=4 exec dotnet {{typeof(RerunTests).Assembly.Location}} -method {{name}}
-            """;
+        string program = $"HANG_IN={place} KV_HANG_SECONDS=8 exec dotnet '{typeof(HangingTests).Assembly.Location}' " +
+            $"-class {typeof(HangingTests)}";
 
         string output = await ExpectAsync(passed: 0, failed: 1, program: program);
 
-        Assert.Contains($"== failed: {name} hung, so P has no results\n", output, StringComparison.Ordinal);
+        Assert.Contains($"== failed: {name}", output, StringComparison.Ordinal);
+        Assert.Contains(" hung, so P has no results\n", output, StringComparison.Ordinal);
         string command = $"/proc/{File.ReadAllText(_folder["child"]).Trim()}/cmdline";
         Assert.True(Record.Exception(() => Assert.NotEmpty(File.ReadAllText(command))) is not null, "The child runs.");
     }

@@ -20,7 +20,7 @@ internal static class CommandTable
             "docs/archive.md")),
         ("docs/plugin.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
-            "A_protected_cluster_is_restarted_hibernated_and_recovered",
+            "A_cluster_is_restarted_hibernated_and_recovered",
             "docs/plugin.md")),
         ("docs/undo.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/NamespaceUndoTests.cs",

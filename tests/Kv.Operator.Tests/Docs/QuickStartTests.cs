@@ -56,6 +56,7 @@ public sealed class QuickStartTests : IDisposable
     }
 
     [Fact]
+    [OutsideGate("The interop tests start nodes without Kubernetes.")]
     public async Task A_standalone_node_serves_a_put_and_a_get()
     {
         string output = await FollowAsync(FollowTests.Of(StandalonePage), Alone, StoreNode.Program, "--net");

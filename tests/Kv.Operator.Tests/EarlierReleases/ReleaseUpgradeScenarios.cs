@@ -44,7 +44,7 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
         await UserClient.UntilAsync(site, "shop");
         UserClient shop = await UserClient.OfAsync(shared, "shop");
         await MustRunAsync(cluster, previous);
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed, clientRate: 10);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
 
         await ReplaceOperatorAsync(ReleaseBuild.Current, load, all);
         await MustKeepUserAsync(shared, shop, "/upgraded/");
@@ -127,7 +127,7 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
     {
         await cluster.ChangeAsync($$"""{"version":"{{tag}}"}""");
         await cluster.UntilAsync($"start the change to {tag}", current => current.Status.Upgrade?.To == tag);
-        V1KvCluster ready = await cluster.UntilReadyAsync(2 * ScenarioCluster.WaitTimeout);
+        V1KvCluster ready = await cluster.UntilReadyAsync();
         await load.MoreAsync(WritesPerStep, ScenarioCluster.WaitTimeout);
         await load.MustAgreeNowAsync();
 

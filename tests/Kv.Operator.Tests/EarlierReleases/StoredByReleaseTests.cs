@@ -147,11 +147,14 @@ public sealed class StoredByReleaseTests
     private static async Task MustRestoreSnapshotAsync(ScenarioFixture site, StoredRelease release)
     {
         bool hasAuth = release.ObjectsOf("KvUser").Length > 0;
+        SnapshotSource source = release.ObjectsOf("KvSnapshot").Select(BackupTool.NameOf).Contains("encoded")
+            ? new() { Name = "encoded", IdentitySecret = "demo-backup-identity" }
+            : new() { Name = "plain" };
         await using ScenarioCluster copy = await ScenarioCluster.CreateAsync(site, "copy", spec =>
         {
             spec.Replicas = 1;
             spec.Auth = hasAuth ? new AuthSpec { Enabled = true } : null;
-            spec.Bootstrap = new BootstrapSpec { FromSnapshot = new SnapshotSource { Name = "plain" } };
+            spec.Bootstrap = new BootstrapSpec { FromSnapshot = source };
         });
         await copy.UntilAsync("be ready", ScenarioCluster.IsReady);
         Metadata login = hasAuth ? await (await UserClient.OfAsync(copy, "demo-root-login")).LogInAsync() : [];

@@ -21,7 +21,8 @@ internal sealed class StoredRelease(string commit) : IDisposable
     private readonly TempDirectory _files = Fixture.Unpack($"releases/{commit}");
 
     public static IEnumerable<string> Commits =>
-        File.ReadLines(Path.Combine(ChartFiles.Root, "tests", "releases.txt")).Select(line => line[..8]);
+        File.ReadLines(Path.Combine(ChartFiles.Root, "tests", "releases.txt"))
+            .Where(line => line.Length > 0).Select(line => line[..8]);
 
     public string this[string path] => _files[path];
 

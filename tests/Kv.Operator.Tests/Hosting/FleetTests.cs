@@ -18,6 +18,7 @@ public static class AllocationTests
 
 /// <summary>Measures the operator process's resource usage while it manages many clusters.</summary>
 [Collection(nameof(AllocationTests))]
+[OutsideGate("It is a test of scale.")]
 public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelper output)
     : IClassFixture<ApiServerFixture>, IDisposable
 {

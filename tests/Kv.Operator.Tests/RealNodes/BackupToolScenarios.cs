@@ -131,6 +131,7 @@ public sealed class RestoredSnapshotScenarios : BackupToolScenario
     }
 }
 
+[OutsideGate("ForeignBackupTests simulates this.")]
 public sealed class EmptyClusterScenarios : BackupToolScenario
 {
     [Fact]
@@ -167,6 +168,7 @@ public sealed class EmptyClusterScenarios : BackupToolScenario
     }
 }
 
+[OutsideGate("DestinationTests simulates the rules for destinations.")]
 public sealed class BucketInUseScenarios : BackupToolScenario
 {
     [Fact]

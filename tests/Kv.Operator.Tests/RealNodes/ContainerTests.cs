@@ -62,7 +62,7 @@ public sealed class ContainerTests : RealNodeTest
     }
 
     [RealFact]
-    [OutsideGate("VolumeSafetyTests and StormTests simulate pods that do not run.")]
+    [OutsideGate("RepairTests simulates a crashing sidecar.")]
     public async Task A_crashing_sidecar_does_not_cost_a_member_its_volume()
     {
         await InjectSidecarsAsync();

@@ -30,7 +30,7 @@ public sealed class CrowdingTests : RealNodeTest
                 pods.Count(pod => pod.Uid() != uid && ScenarioCluster.IsServing(pod)) == 3);
         }
 
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1, clientRate: 10);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1);
         await cluster.ChangeAsync("""{"repair":{"moveAfterSeconds":1}}""");
         V1KvCluster spread = await cluster.UntilAsync("be spread", current =>
             ScenarioCluster.IsReady(current) && ToleranceOf(current)?.Status == "True");

@@ -7,9 +7,9 @@ using static System.StringComparison;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Deletes everything except the bucket and the private key, and follows docs/disaster.md.</summary>
-[Collection(nameof(ReadmeTests))] // alone, because it deletes the CRDs
+[Collection(ClusterWideCollection.Name)]
 [Kubernetes(KubernetesAttribute.Real)]
-[OutsideGate("SnapshotScenarios and SecondDestinationScenarios restore from a destination alone.")]
+[OutsideGate("SnapshotScenarios restores from a bucket alone, and StoredByReleaseTests from an encrypted file.")]
 public sealed class DisasterTests : IAsyncLifetime
 {
     public const string Page = "docs/disaster.md";

@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-[OutsideGate("ReadmeTests scales a cluster behind a NetworkPolicy.")]
+[OutsideGate("GoldenTests checks the policy, and ReadmeTests scales a cluster behind one.")]
 public sealed class NetworkPolicyTests : RealNodeTest
 {
     private static readonly int[] Ports = [2379, 2380, 2381];

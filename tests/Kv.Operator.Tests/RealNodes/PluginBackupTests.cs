@@ -11,7 +11,6 @@ using static System.StringComparison;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Uses kubectl kv on a cluster with TLS, authentication, a log volume and an arbitrary user ID.</summary>
-[OutsideGate("PluginTests checks the output, and ArchiveTests restores in place.")]
 public sealed class PluginBackupTests : RealNodeTest
 {
     private const string Key = "/shop/planted-key";

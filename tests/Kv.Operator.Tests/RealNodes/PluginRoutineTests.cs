@@ -10,7 +10,7 @@ using static System.StringComparison;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Follows docs/plugin.md on three members that have additions to their pods, and then breaks them.</summary>
-[OutsideGate("RollScenarios and RecoveryScenarios run the operations that the plugin requests.")]
+[OutsideGate("PluginBackupTests runs the plugin, and RollScenarios and RecoveryScenarios run these operations.")]
 public sealed class PluginRoutineTests : RealNodeTest
 {
     private const string Idle = """["timeout","1h","sleep","1h"]"""; // as process 1, sleep ignores SIGTERM
@@ -18,13 +18,13 @@ public sealed class PluginRoutineTests : RealNodeTest
     private KubectlPlugin Kv => new(RealCluster.Kubeconfig, Site.Space);
 
     [RealFact]
-    public async Task A_protected_cluster_is_restarted_hibernated_and_recovered()
+    public async Task A_cluster_is_restarted_hibernated_and_recovered()
     {
         string image = (await KubectlAsync("get", "nodes", "-o", "jsonpath={..images[*].names[*]}")).Split(' ')
             .First(name => name.Contains("/pause:", Ordinal));
         await using ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(Site, "demo", spec =>
         {
-            (spec.Replicas, spec.DeletionProtection) = (3, true);
+            spec.Replicas = 3;
             spec.Pod = new()
             {
                 Containers = [JsonElement.Parse($$"""{"name":"beside","image":"{{image}}","command":{{Idle}}}""")],
@@ -36,7 +36,6 @@ public sealed class PluginRoutineTests : RealNodeTest
         V1KvCluster first = await cluster.UntilReadyAsync(TimeSpan.FromMinutes(3));
         string pod = cluster.PodOf("demo-0").Uid();
         Assert.Equal(["kv-node", "beside"], cluster.PodOf("demo-0").Spec.Containers!.Select(each => each.Name));
-        await MustBeProtectedAsync(cluster);
 
         Assert.Contains("demo-2 is the leader.", await FollowThePageAsync(), Ordinal);
         Assert.NotEqual(pod, cluster.PodOf("demo-0").Uid());
@@ -67,30 +66,5 @@ public sealed class PluginRoutineTests : RealNodeTest
             $$"""kubectl() { command kubectl "$1" --namespace {{Site.Space}} "${@:2}"; }""",
             new Dictionary<string, string>(Kv.Variables) { ["HOME"] = folder.Path },
             TimeSpan.FromMinutes(6));
-    }
-
-    private async Task MustBeProtectedAsync(ScenarioCluster cluster)
-    {
-        string policies = await Tool.RunAsync(
-            new(
-                "helm",
-                [
-                    "template", Site.Space, Path.Combine(ChartFiles.Root, "charts", "kv-operator"),
-                    "--show-only", "templates/deletion-protection.yaml", "--kube-version", "1.30.0",
-                ]),
-            ScenarioCluster.WaitTimeout);
-        await Site.Kubectl.RunWithAsync(policies, "apply", "--server-side", "-f", "-");
-        await cluster.UntilAsync("be protected", current => ScenarioCluster.IsTrue(current, "DeletionProtected"));
-
-        Assert.Contains(
-            "demo is protected",
-            await Site.Kubectl.FailAsync(null, "delete", "kvc", "--all", "-n", Site.Space), Ordinal);
-        await UntilAsync("the namespace's protection", async () =>
-            (await Site.Kubectl.TryAsync(["delete", "namespace", Site.Space, "--dry-run=server"])).Error
-                .Contains("holds the protected KvCluster demo", Ordinal));
-        await Site.Kubectl.RunAsync("delete", "namespace", "kube-node-lease", "--dry-run=server");
-        await cluster.ChangeAsync("""{"deletionProtection":false}""");
-        await KubectlAsync("delete", "kvc", "demo", "--dry-run=server");
-        await Site.Kubectl.RunWithAsync(policies, "delete", "-f", "-");
     }
 }

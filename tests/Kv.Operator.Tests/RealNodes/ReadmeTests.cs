@@ -7,8 +7,7 @@ namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Runs the documentation's own commands with the operator in a pod. That operator watches all namespaces and
 /// the uninstall deletes the CRDs, so no other test may run at the same time.</summary>
-[CollectionDefinition(nameof(ReadmeTests), DisableParallelization = true)]
-[Collection(nameof(ReadmeTests))]
+[Collection(ClusterWideCollection.Name)]
 [Kubernetes(KubernetesAttribute.Real)]
 public sealed class ReadmeTests : IAsyncLifetime
 {

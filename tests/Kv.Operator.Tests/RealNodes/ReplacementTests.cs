@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-[OutsideGate("NodeLossTests loses a node with a local volume, and RepairTests simulates a deleted one.")]
+[OutsideGate("StrandedVolumeTests simulates this, and NodeLossTests loses a real node with a local volume.")]
 public sealed class ReplacementTests : RealNodeTest
 {
     // The operator waits five minutes for a deleted node to return. This makes the wait look finished.

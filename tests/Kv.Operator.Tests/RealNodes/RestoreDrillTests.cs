@@ -29,7 +29,7 @@ public abstract class RestoreDrill : RealNodeTest
     private protected static async Task DrillAsync(ScenarioCluster original)
     {
         bool hasTls = original.Trust is not null;
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1, clientRate: 10);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1);
         long start = Stopwatch.GetTimestamp();
         for (int drill = 1; drill <= Drills; drill++)
         {
@@ -61,7 +61,7 @@ public abstract class RestoreDrill : RealNodeTest
 
     private protected async Task CloneUnderAnotherNameAsync(ScenarioCluster original)
     {
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1, clientRate: 10);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(original, seed: 1);
         RangeResponse before = await ReadAsync(original, revision: 0);
 
         await BackupTool.CloneVolumesAsync(original, Site, "clone");
@@ -172,7 +172,7 @@ public sealed class TlsRestoreDrillTests : RestoreDrill
     [RealFact]
     public async Task A_copy_never_harms_the_original_and_restored_objects_keep_their_CA_their_ID_and_their_keys()
     {
-        ScenarioCluster original = await StartAsync(Site, "store", hasTls: true);
+        await using ScenarioCluster original = await StartAsync(Site, "store", hasTls: true);
 
         await DrillAsync(original);
         await RestoreInPlaceAsync(original);

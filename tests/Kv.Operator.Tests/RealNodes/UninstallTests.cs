@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Removes and reinstalls the operator without Helm, while a cluster and a backup exist whose policies both
 /// say Delete.</summary>
-[Collection(nameof(ReadmeTests))] // alone, because it deletes the CRDs
+[Collection(ClusterWideCollection.Name)]
 [Kubernetes(KubernetesAttribute.RealInAll)]
 public sealed class UninstallTests : IAsyncLifetime
 {

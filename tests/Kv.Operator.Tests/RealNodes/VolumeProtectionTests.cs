@@ -12,7 +12,7 @@ public sealed class VolumeProtectionTests : RealNodeTest
     {
         await using ScenarioCluster cluster = await CreateAsync(3);
         string[] old = [.. (await cluster.UntilReadyAsync()).Status.Members!.Select(line => line.Name)];
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1, clientRate: 10);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1);
 
         await KubectlAsync("delete", "pvc", "--all", "--wait=false");
         await cluster.UntilAsync("replace all members", current =>
@@ -26,7 +26,7 @@ public sealed class VolumeProtectionTests : RealNodeTest
     }
 
     [RealFact]
-    [OutsideGate("MemberScenarios replaces a member whose volume was deleted.")]
+    [OutsideGate("VolumeSafetyTests simulates this.")]
     public async Task A_cluster_is_degraded_until_the_replacement_of_a_dead_member_votes()
     {
         await using ScenarioCluster cluster = await CreateAsync(3);
@@ -46,7 +46,7 @@ public sealed class VolumeProtectionTests : RealNodeTest
     }
 
     [RealFact]
-    [OutsideGate("NodeLossTests drains a node.")]
+    [OutsideGate("VolumeSafetyTests simulates this.")]
     public async Task The_only_member_can_be_evicted_unless_its_volume_is_local()
     {
         await using ScenarioCluster local = await CreateAsync(1, spec => spec.Storage.StorageClassName = "node-local");

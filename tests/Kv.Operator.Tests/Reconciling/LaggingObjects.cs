@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Reconciling;
 
@@ -61,7 +60,7 @@ public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
             Follow(Math.Max(_arrived, api.Journal.Count - Lag));
         if (_seen < api.Journal.Count)
             StaleReads++;
-        return [.. _objects.Values.OfType<TEntity>().Select(KubernetesJson.Clone)];
+        return [.. _objects.Values.OfType<TEntity>().Select(api.CopyOf)];
     }
 
     private void Follow(int end)

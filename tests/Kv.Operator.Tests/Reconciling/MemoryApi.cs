@@ -235,7 +235,7 @@ public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IK
         ? json
         : _json[stored] = KubernetesJson.SerializeToUtf8Bytes(stored);
 
-    private TEntity CopyOf<TEntity>(TEntity stored)
+    internal TEntity CopyOf<TEntity>(TEntity stored)
         where TEntity : class => KubernetesJson.Deserialize<TEntity>(JsonOf(stored));
 
     private static TEntity Read<TEntity>(JsonObject json) => KubernetesJson.Deserialize<TEntity>(json.ToJsonString());

@@ -8,10 +8,12 @@ using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Trust;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Applies the manifests in docs/adopters with one member each, and connects as each adopter does.</summary>
+[OutsideGate("ExampleTests validates these manifests, and UserScenarios tests users and their Secrets.")]
 public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioFixture>
 {
     [Fact]

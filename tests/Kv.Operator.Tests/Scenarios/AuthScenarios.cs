@@ -6,6 +6,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
@@ -81,6 +82,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
 
     [Fact]
     [Kubernetes(KubernetesAttribute.RealInAll)]
+    [OutsideGate("The other tests of this class log in with a password and with a certificate.")]
     public async Task With_TLS_alone_the_operator_and_the_Jobs_have_generated_passwords()
     {
         site.Operator.Start();

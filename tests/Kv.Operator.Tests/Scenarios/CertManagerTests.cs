@@ -5,11 +5,13 @@ using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Operator.Trust;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests the cert-manager integration. The test itself acts as cert-manager.</summary>
 [Collection(UntimedScenarioCollection.Name)]
+[OutsideGate("OperatorUpgradeScenarios runs a cluster with certificates from a Certificate object.")]
 public sealed class CertManagerTests(ScenarioFixture site)
 {
     internal const string Definition =

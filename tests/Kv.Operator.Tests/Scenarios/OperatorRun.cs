@@ -48,8 +48,8 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
             RedirectStandardOutput = true,
             RedirectStandardError = true,
 
-            // As shipped, the operator optimizes all code at once. That saves memory, but doubles the cost of a start.
-            Environment = { ["DOTNET_TieredCompilation"] = "1" },
+            // As shipped, the operator optimizes all code at once. A run of a minute needs that only for hot code.
+            Environment = { ["DOTNET_TieredCompilation"] = "1", ["DOTNET_TC_CallCountThreshold"] = "400" },
         };
         _process = Process.Start(start) ?? throw new InvalidOperationException($"{Program} could not be started.");
         _process.OutputDataReceived += (_, line) => Take(line.Data);

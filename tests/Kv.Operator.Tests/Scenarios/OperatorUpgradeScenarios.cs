@@ -40,7 +40,7 @@ public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHe
         foreach (ScenarioCluster cluster in _clusters)
             Assert.True(await PeerPort.AnswersAsync(cluster.Serving()[0]));
         ScenarioLoad[] loads =
-            await Task.WhenAll(_clusters.Select(each => ScenarioLoad.StartAsync(each, seed, clientRate: 10)));
+            await Task.WhenAll(_clusters.Select(each => ScenarioLoad.StartAsync(each, seed)));
 
         var upgrades = Task.WhenAll(_clusters.Zip(loads, MustKeepServingAsync));
         site.Operator.Start();

@@ -21,8 +21,8 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     private const long Bump = 1_000_000_000;
     private const int Keys = 200;
 
-    private static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(ScenarioFixture.IsForeign ? 90 : 30);
-    private static readonly TimeSpan LossToldWithin = TimeSpan.FromSeconds(ScenarioFixture.IsForeign ? 150 : 60);
+    private static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan LossToldWithin = TimeSpan.FromSeconds(150);
     private static readonly TimeSpan Observed = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
 

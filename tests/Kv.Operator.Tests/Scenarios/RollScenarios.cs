@@ -14,6 +14,8 @@ namespace Kv.Operator.Tests.Scenarios;
 [Kubernetes(KubernetesAttribute.Real)]
 public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output) : IAsyncDisposable
 {
+    private const int ClientRate = 40;
+
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(4);
 
@@ -46,7 +48,7 @@ public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output
         int putsPerSecond = 0)
     {
         HashSet<string> before = [.. cluster.Pods.Select(pod => pod.Uid())];
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed, putsPerSecond);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed, putsPerSecond, ClientRate);
         long start = Stopwatch.GetTimestamp();
 
         await change(cluster, load);
@@ -102,7 +104,7 @@ public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output
     /// <summary>No request may fail, and no pod may restart.</summary>
     private async Task RotateAuthorityAsync(ScenarioCluster cluster, int seed)
     {
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed, clientRate: ClientRate);
         string[] pods = RestartsOf(cluster);
         string old = cluster.Trust!.Authorities;
 

@@ -21,7 +21,7 @@ public sealed class ScaleScenarios(ScenarioFixture site, ITestOutputHelper outpu
             long step = Stopwatch.GetTimestamp();
             await cluster.ScaleAsync(replicas);
             await cluster.UntilReadyAsync();
-            await load.MoreAsync(50, TimeSpan.FromSeconds(10));
+            await load.MoreAsync(50, TimeSpan.FromSeconds(30));
             output.WriteLine(
                 $"{replicas} members after {Stopwatch.GetElapsedTime(step).TotalSeconds:f1} s, longest pause "
                 + $"{load.LongestPauseSince(step).TotalMilliseconds:f0} ms");

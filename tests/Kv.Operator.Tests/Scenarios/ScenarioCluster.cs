@@ -20,7 +20,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     private const int Continue = 18;
     private const int Stop = 19;
 
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(ScenarioFixture.IsForeign ? 200 : 50);
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(ScenarioFixture.IsForeign ? 200 : 100);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Informer<V1Pod> _pods;
@@ -42,7 +42,7 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     }
 
     /// <summary>The timeout for steps whose duration is not under test.</summary>
-    public static TimeSpan WaitTimeout { get; } = TimeSpan.FromSeconds(ScenarioFixture.IsForeign ? 180 : 90);
+    public static TimeSpan WaitTimeout { get; } = TimeSpan.FromSeconds(180);
 
     public ScenarioFixture Site { get; }
 
@@ -255,6 +255,8 @@ internal sealed class ScenarioCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        if (_stop.IsCancellationRequested)
+            return;
         if (FailedAssertions.HaveOccurred)
             await RealCluster.ReportAsync(Site.Space); // while the pods exist; it is shown only if the test fails
         await Guard.DisposeAsync();

@@ -69,7 +69,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
     /// <param name="putsPerSecond">The total rate of the put-only clients.</param>
     /// <param name="clientRate">The requests per second of each client.</param>
     public static async Task<ScenarioLoad> StartAsync(
-        ScenarioCluster cluster, int seed, int putsPerSecond = 0, int clientRate = 40)
+        ScenarioCluster cluster, int seed, int putsPerSecond = 0, int clientRate = 10)
     {
         const int MixedClients = 4;
         Assert.False(

@@ -28,7 +28,7 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The volumes of this Kubernetes are out of reach.");
         ScenarioCluster cluster = await site.SharedClusterAsync();
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
-        await load.MoreAsync(100, TimeSpan.FromSeconds(20));
+        await load.MoreAsync(100, WaitTimeout);
         string claim = await site.NewClaimAsync("backups");
         await CreateAsync("to-claim", cluster.Name, new SnapshotDestination
         {

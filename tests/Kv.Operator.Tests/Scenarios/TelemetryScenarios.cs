@@ -7,6 +7,7 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests the telemetry that members export when the spec enables it.</summary>
 [Collection(UntimedScenarioCollection.Name)]
+[OutsideGate("GoldenTests checks the settings of the pods, and ExportTests the export.")]
 public sealed class TelemetryScenarios(ScenarioFixture site)
 {
     [Fact]

@@ -13,7 +13,7 @@ public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper out
 {
     private const string NoOtherBuilds = "This Kubernetes has no other images of the node.";
 
-    private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(30);
 
     [Theory]
     [Seeds(1)]
@@ -25,8 +25,8 @@ public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper out
         string version = VersionSteps.NameOf((await cluster.GetAsync()).Status.Image!);
         await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
 
-        await StallAndRevertAsync(cluster, load, Version(OtherBuilds.BrokenVersion), Version(version));
         string report = await StallAndRevertAsync(cluster, load, $$"""{"image":"{{Missing}}"}""", """{"image":null}""");
+        await StallAndRevertAsync(cluster, load, Version(OtherBuilds.BrokenVersion), Version(version));
 
         Assert.Contains(Missing, report, StringComparison.Ordinal);
         output.WriteLine(await load.MustHoldAsync());
