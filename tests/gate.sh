@@ -1,9 +1,7 @@
 # The phases of the gate, and of the tests that --all adds to it. Sourced by run.sh.
 #
-# Tests of whole programs time out if other work competes with them. So their phases run one after the other, and the
-# build of the previous release and the format check run beside them at idle priority.
-
-idle=(bash tests/tools/idle.sh)
+# Tests of whole programs time out if other work competes with them, even at idle priority. So all builds and checks
+# run beside the quick tier, and the phases that follow have the machine to themselves.
 
 # The operator's tests of whole programs, by the Kubernetes that they run on; see KubernetesAttribute.cs.
 in_sandbox=(-trait- Kubernetes=real -trait- Kubernetes=own -trait- Kubernetes=both)
@@ -50,11 +48,9 @@ use_native() {
     export KV_NODE=$PWD/artifacts/published/kv-node KV_IMAGE_STORAGE=$PWD/artifacts/images
 }
 
-build_previous_release() { "${idle[@]}" bash tests/tools/get-release.sh; }
-
 # The analyzers enforce all style rules except the order of usings and the few rules that the compiler cannot run.
 check_format() {
-    "${idle[@]}" dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049
+    nice dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049
 }
 
 # These tests often wait for elections, so more of them run at once than there are cores.
@@ -79,7 +75,7 @@ run_on_real_nodes() { # NAME FILTER...
     local wrap=(bash tests/tools/cluster.sh run) failed_before
     failed_before=$(names_with Fail)
     step "start the real cluster$1" bash tests/tools/cluster.sh up --owner $$ || return
-    phase "Kv.Operator.Tests, real nodes$1" run_tests Kv.Operator.Tests -maxThreads 5 "${@:2}"
+    phase "Kv.Operator.Tests, real nodes$1" run_tests Kv.Operator.Tests -maxThreads 4 "${@:2}"
     [ "$(names_with Fail)" = "$failed_before" ] || bash tests/tools/cluster.sh report
     step "end the real cluster$1" bash tests/tools/cluster.sh down
 }
@@ -95,19 +91,21 @@ run_gate() {
     ! checks_form || step "actionlint" actionlint
     start_job native build_native
     ! checks_form || start_job format check_format
+    ! selected Kv.Operator.Tests || start_job release nice bash tests/tools/get-release.sh
     run_quick_tests
     step "wait for the native build" use_native || return
-
     if selected Kv.Operator.Tests; then
         step "build the other images" bash tests/tools/build-images.sh "$KV_IMAGE_STORAGE"
-        start_job release build_previous_release
-        run_on_real_nodes "" "${gate[@]}" "${on_real_nodes[@]}"
         step "wait for the previous release" await_job release
+    fi
+    ! checks_form || step "wait for the format check" await_job format
+
+    if selected Kv.Operator.Tests; then
+        run_on_real_nodes "" "${gate[@]}" "${on_real_nodes[@]}"
         run_on_control_plane "" "${gate[@]}" "${on_control_plane[@]}"
         run_in_sandbox "" "${gate[@]}" "${in_sandbox[@]}" $(quick_filters Kv.Operator.Tests -class-)
     fi
     ! selected Kv.Interop.Tests || run_interop_tests "" "${gate[@]}"
-    ! checks_form || step "wait for the format check" await_job format
     check_that_all_ran "${gate[@]}"
     return 0
 }

@@ -15,7 +15,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.tier == 'gate' && 60 || 150 }}
+    timeout-minutes: ${{ inputs.tier == 'gate' && 90 || 180 }}
     # The tests need Debian and root. They create namespaces and cgroups, and mount overlays in the temporary folders.
     container:
       image: debian:12

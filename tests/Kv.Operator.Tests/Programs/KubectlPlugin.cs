@@ -10,6 +10,10 @@ internal sealed class KubectlPlugin(string kubeconfig, string space)
     {
         ["PATH"] = $"{AppContext.BaseDirectory}:{Environment.GetEnvironmentVariable("PATH")}",
         ["KUBECONFIG"] = kubeconfig,
+
+        // A login through a forwarded port can take longer than etcdctl's defaults allow on a busy machine.
+        ["ETCDCTL_COMMAND_TIMEOUT"] = "60s",
+        ["ETCDCTL_DIAL_TIMEOUT"] = "60s",
     };
 
     /// <summary>Asserts that the command succeeds, and returns its output.</summary>
