@@ -11,11 +11,10 @@ public sealed class KubernetesAttribute(string which) : Attribute, ITraitAttribu
     /// verifies that the sandbox behaves like upstream Kubernetes.</summary>
     public const string Both = "both";
 
-    /// <summary>Runs on the upstream control plane, if it is available.</summary>
+    /// <summary>Runs on the upstream control plane.</summary>
     public const string Own = "own";
 
-    /// <summary>Runs with real kubelets on the cluster from <c>tests/tools/cluster.sh</c>, if it is available.
-    /// </summary>
+    /// <summary>Runs with real kubelets on the cluster from <c>tests/tools/cluster.sh</c>.</summary>
     public const string Real = "real";
 
     /// <summary>Runs on the sandbox in the gate. <c>tests/run.sh --all</c> runs it with real kubelets too.</summary>

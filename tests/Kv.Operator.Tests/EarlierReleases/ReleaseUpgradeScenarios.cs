@@ -1,11 +1,9 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
-using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Testing;
 
@@ -144,16 +142,12 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
     {
         HashKVResponse live = await cluster.AskAsync(
             member => new Maintenance.MaintenanceClient(member).HashKVAsync(new()), ScenarioCluster.WaitTimeout);
-        var restore = new ProcessStartInfo(
-            release.Node,
-            [
-                "archive", "restore", "--dry-run", "--timeline=1", $"--to-revision={live.Header.Revision}",
-                $"--from=file://{await site.VolumeOfAsync(claim)}/{cluster.Name}.archive",
-            ]);
         await cluster.UntilAsync(
             "archive its last write", current => current.Status.Archive!.UntilRevision >= live.Header.Revision);
 
-        JsonNode restored = JsonNode.Parse(await Tool.RunAsync(restore, ScenarioCluster.WaitTimeout))!;
+        JsonNode restored = JsonNode.Parse(await release.RunNodeAsync(
+            "archive", "restore", "--dry-run", "--timeline=1", $"--to-revision={live.Header.Revision}",
+            $"--from=file://{await site.VolumeOfAsync(claim)}/{cluster.Name}.archive"))!;
         Assert.Equal(live.Hash, (uint)restored["hash"]!);
     }
 }
