@@ -77,7 +77,11 @@ public sealed class ResourceLimitTests : IDisposable
         });
         using var client = new ApiClient(node.Url);
         var large = new PutRequest { Key = Put.Key, Value = ByteString.CopyFrom(new byte[50_000]) };
-        await client.CallAsync<PutResponse>("KV/Put", large);
+        await client.CallAsync<PutResponse>("KV/Put", Put);
+
+        // A connection reports its memory in steps, so it may keep counting a large request until it is closed.
+        using (var writer = new ApiClient(node.Url))
+            await writer.CallAsync<PutResponse>("KV/Put", large);
 
         byte[] reads =
             [.. RawHttp2.Opening(), .. Calls(9000, "/etcdserverpb.KV/Range", new RangeRequest { Key = Put.Key })];
