@@ -35,11 +35,12 @@ use_tools() {
 }
 
 # Tests start hundreds of nodes, and the native binary starts quickly. Only the operator's tests need the images.
+# Much of this build uses one core, so it has the same priority as the tests beside it, and ends with them.
 build_native() {
     if selected Kv.Operator.Tests; then
-        nice bash tests/tools/build-images.sh --node "$PWD/artifacts/images" artifacts/published
+        bash tests/tools/build-images.sh "$PWD/artifacts/images" artifacts/published
     else
-        nice bash tests/tools/publish-node.sh artifacts/published -p:RunAnalyzers=false -p:UseSharedCompilation=false
+        bash tests/tools/publish-node.sh artifacts/published -p:RunAnalyzers=false -p:UseSharedCompilation=false
     fi
 }
 
@@ -48,10 +49,13 @@ use_native() {
     export KV_NODE=$PWD/artifacts/published/kv-node KV_IMAGE_STORAGE=$PWD/artifacts/images
 }
 
-# The analyzers enforce all style rules except the order of usings and the few rules that the compiler cannot run.
-check_format() {
-    nice dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049
+# The analyzers and TidyTests enforce the rest of the style, except for two rules that the compiler cannot run.
+check_whitespace() {
+    local folder
+    for folder in node operator tests; do dotnet format whitespace "$folder" --folder --verify-no-changes || return; done
 }
+
+check_format() { dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049; }
 
 # These tests often wait for elections, so more of them run at once than there are cores.
 run_interop_tests() { # NAME FILTER...
@@ -69,7 +73,8 @@ run_on_control_plane() { # NAME FILTER...
     KV_KUBERNETES=$programs phase "Kv.Operator.Tests, real control plane$1" run_tests Kv.Operator.Tests "${@:2}"
 }
 
-# These tests mostly wait, so more of them run at once than there are cores. If this script dies, the cluster ends too.
+# These tests mostly wait, so four run at once. More take longer on two cores, because members and clients use CPU time
+# while a test waits. If this script dies, the cluster ends too.
 run_on_real_nodes() { # NAME FILTER...
     local -x KV_CLUSTER_DIR=/var/tmp/kv-cluster-$$
     local wrap=(bash tests/tools/cluster.sh run) failed_before
@@ -90,15 +95,11 @@ run_gate() {
 
     ! checks_form || step "actionlint" actionlint
     start_job native build_native
-    ! checks_form || start_job format check_format
+    ! checks_form || step "check the whitespace" check_whitespace
     ! selected Kv.Operator.Tests || start_job release nice bash tests/tools/get-release.sh
     run_quick_tests
     step "wait for the native build" use_native || return
-    if selected Kv.Operator.Tests; then
-        step "build the other images" bash tests/tools/build-images.sh "$KV_IMAGE_STORAGE"
-        step "wait for the previous release" await_job release
-    fi
-    ! checks_form || step "wait for the format check" await_job format
+    ! selected Kv.Operator.Tests || step "wait for the previous release" await_job release
 
     if selected Kv.Operator.Tests; then
         run_on_real_nodes "" "${gate[@]}" "${on_real_nodes[@]}"
@@ -111,8 +112,13 @@ run_gate() {
 }
 
 run_beyond_gate() {
-    local name=", outside the gate"
+    local name=", outside the gate" project_seconds_max=$((2 * project_seconds_max))
     say "the gate has ended after $(clock "$SECONDS"), with $(names_with Fail | wc -l) failures"
+    ! checks_form || step "check the format" check_format
+    if has_few_seeds; then
+        phase "Kv.Node.Tests, all seeds" run_tests Kv.Node.Tests -trait Seeds=more
+        phase "Kv.Operator.Tests, all seeds" run_tests Kv.Operator.Tests -trait Seeds=more
+    fi
     ! selected Kv.Interop.Tests || run_interop_tests "$name" -trait Tier=all
     if selected Kv.Operator.Tests; then
         run_in_sandbox "$name" -filter '/[(Kubernetes=both)]' \
@@ -122,7 +128,7 @@ run_beyond_gate() {
         run_on_real_nodes "$name" -filter '/[(Tier=all)&(Kubernetes=real)]' -filter '/[Kubernetes=real-in-all]'
         # OpenShift assigns user IDs like this one.
         KV_CLUSTER_IPV6=1 KV_SCENARIOS_USER=1000680000 run_on_real_nodes " with IPv6 and an arbitrary user" \
-            -method '*.ScaleScenarios.*' -method '*.RollScenarios.*' \
+            -method '*.ScaleScenarios.*' -method '*.TimedRollScenarios.*' \
             -method '*.MemberScenarios.A_member_whose_volume_is_emptied_*'
     fi
     check_that_all_ran

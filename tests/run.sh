@@ -16,9 +16,10 @@ source tests/tools/prerequisites.sh
 source tests/count-tests.sh
 source tests/phases.sh
 
-# The compiler and most programs that the tests start end before profile-guided optimization pays off.
+# The compiler and most programs that the tests start end before profile-guided optimization pays off, and
+# compile faster if their code is not mapped twice.
 # Threads that spin while they wait take the CPU from the other programs of a test.
-export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
+export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 
 hang_seconds=${KV_HANG_SECONDS:-720} # a test that takes this long counts as hung
 project_seconds_max=2700 # the limit for a whole test program
@@ -110,11 +111,15 @@ build() {
     [ "$status" = 0 ] && find_quick_classes
 }
 
+# Whether slow tests run only their first seeds; see SeedsAttribute.cs. --all then runs them in full after the gate.
+has_few_seeds() { [[ $tier != named && -z ${KV_FIRST_SEED:-} ]]; }
+
 run_quick_tests() {
-    local project chosen
+    local project chosen few_seeds=0
+    ! has_few_seeds || few_seeds=1
     for project in "${projects[@]}"; do
         chosen=$(quick_filters "$project" -class)
-        [ -z "$chosen" ] || phase "$project, in process" run_tests "$project" $chosen
+        [ -z "$chosen" ] || KV_FEW_SEEDS=$few_seeds phase "$project, in process" run_tests "$project" $chosen
     done
 }
 

@@ -19,7 +19,7 @@ finish() {
 endpoint=http://$KV_CLUSTER_GATEWAY:19000
 mkdir -p "$data/objects/backups"
 MINIO_ROOT_USER=bench MINIO_ROOT_PASSWORD=bench-secret MINIO_UPDATE=off MINIO_BROWSER=off \
-    "$(tests/tools/get-object-stores.sh)/minio" server "$data/objects" --address "${endpoint#http://}" \
+    "$(tests/tools/get-minio.sh)/minio" server "$data/objects" --address "${endpoint#http://}" \
     --certs-dir "$data/certs" --quiet > /dev/null 2>&1 &
 minio=$!
 trap finish EXIT

@@ -77,6 +77,17 @@ public sealed partial class TidyTests
         Assert.Single(Findings(("node/A.cs", method)));
     }
 
+    [Theory]
+    [InlineData("using Kv.Store;", "using Kv.Raft;")]
+    [InlineData("using Kv.Raft.Log;", "using Kv.Raft;")]
+    [InlineData("using Kv.Raft;", "using k8s;")]
+    [InlineData("using Grpc.Core;", "using System.Text;")]
+    public void Unsorted_usings_are_found(string first, string second)
+    {
+        Assert.Single(Findings(("node/A.cs", [first, second])));
+        Assert.Empty(Findings(("node/A.cs", [second, first])));
+    }
+
     private static IEnumerable<string> Findings((string Path, string[] Lines) source)
     {
         if (source.Lines.Length > FileLinesMax)
@@ -90,6 +101,8 @@ public sealed partial class TidyTests
                 yield return $"{source.Path}:{index + 1}: {finding}";
             if (!isGenerated && PartialType().IsMatch(line))
                 yield return $"{source.Path}:{index + 1}: 'partial' is for source generators";
+            if (index > 0 && AreUnsortedUsings(source.Lines[index - 1], line))
+                yield return $"{source.Path}:{index + 1}: this using is out of order; run dotnet format";
         }
 
         foreach ((int start, int length) in LongMethods(source.Lines))
@@ -117,6 +130,21 @@ public sealed partial class TidyTests
                 yield return $"'{name}' says nothing; what is its one job?";
         }
     }
+
+    /// <summary><c>dotnet format</c> checks this only after it has compiled the solution, which takes minutes.
+    /// </summary>
+    private static bool AreUnsortedUsings(string first, string second)
+    {
+        return KeyOf(first) is { } before && KeyOf(second) is { } after &&
+            StringComparer.OrdinalIgnoreCase.Compare(before, after) > 0;
+
+        static string? KeyOf(string line) => NamespaceUsing().Match(line) is { Success: true } found
+            ? (found.Groups["system"].Success ? "0" : "1") + found.Groups["name"].Value
+            : null;
+    }
+
+    [GeneratedRegex(@"^using (?<name>(?<system>System\b)?[\w.]*);$")]
+    private static partial Regex NamespaceUsing();
 
     /// <summary>Finds methods heuristically, as blocks whose braces are indented by one level.</summary>
     private static IEnumerable<(int Start, int Length)> LongMethods(string[] lines)

@@ -3,7 +3,7 @@ using Xunit.v3;
 namespace Kv.Testing;
 
 /// <summary>Marks a test that only <c>tests/run.sh --all</c> runs. Every other test is in the gate. A test that checks
-/// for lost writes must not have this mark.</summary>
+/// for lost writes may have this mark only if it <see cref="Repeats"/> another.</summary>
 /// <param name="reason">Why the gate does not need the test, or which test covers its subject there.</param>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 public sealed class OutsideGateAttribute(string reason) : Attribute, ITraitAttribute
@@ -16,5 +16,9 @@ public sealed class OutsideGateAttribute(string reason) : Attribute, ITraitAttri
 
     public string Reason { get; } = reason;
 
-    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => [new(Trait, "all")];
+    /// <summary>The class in the gate that runs the same steps and checks with other settings.</summary>
+    public Type? Repeats { get; set; }
+
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() =>
+        Repeats is null ? [new(Trait, "all")] : [new(Trait, "all"), new(nameof(Repeats), Repeats.Name)];
 }

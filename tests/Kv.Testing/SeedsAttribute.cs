@@ -9,7 +9,7 @@ namespace Kv.Testing;
 /// <summary>Runs a theory once for each of <paramref name="count"/> consecutive seeds. The seed is the test's argument,
 /// so it appears in the test name. <c>KV_SEED=n</c> runs only seed n, which may exceed the count.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-public sealed class SeedsAttribute(int count) : DataAttribute
+public sealed class SeedsAttribute(int count) : DataAttribute, ITraitAttribute
 {
     /// <summary>The only seed to run, from <c>KV_SEED</c>; null to run all.</summary>
     public static int? Only => Setting("KV_SEED");
@@ -19,6 +19,12 @@ public sealed class SeedsAttribute(int count) : DataAttribute
     public static int First => Setting("KV_FIRST_SEED") ?? 1;
 
     public int Count { get; } = count;
+
+    /// <summary>How many of the seeds run if <c>KV_FEW_SEEDS</c> is 1, as it is in the quick tier and the gate.
+    /// </summary>
+    public int Few { get; set; } = count;
+
+    public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Few < Count ? [new("Seeds", "more")] : [];
 
     public override ValueTask<IReadOnlyCollection<ITheoryDataRow>> GetData(
         MethodInfo testMethod,
@@ -34,5 +40,6 @@ public sealed class SeedsAttribute(int count) : DataAttribute
         ? int.Parse(text, CultureInfo.InvariantCulture)
         : null;
 
-    private IEnumerable<int> Seeds() => Only is { } seed ? [seed] : Enumerable.Range(First, Count);
+    private IEnumerable<int> Seeds() =>
+        Only is { } seed ? [seed] : Enumerable.Range(First, Setting("KV_FEW_SEEDS") == 1 ? Few : Count);
 }

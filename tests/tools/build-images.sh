@@ -3,14 +3,11 @@
 # this machine's Debian and .NET, so nothing is pulled.
 #
 #   tests/tools/build-images.sh STORAGE [FOLDER]      leaves  localhost/kvoperator/kv-{node,operator}  in STORAGE
-#   tests/tools/build-images.sh --node STORAGE [FOLDER]                     builds only the node's default image
 #
 # STORAGE is a dedicated buildah folder; the next build reuses its layers. The node image's files are extracted into
 # FOLDER, so that the node can run without a container.
 set -euo pipefail
-wanted='*'
-[ "${1:-}" != --node ] || { wanted='*/kv-node:*[0-9] .'; shift; }
-storage=${1:?usage: build-images.sh [--node] STORAGE [FOLDER]}
+storage=${1:?usage: build-images.sh STORAGE [FOLDER]}
 folder=${2:-}
 source "$(dirname "$0")/../../release/common.sh" # changes to the root of the repository
 mkdir -p "$storage"
@@ -36,7 +33,6 @@ mapfile -t commands < <(grep '^docker build ' README.md)
 [ "${#commands[@]}" = 2 ] || { echo "build-images.sh: README.md does not say how to build two images" >&2; exit 1; }
 variant=$(grep '^docker build ' docs/standalone.md)
 for command in "${commands[@]}" "$variant"; do
-    [[ $command == $wanted ]] || continue
     eval "${command//REGISTRY/localhost}" < /dev/null
     # As in a release, each image is tagged with both the release and the etcd version.
     built=$(sed -E 's/.* -t REGISTRY([^ ]*) .*/localhost\1/' <<< "$command")

@@ -27,8 +27,8 @@ install_packages() {
     return "$status"
 }
 
-all=no tools=(s3rver object-stores kubernetes-models kubectl promtool actionlint kubernetes coredns)
-[ "${1:-}" != --all ] || { all=yes tools+=(azurite); shift; }
+all=no tools=(s3rver minio kubernetes-models kubectl promtool actionlint kubernetes coredns)
+[ "${1:-}" != --all ] || { all=yes tools+=(azurite seaweedfs); shift; }
 missing=("$@")
 command -v etcd >/dev/null || missing+=(etcd-server)
 command -v etcdctl >/dev/null || missing+=(etcd-client)

@@ -28,9 +28,10 @@ if [ ! -f "$tarball" ]; then
     trap 'rm -rf "$scratch"' EXIT
     debootstrap --variant=minbase --include=ca-certificates,libssl3,gcc,libc6-dev,libnghttp2-dev \
         "$suite" "$scratch/tree" "$(mirror)" >&2
+    # Each copy of an image hashes all its bytes, so leave out the large files that nothing uses.
     tar -C "$scratch/tree" -cf "$tarball.part" --exclude='./var/cache/apt/*' --exclude='./var/lib/apt/lists/*' \
         --exclude='./usr/share/doc/*' --exclude='./usr/share/man/*' --exclude='./usr/share/locale/*' \
-        --exclude='./dev/*' .
+        --exclude='./dev/*' --exclude='*lto-dump*' --exclude=lto1 --exclude='lib*san.*' .
     mv "$tarball.part" "$tarball"
 fi
 
@@ -43,9 +44,9 @@ fi
 dotnet=$(dirname "$(readlink -f "$(command -v dotnet)")")
 made=$(buildah from scratch)
 buildah add -q "$made" "$tarball" / > /dev/null
-# Point to the path where a build mounts the SDK, and run the SDK without ICU and, as tests/run.sh does, without profiles.
+# Point to the path where a build mounts the SDK, and run the SDK without ICU, and with the settings of tests/run.sh.
 buildah config --env PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/share/dotnet \
-    --env DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 --env DOTNET_TieredPGO=0 "$made"
+    --env DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 --env DOTNET_TieredPGO=0 --env DOTNET_EnableWriteXorExecute=0 "$made"
 buildah commit -q "$made" localhost/kv-base > /dev/null
 for part in dotnet host shared; do
     if [ -d "$dotnet/$part" ]; then

@@ -8,8 +8,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Charts;
 
-/// <summary>Builds both images once for all tests, with the README's commands and in separate container storage. Set
-/// <c>KV_IMAGE_STORAGE</c> to a folder to cache the layers between runs.</summary>
+/// <summary>Builds both images once for all tests, with the README's commands and in separate container storage. If
+/// <c>KV_IMAGE_STORAGE</c> is set, uses the images that <c>build-images.sh</c> has left there.</summary>
 public sealed class BuiltImages : IAsyncLifetime
 {
     private const string Registry = "localhost";
@@ -69,6 +69,8 @@ public sealed class BuiltImages : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
+        if (Kept is not null)
+            return;
         await Tool.RunAsync(
             new ProcessStartInfo(
                 "bash", [Path.Combine(ChartFiles.Root, "tests", "tools", "build-images.sh"), Storage]),

@@ -136,6 +136,7 @@ public sealed partial class FleetTests(ApiServerFixture fixture, ITestOutputHelp
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
+        start.Environment.Remove("DOTNET_EnableWriteXorExecute"); // tests/run.sh sets it, and production does not
         Process process = Process.Start(start)!;
         process.OutputDataReceived += (_, line) => Keep(line.Data);
         process.ErrorDataReceived += (_, line) => Keep(line.Data);

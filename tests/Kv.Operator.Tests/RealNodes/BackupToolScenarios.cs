@@ -89,6 +89,7 @@ public abstract class BackupToolScenario : RealNodeTest
 public sealed class RestoredSnapshotScenarios : BackupToolScenario
 {
     [Fact]
+    [OutsideGate("RestoredSnapshotTests simulates this.")]
     public async Task Restored_snapshots_are_ready_can_be_restored_from_and_expire()
     {
         SnapshotDestination to = await NewClaimAsync();

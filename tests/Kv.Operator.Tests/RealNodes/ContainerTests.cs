@@ -20,21 +20,30 @@ public sealed class ContainerTests : RealNodeTest
     private static readonly TimeSpan Reaction = TimeSpan.FromSeconds(20);
 
     [RealFact]
+    public async Task An_OOM_kill_costs_no_write_and_no_volume()
+    {
+        await using ScenarioCluster cluster = await CreateAsync(3, spec => spec.Resources = MemoryLimit("128Mi"));
+        await cluster.UntilReadyAsync();
+        string member = $"{cluster.Name}-1";
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1);
+
+        Assert.True(await SurvivesOomKillAsync(cluster, member), "The OOM kill replaced the member.");
+
+        Assert.Equal("OOMKilled", ScenarioCluster.NodeOf(cluster.PodOf(member))!.LastState?.Terminated?.Reason);
+        await cluster.UntilReadyAsync();
+        await load.MustHoldAsync();
+    }
+
+    [RealFact]
+    [OutsideGate("RepairTests and LifecycleTests simulate repeated OOM kills.")]
     public async Task Repeated_OOM_kills_do_not_cost_a_member_its_volume()
     {
         await using ScenarioCluster cluster = await CreateAsync(3, spec => spec.Resources = MemoryLimit("128Mi"));
         await cluster.UntilReadyAsync();
         string member = $"{cluster.Name}-1";
-        await using (ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1))
-        {
-            Assert.True(await SurvivesOomKillAsync(cluster, member), "The first OOM kill replaced the member.");
-            Assert.Equal("OOMKilled", ScenarioCluster.NodeOf(cluster.PodOf(member))!.LastState?.Terminated?.Reason);
-            await cluster.UntilReadyAsync();
-            await load.MustHoldAsync();
-        }
 
         // The operator may miss a quick restart, so it gets many chances to misjudge one.
-        int kills = 1;
+        int kills = 0;
         bool isKept = true;
         for (; isKept && kills < 3 * CrashesMax; kills++)
             isKept = await SurvivesOomKillAsync(cluster, member);

@@ -1,36 +1,13 @@
 using k8s.Models;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>A cluster of three loses the node of one member while clients write and read.</summary>
-public sealed class NodeLossTests : RealNodeTest
+public abstract class NodeLoss : RealNodeTest
 {
-    [RealFact]
-    public Task A_member_on_a_node_that_is_switched_off_is_replaced() => LoseNodeAsync("off", "on");
-
-    [RealFact]
-    public Task A_member_on_a_node_that_is_cut_off_is_replaced() => LoseNodeAsync("disconnect", "connect");
-
-    [RealFact]
-    public async Task A_drain_moves_a_member_to_another_node_with_its_volume()
-    {
-        await using ReservedNode node = await ReservedNode.AddAsync();
-        await using ScenarioCluster cluster = await CreateAsync(3, node.HostOneMember);
-        await cluster.UntilReadyAsync();
-        string member = node.PodOf(cluster).Name();
-        string volume = await Site.VolumeOfAsync($"data-{member}");
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1);
-
-        await KubectlAsync("drain", node.Name, "--delete-emptydir-data"); // a member's /tmp is an emptyDir
-        await UntilHealedAsync(cluster, pod => pod.Spec.NodeName != node.Name);
-
-        Assert.False(await IsReplacedAsync(cluster, member));
-        Assert.Equal(volume, await Site.VolumeOfAsync($"data-{member}"));
-        await load.MustHoldAsync();
-    }
-
-    private async Task LoseNodeAsync(string fault, string repair)
+    private protected async Task LoseNodeAsync(string fault, string repair)
     {
         await using ReservedNode node = await ReservedNode.AddAsync();
         await using ScenarioCluster cluster = await CreateAsync(3, spec =>
@@ -61,10 +38,45 @@ public sealed class NodeLossTests : RealNodeTest
         Assert.True(isReplaced, $"{lost.Name()} was not replaced while its pod was stuck in Terminating.");
     }
 
-    private static async Task UntilHealedAsync(ScenarioCluster cluster, Func<V1Pod, bool> isWanted)
+    private protected static async Task UntilHealedAsync(ScenarioCluster cluster, Func<V1Pod, bool> isWanted)
     {
         await cluster.UntilPodsAsync(
             "serve", pods => pods.Count == 3 && pods.All(pod => isWanted(pod) && ScenarioCluster.IsServing(pod)));
         await cluster.UntilReadyAsync();
+    }
+}
+
+// One class each, so that they run side by side.
+public sealed class SwitchedOffNodeTests : NodeLoss
+{
+    [RealFact]
+    public Task A_member_on_a_node_that_is_switched_off_is_replaced() => LoseNodeAsync("off", "on");
+}
+
+[OutsideGate("The gate switches the node off instead.", Repeats = typeof(SwitchedOffNodeTests))]
+public sealed class CutOffNodeTests : NodeLoss
+{
+    [RealFact]
+    public Task A_member_on_a_node_that_is_cut_off_is_replaced() => LoseNodeAsync("disconnect", "connect");
+}
+
+public sealed class DrainTests : NodeLoss
+{
+    [RealFact]
+    public async Task A_drain_moves_a_member_to_another_node_with_its_volume()
+    {
+        await using ReservedNode node = await ReservedNode.AddAsync();
+        await using ScenarioCluster cluster = await CreateAsync(3, node.HostOneMember);
+        await cluster.UntilReadyAsync();
+        string member = node.PodOf(cluster).Name();
+        string volume = await Site.VolumeOfAsync($"data-{member}");
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1);
+
+        await KubectlAsync("drain", node.Name, "--delete-emptydir-data"); // a member's /tmp is an emptyDir
+        await UntilHealedAsync(cluster, pod => pod.Spec.NodeName != node.Name);
+
+        Assert.False(await IsReplacedAsync(cluster, member));
+        Assert.Equal(volume, await Site.VolumeOfAsync($"data-{member}"));
+        await load.MustHoldAsync();
     }
 }

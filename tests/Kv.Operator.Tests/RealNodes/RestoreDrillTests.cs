@@ -7,6 +7,7 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
@@ -155,14 +156,25 @@ public abstract class RestoreDrill : RealNodeTest
 }
 
 // One class each, so that they run side by side.
+[OutsideGate("The gate runs the drill with TLS.", Repeats = typeof(TlsRestoreDrillTests))]
 public sealed class PlainRestoreDrillTests : RestoreDrill
 {
     [RealFact]
-    public async Task Copies_in_another_namespace_and_under_another_name_serve_and_never_harm_the_original()
+    public async Task A_copy_in_another_namespace_serves_and_never_harms_the_original()
     {
         await using ScenarioCluster original = await StartAsync(Site, "store", hasTls: false);
 
         await DrillAsync(original);
+    }
+}
+
+public sealed class RenamedCopyTests : RestoreDrill
+{
+    [RealFact]
+    public async Task A_copy_under_another_name_serves_and_never_harms_the_original()
+    {
+        await using ScenarioCluster original = await StartAsync(Site, "store", hasTls: false);
+
         await CloneUnderAnotherNameAsync(original);
     }
 }

@@ -8,7 +8,7 @@ namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>A real kube-apiserver and a real Patroni share a cluster, as docs/adopters describes. Their pods get the
 /// programs from this machine, and the address and credentials only from their Secrets.</summary>
-[OutsideGate("UserScenarios and AdopterTests check the logins that these programs use.")]
+[OutsideGate("UserScenarios checks the logins that these programs use.")]
 public sealed class SharedStoreTests : RealNodeTest
 {
     private const string Patroni = """

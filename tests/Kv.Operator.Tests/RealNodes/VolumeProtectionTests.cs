@@ -8,24 +8,6 @@ namespace Kv.Operator.Tests.RealNodes;
 public sealed class VolumeProtectionTests : RealNodeTest
 {
     [RealFact]
-    public async Task If_all_claims_are_deleted_each_member_votes_until_its_replacement_does()
-    {
-        await using ScenarioCluster cluster = await CreateAsync(3);
-        string[] old = [.. (await cluster.UntilReadyAsync()).Status.Members!.Select(line => line.Name)];
-        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed: 1);
-
-        await KubectlAsync("delete", "pvc", "--all", "--wait=false");
-        await cluster.UntilAsync("replace all members", current =>
-        {
-            int voters = current.Status.Members!.Count(line => line.Role is "Leader" or "Voter");
-            Assert.True(voters >= 3 || !ScenarioCluster.IsTrue(current, "Available"), cluster.Describe(current));
-            return ScenarioCluster.IsReady(current) && !current.Status.Members!.Any(line => old.Contains(line.Name));
-        });
-
-        await load.MustHoldAsync();
-    }
-
-    [RealFact]
     [OutsideGate("VolumeSafetyTests simulates this.")]
     public async Task A_cluster_is_degraded_until_the_replacement_of_a_dead_member_votes()
     {

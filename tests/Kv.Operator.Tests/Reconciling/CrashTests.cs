@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -8,6 +9,8 @@ namespace Kv.Operator.Tests.Reconciling;
 /// operation without repeating any effect.</summary>
 public sealed class CrashTests
 {
+    private const int Parts = 4;
+
     /// <summary>Points at which similar operators are known to fail, each with a scenario that reaches it.</summary>
     private static readonly (string Name, string Scenario, Func<Call, bool> IsIt)[] Points =
     [
@@ -75,7 +78,10 @@ public sealed class CrashTests
         ("finalizer removal", "delete", call => call.What == "update V1KvCluster"),
     ];
 
-    public static TheoryData<string> Scenarios => [.. Scenario.All.Select(each => each.Name)];
+    /// <summary>These take longer than all other scenarios together, because OpenSSL reads keys slowly.</summary>
+    private static readonly string[] WithCertificates = ["create with TLS", "change of authority", "turn TLS on"];
+
+    public static TheoryData<string> Scenarios => [.. Scenario.All.Select(each => each.Name).Except(WithCertificates)];
 
     public static MatrixTheoryData<string, CallFault> PointsAndBlows { get; } =
         new([.. Points.Select(point => point.Name)],
@@ -104,24 +110,34 @@ public sealed class CrashTests
 
     [Theory]
     [MemberData(nameof(Scenarios))]
-    public async Task The_operator_resumes_after_a_crash_following_any_write(string name)
+    public Task The_operator_resumes_after_a_crash_following_any_write(string name) =>
+        CrashAfterWritesAsync(Scenario.Named(name), first: 1, step: 1);
+
+    /// <summary>Each seed takes another quarter of the writes.</summary>
+    [Theory]
+    [Seeds(Parts, Few = 1)]
+    public async Task The_operator_resumes_after_a_crash_in_a_change_of_certificates(int seed)
     {
-        var scenario = Scenario.Named(name);
-        int number = 0;
-        int deaths;
-        do
+        foreach (string name in WithCertificates)
+            await CrashAfterWritesAsync(Scenario.Named(name), first: 1 + (seed % Parts), step: Parts);
+    }
+
+    private static async Task CrashAfterWritesAsync(Scenario scenario, int first, int step)
+    {
+        for (int number = first; number < 300; number += step)
         {
-            number++;
             using Harness harness = await scenario.PrepareAsync();
             harness.CallFaultInjector.Strike = CallFaultStrategies.AtWrite(number, CallFault.DiesAfter);
 
             await scenario.RunAsync(harness);
 
-            deaths = harness.Deaths;
-            Assert.True(number < 300, "It never ends.");
+            if (harness.Deaths > 0)
+                continue;
+            Assert.True(number > Math.Max(3, first), $"{scenario} writes too little.");
+            return;
         }
-        while (deaths > 0);
-        Assert.True(number > 3, "Nothing was written.");
+
+        Assert.Fail($"{scenario} never ends.");
     }
 
     private static async Task RunAsync(

@@ -29,7 +29,8 @@ public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
     public void Relist() => Follow(api.Journal.Count);
 
     public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken) =>
-        Task.FromResult(All<V1KvCluster>().Find(cluster => cluster.Name() == name));
+        Task.FromResult(
+            All<V1KvCluster>().Where(cluster => cluster.Name() == name).Select(api.CopyOf).FirstOrDefault());
 
     public Task<IReadOnlyList<V1Pod>> PodsOfAsync(
         string @namespace, string cluster, CancellationToken cancellationToken) =>
@@ -51,7 +52,7 @@ public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
     private Task<IReadOnlyList<TEntity>> OfAsync<TEntity>(string cluster)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         Task.FromResult<IReadOnlyList<TEntity>>(
-            [.. All<TEntity>().Where(entity => entity.GetLabel(Names.Cluster) == cluster)]);
+            [.. All<TEntity>().Where(entity => entity.GetLabel(Names.Cluster) == cluster).Select(api.CopyOf)]);
 
     private List<TEntity> All<TEntity>()
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
@@ -60,7 +61,7 @@ public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
             Follow(Math.Max(_arrived, api.Journal.Count - Lag));
         if (_seen < api.Journal.Count)
             StaleReads++;
-        return [.. _objects.Values.OfType<TEntity>().Select(api.CopyOf)];
+        return [.. _objects.Values.OfType<TEntity>()];
     }
 
     private void Follow(int end)

@@ -37,7 +37,7 @@ public sealed class LifecycleTests : IDisposable
     }
 
     [Theory]
-    [Seeds(200)]
+    [Seeds(200, Few = 50)]
     public async Task Every_acknowledged_key_is_served_or_kept_where_the_status_says(int seed)
     {
         var random = new Random(seed);

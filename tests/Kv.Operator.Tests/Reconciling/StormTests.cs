@@ -12,7 +12,7 @@ public sealed class StormTests
     private const int StepsMax = 6000;
 
     [Theory]
-    [Seeds(10)]
+    [Seeds(10, Few = 1)]
     public async Task Every_change_completes_under_random_faults(int seed)
     {
         foreach (Scenario scenario in Scenario.All)
@@ -39,7 +39,7 @@ public sealed class StormTests
 
     /// <summary>Changes the spec again before the previous change has finished.</summary>
     [Theory]
-    [Seeds(20)]
+    [Seeds(20, Few = 10)]
     public async Task Spec_changes_under_random_faults_converge_to_the_last_spec(int seed)
     {
         var random = new Random(seed);
@@ -63,7 +63,7 @@ public sealed class StormTests
 
     /// <summary>Clients write throughout. <see cref="SafetyInvariants"/> checks each deletion of a volume.</summary>
     [Theory]
-    [Seeds(200)]
+    [Seeds(200, Few = 60)]
     public async Task No_volume_with_the_only_copy_of_a_write_is_deleted(int seed)
     {
         var random = new Random(seed);

@@ -84,7 +84,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
     /// <summary>A restarted container still has its original flags to bootstrap or join a cluster.</summary>
     [Theory]
     [Seeds(1)]
-    [Kubernetes(KubernetesAttribute.Real)]
+    [Kubernetes(KubernetesAttribute.RealInAll)]
     public async Task A_member_whose_volume_is_emptied_never_starts_empty_and_is_replaced(int seed)
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, ProcessesOutOfReach);
@@ -103,6 +103,27 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
             Assert.False(cluster.Guard.HasAnsweredSince(id, emptied), $"{victim.Name} has started without its data.");
             output.WriteLine($"{victim.Name}: replaced after {Stopwatch.GetElapsedTime(start).TotalSeconds:f1} s");
         }
+
+        output.WriteLine(await load.MustHoldAsync());
+    }
+
+    [Theory]
+    [Seeds(1)]
+    [Kubernetes(KubernetesAttribute.RealInAll)]
+    public async Task If_all_claims_are_deleted_each_member_votes_until_its_replacement_does(int seed)
+    {
+        ScenarioCluster cluster = await site.SharedClusterAsync();
+        string[] old = [.. Lines(await cluster.GetAsync()).Select(line => line.Name)];
+        await using ScenarioLoad load = await ScenarioLoad.StartAsync(cluster, seed);
+
+        await Task.WhenAll(
+            old.Select(member => site.Client.DeleteAsync<V1PersistentVolumeClaim>($"data-{member}", site.Space)));
+        await cluster.UntilAsync("replace all members", current =>
+        {
+            int voters = Lines(current).Count(line => line.Role is "Leader" or "Voter");
+            Assert.True(voters >= 3 || !ScenarioCluster.IsTrue(current, "Available"), cluster.Describe(current));
+            return ScenarioCluster.IsReady(current) && !Lines(current).Any(line => old.Contains(line.Name));
+        });
 
         output.WriteLine(await load.MustHoldAsync());
     }

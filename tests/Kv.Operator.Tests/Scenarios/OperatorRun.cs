@@ -48,8 +48,14 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
             RedirectStandardOutput = true,
             RedirectStandardError = true,
 
-            // As shipped, the operator optimizes all code at once. A run of a minute needs that only for hot code.
-            Environment = { ["DOTNET_TieredCompilation"] = "1", ["DOTNET_TC_CallCountThreshold"] = "400" },
+            // As shipped, the operator optimizes all code at once, and collects garbage often to stay small. Neither
+            // pays off in a run of a minute. The size is hexadecimal.
+            Environment =
+            {
+                ["DOTNET_TieredCompilation"] = "1",
+                ["DOTNET_TC_CallCounting"] = "0",
+                ["DOTNET_GCGen0MaxBudget"] = "2000000",
+            },
         };
         _process = Process.Start(start) ?? throw new InvalidOperationException($"{Program} could not be started.");
         _process.OutputDataReceived += (_, line) => Take(line.Data);

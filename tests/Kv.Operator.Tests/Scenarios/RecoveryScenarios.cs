@@ -27,7 +27,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
 
     [Fact]
-    [Kubernetes(KubernetesAttribute.Real)]
+    [Kubernetes(KubernetesAttribute.RealInAll)]
     public async Task A_snapshot_restores_to_three_members_with_the_same_keys_and_a_bumped_revision()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);

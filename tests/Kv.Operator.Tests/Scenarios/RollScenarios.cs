@@ -10,25 +10,29 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Takes one cluster through every planned change that clients must not notice. After each, the history must
 /// be linearizable and have every acknowledged write.</summary>
-[Collection(ScenarioCollection.Name)] // alone, because the pauses are measured
-[Kubernetes(KubernetesAttribute.Real)]
-public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output) : IAsyncDisposable
+public abstract class RollScenario(ScenarioFixture site, ITestOutputHelper output) : IAsyncDisposable
 {
-    private const int ClientRate = 40;
-
-    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(4);
+
+    /// <summary>The longest time without an acknowledged write while members restart.</summary>
+    protected abstract TimeSpan PauseMax { get; }
+
+    /// <summary>The requests per second of each mixed client.</summary>
+    protected abstract int ClientRate { get; }
+
+    /// <summary>The puts per second that the upgrade gets besides.</summary>
+    protected abstract int PutRate { get; }
 
     [Theory]
     [Seeds(1)]
-    public async Task An_upgrade_TLS_a_new_CA_and_a_sleep_lose_no_write_and_no_restart_pauses_two_seconds(int seed)
+    public async Task An_upgrade_TLS_a_new_CA_and_a_sleep_lose_no_write_and_restarts_pause_briefly(int seed)
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "This Kubernetes has no other images of the node.");
         await using ScenarioCluster cluster =
             await ScenarioCluster.CreateAsync(site, "roll", spec => spec.Replicas = 3);
         string[] identity = IdsOf(await cluster.UntilReadyAsync());
 
-        await UnderLoadAsync(cluster, seed, "upgrade", UpgradeAsync, putsPerSecond: 500);
+        await UnderLoadAsync(cluster, seed, "upgrade", UpgradeAsync, PutRate);
         await UnderLoadAsync(cluster, seed, "TLS on", TurnTlsOnAsync);
         await RotateAuthorityAsync(cluster, seed);
         await UnderLoadAsync(cluster, seed, "TLS off", TurnTlsOffAsync);
@@ -37,7 +41,11 @@ public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output
         Assert.Equal(identity, IdsOf(await cluster.GetAsync()));
     }
 
-    public ValueTask DisposeAsync() => site.ReportIfFailedAsync();
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return site.ReportIfFailedAsync();
+    }
 
     /// <summary>Runs a change that must restart every member.</summary>
     private async Task UnderLoadAsync(
@@ -113,7 +121,7 @@ public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output
             "show the step of the rotation", current => current.Status.AuthorityRotation is not null);
         await UntilTrustedAsync(cluster, "both CAs", bundle => CountOf(bundle) == 2);
         await UntilTrustedAsync(cluster, "only the new CA", bundle => CountOf(bundle) == 1 && bundle != old);
-        await load.MoreAsync(200, TimeSpan.FromSeconds(20));
+        await load.MoreAsync(5 * ClientRate, ScenarioCluster.WaitTimeout);
 
         Assert.Equal(pods, RestartsOf(cluster));
         output.WriteLine(await load.MustHoldAsync());
@@ -137,7 +145,7 @@ public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output
         await cluster.ChangeAsync("""{"hibernated":null}""");
         await cluster.UntilReadyAsync();
 
-        await load.MoreAsync(50, TimeSpan.FromSeconds(20));
+        await load.MoreAsync(50, ScenarioCluster.WaitTimeout);
         output.WriteLine(await load.MustHoldAsync());
     }
 
@@ -158,10 +166,10 @@ public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output
                 current.Status.Message!.Contains(tls.Clients[0], StringComparison.Ordinal),
             ChangeLimit)).Status.Message!);
 
-    private static async Task MustOnlyUseAsync(ScenarioCluster cluster, ScenarioLoad load, string scheme)
+    private async Task MustOnlyUseAsync(ScenarioCluster cluster, ScenarioLoad load, string scheme)
     {
         // An idle connection counts as a client too.
-        await load.MoreAsync(200, ScenarioCluster.WaitTimeout);
+        await load.MoreAsync(5 * ClientRate, ScenarioCluster.WaitTimeout);
         await cluster.UntilPodsAsync("run", _ => cluster.Running().Count == 3);
         cluster.Running().ToList().ForEach(cluster.Channels.CloseOtherScheme);
         await cluster.UntilReadyAsync(ChangeLimit);
@@ -174,4 +182,27 @@ public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output
             Assert.Equal(scheme == "http", await Record.ExceptionAsync(() => client.GetStringAsync(plain)) is null);
         }
     }
+}
+
+public sealed class RollScenarios(ScenarioFixture site, ITestOutputHelper output)
+    : RollScenario(site, output), IClassFixture<ScenarioFixture>
+{
+    /// <summary>Other tests compete for the CPU. A cluster without a quorum pauses for longer.</summary>
+    protected override TimeSpan PauseMax => TimeSpan.FromSeconds(10);
+
+    protected override int ClientRate => 10;
+
+    protected override int PutRate => 50;
+}
+
+[Collection(ScenarioCollection.Name)] // alone, because the pauses are measured
+[Kubernetes(KubernetesAttribute.Real)]
+[OutsideGate("It is a test of speed.", Repeats = typeof(RollScenarios))]
+public sealed class TimedRollScenarios(ScenarioFixture site, ITestOutputHelper output) : RollScenario(site, output)
+{
+    protected override TimeSpan PauseMax => TimeSpan.FromSeconds(2);
+
+    protected override int ClientRate => 40;
+
+    protected override int PutRate => 500;
 }

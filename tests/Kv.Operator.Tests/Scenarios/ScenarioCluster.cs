@@ -19,11 +19,13 @@ internal sealed class ScenarioCluster : IAsyncDisposable
 {
     private const int Continue = 18;
     private const int Stop = 19;
+    private const int LooksPerRead = 20;
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(ScenarioFixture.IsForeign ? 200 : 100);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Informer<V1Pod> _pods;
+    private readonly Informer<V1KvCluster> _clusters;
     private readonly Task _following;
 
     /// <summary>Follows a KvCluster that the caller creates.</summary>
@@ -37,7 +39,9 @@ internal sealed class ScenarioCluster : IAsyncDisposable
             LabelSelector = $"{Names.Cluster}={name}",
         };
         _pods = new Informer<V1Pod>(site.Client, options, site.Metrics, NullLogger.Instance);
-        _following = _pods.RunAsync(_stop.Token);
+        _clusters = new Informer<V1KvCluster>(
+            site.Client, new InformerOptions { Namespaces = [site.Space] }, site.Metrics, NullLogger.Instance);
+        _following = Task.WhenAll(_pods.RunAsync(_stop.Token), _clusters.RunAsync(_stop.Token));
         Guard = new MembershipMonitor(this);
     }
 
@@ -118,15 +122,20 @@ internal sealed class ScenarioCluster : IAsyncDisposable
     {
         long start = TimeProvider.System.GetTimestamp();
         using var timer = new PeriodicTimer(Look);
-        while (true)
+        V1KvCluster current = await GetAsync();
+        for (int look = 1; !isSo(current); look++)
         {
-            V1KvCluster current = await GetAsync();
-            if (isSo(current))
-                return current;
             if (TimeProvider.System.GetElapsedTime(start) > (within ?? WaitTimeout))
                 Assert.Fail($"{Name} did not come to {what}.\n{Describe(current)}");
             await timer.WaitForNextTickAsync();
+
+            // The watch may be behind or broken, so it only says when to read again early.
+            string? watched = _clusters.List().FirstOrDefault(each => each.Name() == Name)?.ResourceVersion();
+            if (watched != current.ResourceVersion() || look % LooksPerRead == 0)
+                current = await GetAsync();
         }
+
+        return current;
     }
 
     /// <summary>Waits until the pods meet a condition.</summary>

@@ -72,9 +72,10 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         ScenarioCluster cluster, int seed, int putsPerSecond = 0, int clientRate = 10)
     {
         const int MixedClients = 4;
-        Assert.False(
-            TestContext.Current.Test!.Traits.ContainsKey(OutsideGateAttribute.Trait),
-            "A test that checks for lost writes must be in the gate.");
+        var traits = TestContext.Current.Test!.Traits;
+        Assert.True(
+            !traits.ContainsKey(OutsideGateAttribute.Trait) || traits.ContainsKey(nameof(OutsideGateAttribute.Repeats)),
+            "A test that checks for lost writes must be in the gate, or repeat one that is.");
         var load = new ScenarioLoad(cluster, await RevisionAsync(cluster));
         List<Task> clients = [];
         int all = MixedClients + (putsPerSecond / clientRate);

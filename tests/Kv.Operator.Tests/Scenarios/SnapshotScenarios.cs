@@ -51,7 +51,7 @@ public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper ou
     /// <summary>Restores by KvSnapshot name, and by S3 location for the case that the object was lost in a disaster.
     /// </summary>
     [Fact]
-    [Kubernetes(KubernetesAttribute.Real)]
+    [Kubernetes(KubernetesAttribute.RealInAll)]
     public async Task An_S3_snapshot_bootstraps_clusters_by_name_and_by_location()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, "The store is out of reach for this Kubernetes.");

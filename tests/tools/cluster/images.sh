@@ -15,12 +15,14 @@ ensure_images() {
 }
 
 export_images() {
-    local version image
+    local version
     version=$(sed -nE 's/^appVersion: "?([^"]+)"?$/\1/p' "$root/charts/kv-operator/Chart.yaml")
-    for image in "$node_image":{"$version",3.7.1}{,-etcd} "$operator_image:$version"; do
-        buildah --root "$KV_IMAGE_STORAGE/root" --runroot "$KV_IMAGE_STORAGE/run" \
-            push --quiet --disable-compression "$image" "oci:$layout:$image"
-    done
+    mkdir -p "$layout/blobs/sha256"
+    echo '{"imageLayoutVersion": "1.0.0"}' > "$layout/oci-layout"
+    echo '{"schemaVersion": 2, "manifests": []}' > "$layout/index.json"
+    export_image "$node_image":{"$version",3.7.1}
+    export_image "$node_image":{"$version",3.7.1}-etcd
+    export_image "$operator_image:$version"
     # The images of build-images.sh are based on Debian, so they have a shell and sleep.
     derive_image localhost/pause:1 '.Entrypoint = ["sleep", "infinity"] | del(.Volumes)'
     # The versions that the upgrade scenarios use; see OtherBuilds.cs.
@@ -28,15 +30,29 @@ export_images() {
     derive_image "$node_image:3.7.3" '.Entrypoint = ["sh", "-c", "echo this build is broken >&2; exit 3"]'
 }
 
+# Pushes to a plain folder, because buildah always compresses what it pushes to a layout, which is slow.
+export_image() { # NAME OTHER-NAME...
+    buildah --root "$KV_IMAGE_STORAGE/root" --runroot "$KV_IMAGE_STORAGE/run" \
+        push --quiet --disable-compression --format oci "$1" "dir:$layout/pushed"
+    add_image "$@" < "$layout/pushed/manifest.json"
+    rm "$layout"/pushed/{manifest.json,version}
+    mv "$layout"/pushed/* "$layout/blobs/sha256"
+}
+
 # Adds an image that has the layers of kv-node and a changed configuration.
 derive_image() { # NAME JQ-FILTER
-    local original config manifest index
+    local original config
     original=$(blob_of '.manifests[0]' "$layout/index.json")
     config=$(jq ".config |= ($2)" "$(blob_of .config "$original")" | add_blob)
-    manifest=$(jq ".config += $config" "$original" | add_blob)
-    index=$(jq --arg name "$1" --argjson manifest "$manifest" \
-        '.manifests += [.manifests[0] + $manifest + {annotations: {"org.opencontainers.image.ref.name": $name}}]' \
-        "$layout/index.json")
+    jq ".config += $config" "$original" | add_image "$1"
+}
+
+add_image() { # NAME...; reads the manifest
+    local manifest index
+    manifest=$(add_blob)
+    index=$(jq --argjson manifest "$manifest" '.manifests += [$ARGS.positional[] | $manifest + {
+        mediaType: "application/vnd.oci.image.manifest.v1+json", annotations: {"org.opencontainers.image.ref.name": .}}]' \
+        "$layout/index.json" --args "$@")
     echo "$index" > "$layout/index.json"
 }
 

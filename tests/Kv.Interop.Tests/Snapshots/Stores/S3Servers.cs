@@ -55,7 +55,7 @@ public sealed class MinioServer : RealS3Server
     public override async ValueTask InitializeAsync()
     {
         var start = new ProcessStartInfo(
-            $"{await GetToolAsync("get-object-stores.sh")}/minio",
+            $"{await GetToolAsync("get-minio.sh")}/minio",
             ["server", Data["objects"], "--address", Address, "--certs-dir", Data["certs"], "--quiet"]);
         start.Environment["MINIO_ROOT_USER"] = Id;
         start.Environment["MINIO_ROOT_PASSWORD"] = Secret;
@@ -80,7 +80,7 @@ public sealed class SeaweedServer : RealS3Server
               "credentials": [{ "accessKey": "{{Id}}", "secretKey": "{{Secret}}" }] }] }
             """);
         var start = new ProcessStartInfo(
-            $"{await GetToolAsync("get-object-stores.sh")}/weed",
+            $"{await GetToolAsync("get-seaweedfs.sh")}/weed",
             [
                 "server", $"-dir={Data.Path}", $"-ip={Host}", $"-ip.bind={Host}", "-s3", $"-s3.port={Port}",
                 "-s3.port.iceberg=0", $"-s3.config={Data["s3.json"]}", "-master.telemetry=false",
