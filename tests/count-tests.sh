@@ -82,7 +82,8 @@ passes_alone() { # PROJECT METHOD
 }
 
 judge_failure() { # PROJECT METHOD FAILURES
-    causes[$2]=$(tr -s ' \n' ' ' <<< "${3:0:3000}")
+    local start=${3:0:3000}
+    causes[$2]=$(tr -s ' \n' ' ' <<< "${start%%</message>*}")
     if ! may_retry "$3"; then
         fail "$2"
     elif [ "${#flaky[@]}" -ge "$flaky_max" ]; then

@@ -73,7 +73,8 @@ checks_form() { [[ $tier == gate || $tier == all ]]; }
 is_quick() {
     [[ $1 != Kv.Node.Tests.* && $1 != Kv.Simulation.Tests.* ]] || return 0
     case ${1#Kv.Operator.Tests.} in
-        Kv.* | Reconciling.ArgoHealthTests | Kubernetes.EndToEndTests | Objects.ResumeTests) return 1 ;;
+        Kv.* | Reconciling.ArgoHealthTests | Reconciling.ExposureTests) return 1 ;;
+        Kubernetes.EndToEndTests | Objects.ResumeTests) return 1 ;;
         Planning.* | Reconciling.* | Kubernetes.* | Members.* | Objects.* | Snapshots.* | Trust.* | Api.CrdTests) ;;
         Commands.RerunTests | Docs.ApiReferenceTests | Docs.LinkTests | Hosting.Cluster*Tests) ;;
         *) return 1 ;;

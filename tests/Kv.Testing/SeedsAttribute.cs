@@ -36,9 +36,12 @@ public sealed class SeedsAttribute(int count) : DataAttribute, ITraitAttribute
 
     public override bool SupportsDiscoveryEnumeration() => true;
 
-    private static int? Setting(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
-        ? int.Parse(text, CultureInfo.InvariantCulture)
-        : null;
+    private static int? Setting(string variable) => Environment.GetEnvironmentVariable(variable) switch
+    {
+        null or "" => null,
+        string text when int.TryParse(text, CultureInfo.InvariantCulture, out int number) => number,
+        string text => throw new FormatException($"{variable} must be a number, not {text}."),
+    };
 
     private IEnumerable<int> Seeds() =>
         Only is { } seed ? [seed] : Enumerable.Range(First, Setting("KV_FEW_SEEDS") == 1 ? Few : Count);
