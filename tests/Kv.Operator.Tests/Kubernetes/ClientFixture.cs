@@ -10,11 +10,12 @@ namespace Kv.Operator.Tests.Kubernetes;
 internal sealed class ClientFixture : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
+    private readonly List<KubernetesApiClient> _clients = [];
 
     private ClientFixture(FakeApiServer server)
     {
         Server = server;
-        Client = new KubernetesApiClient(new KubernetesClientConfiguration { Host = server.Url }, Metrics, Time);
+        Client = AddClient(FixedCredential.Anonymous);
     }
 
     public ManualTime Time { get; } = new();
@@ -33,11 +34,19 @@ internal sealed class ClientFixture : IAsyncDisposable
 
     public static async Task<ClientFixture> StartAsync() => new(await FakeApiServer.StartAsync());
 
+    /// <summary>Creates a client that lives until <see cref="Running"/> has ended.</summary>
+    public KubernetesApiClient AddClient(ICredential credential)
+    {
+        var configuration = new KubernetesClientConfiguration { Host = Server.Url, Credential = credential };
+        _clients.Add(new KubernetesApiClient(configuration, Metrics, Time));
+        return _clients[^1];
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
         await Running;
-        Client.Dispose();
+        _clients.ForEach(client => client.Dispose());
         Metrics.Dispose();
         _stop.Dispose();
         await Server.DisposeAsync();

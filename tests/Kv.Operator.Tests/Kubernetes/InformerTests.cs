@@ -303,10 +303,7 @@ public sealed class InformerTests : IAsyncLifetime
     {
         _fixture.Server.On(List, Answers.Json(Answers.PodList("9", "", Answers.PodItem("a", "1"))));
         _fixture.Server.On(Watch, new WatchFeed().Answer);
-        var late = new LateConnection();
-        var config = new KubernetesClientConfiguration { Host = _fixture.Server.Url, Credential = late };
-        using var client = new KubernetesApiClient(config, _fixture.Metrics, _fixture.Time);
-        Start(client: client);
+        Start(client: _fixture.AddClient(new LateConnection()));
 
         await RestAsync();
 
