@@ -269,6 +269,9 @@ public sealed class KvPastRecoveryStatus : ApiModel
     [Description("Sequence number of the recovery. The cluster's first recovery is 1.")]
     public int? Number { get; set; }
 
+    [Description("True if the cluster's data was replaced. Earlier operators did not record it.")]
+    public bool? Restored { get; set; }
+
     [Description("Result of the recovery.")]
     public string? Outcome { get; set; }
 
