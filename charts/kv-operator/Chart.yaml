@@ -27,6 +27,11 @@ annotations:
       name: kvusers.kvoperator.io
       displayName: KvUser
       description: An etcd user of a KvCluster, and a Secret with its credentials.
+    - kind: KvRestore
+      version: v1
+      name: kvrestores.kvoperator.io
+      displayName: KvRestore
+      description: Takes a KvCluster back to earlier data, once.
   artifacthub.io/crdsExamples: |
     - apiVersion: kvoperator.io/v1
       kind: KvCluster

@@ -49,7 +49,7 @@ deletionProtection: true
 rbac:
   # -- Create the roles and role bindings that the operator needs.
   create: true
-  # -- Add permissions for KvClusters, KvSnapshots and KvUsers to the built-in view, edit and admin ClusterRoles.
+  # -- Add permissions for the operator's resources to the built-in view, edit and admin ClusterRoles.
   aggregate: true
   # -- Allow the operator to read Nodes, PersistentVolumes, StorageClasses, Namespaces and CRDs. Without this, it
   # needs finalizers and cannot look up zones, expand volumes, or replace a member whose local volume was lost

@@ -7,9 +7,8 @@ namespace Kv.Operator.Api;
 
 public sealed class ArchiveSpec : ApiModel
 {
-    [Required]
-    [Description("Where to store the archive, in the folder CLUSTER.archive beside the cluster's snapshots.")]
-    public SnapshotDestination Destination { get; set; } = new();
+    [Description("Where to store the archive, in the folder CLUSTER.archive. Defaults to spec.snapshots.destination.")]
+    public SnapshotDestination? Destination { get; set; }
 
     [Default]
     [RangeMinimum(1)]

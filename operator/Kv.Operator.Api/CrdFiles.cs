@@ -12,6 +12,7 @@ public static class CrdFiles
     [
         Unobserved(CrdGenerator.Of<V1KvCluster>()), Unobserved(CrdGenerator.Of<V1KvSnapshot>()),
         Unobserved(CrdGenerator.Of<V1KvUser>()),
+        Unobserved(CrdGenerator.Of<V1KvRestore>()),
     ];
 
     /// <summary>File names and contents.</summary>

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using Kv.Kubernetes.Crds;
 using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
@@ -19,6 +20,10 @@ public sealed class KvArchiveStatus : ApiModel
 
     [Description("Revision at that moment.")]
     public long? UntilRevision { get; set; }
+
+    [ItemsMaximum(16)]
+    [Description("The earlier timelines that can be restored, the oldest first.")]
+    public IList<KvTimelineStatus>? EarlierTimelines { get; set; }
 
     [Description("Time when archiving went on after the last gap.")]
     public DateTime? GapEndedAt { get; set; }
@@ -44,7 +49,7 @@ public sealed class KvDryRunStatus : ApiModel
     [Description("The result in words.")]
     public string? Message { get; set; }
 
-    [Description("True if the moment cannot be restored. The dry run is then repeated every five minutes.")]
+    [Description("True if the moment cannot be restored.")]
     public bool? Failed { get; set; }
 
     [Description("The timeline that has the moment. Unset until the dry run has succeeded.")]
@@ -52,4 +57,25 @@ public sealed class KvDryRunStatus : ApiModel
 
     [Description("Revision at the moment.")]
     public long? Revision { get; set; }
+}
+
+public sealed class KvTimelineStatus : ApiModel
+{
+    [Description("Number of the timeline.")]
+    public int? Timeline { get; set; }
+
+    [Description("ID of the cluster that wrote it, in hexadecimal.")]
+    public string? ClusterId { get; set; }
+
+    [Description("The first moment that can be restored.")]
+    public DateTime? From { get; set; }
+
+    [Description("Revision at that moment.")]
+    public long? FromRevision { get; set; }
+
+    [Description("The last moment that can be restored.")]
+    public DateTime? Until { get; set; }
+
+    [Description("Revision at that moment.")]
+    public long? UntilRevision { get; set; }
 }

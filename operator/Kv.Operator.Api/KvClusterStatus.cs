@@ -103,11 +103,18 @@ public sealed class KvClusterStatus : ApiModel
     [Description("Time when the cluster lost quorum. Unset while it has quorum.")]
     public DateTime? QuorumLostSince { get; set; }
 
-    [Description("The recovery from quorum loss that is in progress, if any.")]
+    [Description("The restore in place or recovery from quorum loss that is changing the cluster, if any.")]
     public KvRecoveryStatus? Recovery { get; set; }
 
-    [Description("The most recent finished recovery from quorum loss.")]
+    [Description("The most recent finished restore in place or recovery from quorum loss.")]
     public KvPastRecoveryStatus? LastRecovery { get; set; }
+
+    [Description("What became of the kvoperator.io/recover annotation.")]
+    public KvRecoverRequestStatus? RecoverRequest { get; set; }
+
+    [ItemsMaximum(32)]
+    [Description("The volumes that restores have set aside, the newest first. They are kept until you delete them.")]
+    public IList<KvOldVolume>? OldVolumes { get; set; }
 
     [Description("Earliest expiry time of the cluster's certificates.")]
     public DateTime? CertificatesExpireAt { get; set; }
@@ -237,14 +244,29 @@ public sealed class KvOperationStatus : ApiModel
 /// <summary>The progress of a recovery, saved before each step.</summary>
 public sealed class KvRecoveryStatus : ApiModel
 {
-    [Description("Value of the kvoperator.io/recover annotation that requested the recovery.")]
+    [Description("Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.")]
     public string? Request { get; set; }
+
+    [Description("UID of the KvRestore. Unset if an earlier operator began the recovery.")]
+    public string? RestoreUid { get; set; }
+
+    [Description("The revision with which the restored cluster begins, if the members' image can set it.")]
+    public long? NewRevision { get; set; }
 
     [Description("Sequence number of the recovery. The cluster's first recovery is 1.")]
     public int? Number { get; set; }
 
-    [Description("Current step of the recovery: Fencing, Forcing, Restarting, Clearing, Seeding or Ending.")]
+    [Description("Current step of the recovery: Fencing, Forcing, Restarting, Seeding, Clearing or Ending.")]
     public string? Step { get; set; }
+
+    [Description("Where the data comes from: Survivor, Snapshot, Archive or OldVolumes.")]
+    public string? Source { get; set; }
+
+    [Description("Name of the member that starts on the prepared or the old volume.")]
+    public string? Member { get; set; }
+
+    [Description("ID of the restored cluster, once that serves.")]
+    public string? NewClusterId { get; set; }
 
     [Description("Name of the surviving member that the cluster is rebuilt from.")]
     public string? Survivor { get; set; }
@@ -263,8 +285,14 @@ public sealed class KvRecoveryStatus : ApiModel
 
 public sealed class KvPastRecoveryStatus : ApiModel
 {
-    [Description("Value of the kvoperator.io/recover annotation that requested the recovery.")]
+    [Description("Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.")]
     public string? Request { get; set; }
+
+    [Description("UID of the KvRestore. Unset if an earlier operator began the recovery.")]
+    public string? RestoreUid { get; set; }
+
+    [Description("The revision with which the restored cluster begins, if the members' image can set it.")]
+    public long? NewRevision { get; set; }
 
     [Description("Sequence number of the recovery. The cluster's first recovery is 1.")]
     public int? Number { get; set; }

@@ -37,8 +37,12 @@ public static class Names
     /// <summary>On a cluster: changing the value requests a CA rotation.</summary>
     public const string RotateAuthority = "kvoperator.io/rotate-authority";
 
-    /// <summary>On a cluster: requests a recovery from a lost quorum, or a restore from the archive.</summary>
+    /// <summary>On a cluster: requests a recovery from a lost quorum, or a restore from the archive. On the KvRestore
+    /// that the operator creates for it: the same value.</summary>
     public const string Recover = "kvoperator.io/recover";
+
+    /// <summary>On a claim on which no member has run yet: the UID of the KvRestore that fills it.</summary>
+    public const string PreparedFor = "kvoperator.io/prepared-for";
 
     /// <summary>On a cluster: the member that is to lead. The operator removes it when it is done.</summary>
     public const string MoveLeader = "kvoperator.io/move-leader";

@@ -10,6 +10,9 @@
 - { apiGroups: [kvoperator.io], resources: [kvusers], verbs: [list, watch, patch] }
 - { apiGroups: [kvoperator.io], resources: [kvusers/status], verbs: [patch] }
 - { apiGroups: [kvoperator.io], resources: [kvusers/finalizers], verbs: [update] }
+- { apiGroups: [kvoperator.io], resources: [kvrestores], verbs: [list, watch, create, patch, delete] }
+- { apiGroups: [kvoperator.io], resources: [kvrestores/status], verbs: [patch] }
+- { apiGroups: [kvoperator.io], resources: [kvrestores/finalizers], verbs: [update] }
 - { apiGroups: [batch], resources: [jobs], verbs: [get, list, watch, create, delete] }
 - { apiGroups: [""], resources: [pods, persistentvolumeclaims], verbs: [get, list, watch, create, update, patch, delete] }
 - { apiGroups: [""], resources: [secrets], verbs: [get, create, update, patch, delete] }

@@ -22,6 +22,6 @@ metadata:
     "rbac.authorization.k8s.io/aggregate-to-admin" "true")) | nindent 2 }}
 rules:
   - apiGroups: [kvoperator.io]
-    resources: [kvclusters, kvclusters/scale, kvsnapshots, kvusers]
+    resources: [kvclusters, kvclusters/scale, kvsnapshots, kvusers, kvrestores]
     verbs: [create, update, patch, delete, deletecollection]
 {{- end }}

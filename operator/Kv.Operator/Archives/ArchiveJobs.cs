@@ -7,8 +7,7 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Archives;
 
-/// <summary>Runs the Jobs that replay an archive in scratch space: the scheduled trial restore, and the dry run of a
-/// requested one.</summary>
+/// <summary>Runs the trial restore, a Job that replays an archive in scratch space.</summary>
 internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = "ArchiveVerified";
@@ -38,9 +37,11 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         if (await FindMissingIdentityAsync(layout, cancellationToken) is { } missing)
             return Say("Unknown", "IdentityMissing", missing);
 
+        // A trial that a recovery has overtaken compares two histories, so its result is never read.
+        string attempt = $"{status.TriedAt:s} {status.Timeline} {layout.Cluster.Status.LastRecovery?.Number}";
         string wait = $"--wait={120 + (2 * layout.Spec.Archive.IntervalSeconds)}s";
         V1Job job =
-            Build(layout, "verify", $"{status.TriedAt:s}", ["verify", wait, .. ArchiverPod.ClusterFlags(layout)]);
+            Build(layout, attempt, ["verify", wait, .. ArchiverPod.ClusterFlags(layout)]);
         SnapshotJob.AddLogin(job.Spec.Template.Spec!, layout);
         FolderOutcome outcome = await _jobs.RunAsync(layout, ArchiverPod.FolderOf(layout), job, cancellationToken);
         if (outcome.Failure is var (reason, cause))
@@ -61,54 +62,16 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         return Say("True", "HashMatches", result) with { Finished = outcome.Job };
     }
 
-    /// <param name="status">Gets the result. It stays while a recovery runs, which needs the timeline.</param>
-    public async Task<FolderStep> TryOutAsync(
-        ClusterLayout layout, KvArchiveStatus status, CancellationToken cancellationToken)
-    {
-        if (layout.Cluster.Status?.ClusterId is not { } id)
-            return new FolderStep(null);
-        if (layout.RecoveryRequest is not { Archive: { } target } request)
-        {
-            status.DryRun = layout.Cluster.Status.Recovery is null ? null : status.DryRun;
-            return new FolderStep(null);
-        }
-
-        if (status.DryRun?.Request != request.Text)
-            status.DryRun = new KvDryRunStatus { Request = request.Text, Message = "The dry run has not ended yet." };
-        if (status.DryRun.Timeline is not null)
-            return new FolderStep(null);
-
-        V1Job job =
-            Build(layout, "dry", request.Text, ["restore", "--dry-run", $"--cluster-id={id}", .. target.Flags()]);
-        FolderOutcome outcome = await FindMissingIdentityAsync(layout, cancellationToken) is { } missing
-            ? new FolderOutcome { Failure = ("IdentityMissing", missing) }
-            : await _jobs.RunAsync(layout, ArchiverPod.FolderOf(layout), job, cancellationToken);
-        if (outcome.Failure is var (_, cause))
-            (status.DryRun.Failed, status.DryRun.Message) = (true, $"The dry run of the restore failed: {cause}");
-        if (FolderJobs.Parse<Moment>(outcome.Output) is not { } reached)
-            return new FolderStep(null) { Recheck = outcome.Recheck };
-        status.DryRun = new KvDryRunStatus
-        {
-            Request = request.Text,
-            Timeline = reached.Timeline,
-            Revision = reached.Revision,
-            Message = $"The restore leads to revision {reached.Revision} of timeline {reached.Timeline}, as of " +
-                $"{reached.Time:u}, with {reached.Keys} keys and {reached.Leases} leases." +
-                (request.IsDryRun ? $" To carry it out, add confirm={id}." : ""),
-        };
-        return new FolderStep(null) { Finished = outcome.Job };
-    }
-
     /// <param name="attempt">Tells this Job from earlier ones with the same settings.</param>
-    private static V1Job Build(ClusterLayout layout, string kind, string attempt, string[] command)
+    private static V1Job Build(ClusterLayout layout, string attempt, string[] command)
     {
         V1KvSnapshot folder = ArchiverPod.FolderOf(layout);
         string hash =
-            FolderJobs.HashOf(string.Join('\n', [attempt, KubernetesJson.Serialize(layout.Spec.Archive), .. command]));
+            FolderJobs.HashOf(string.Join('\n', [attempt, KubernetesJson.Serialize(folder.Spec), .. command]));
         V1Job job = SnapshotJob.Once(
             folder,
             layout,
-            SnapshotNames.JobOf(folder, $"{kind}-{hash}"[..12]),
+            SnapshotNames.JobOf(folder, $"verify-{hash}"[..12]),
             [
                 "archive", .. command, $"--from={SnapshotStorage.ArchiveUrlOf(layout, folder.Spec.Destination)}",
                 $"--scratch={SnapshotJob.ScratchFolder}",
@@ -122,7 +85,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     private async Task<string?> FindMissingIdentityAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         string name = layout.ArchiveIdentitySecret;
-        return layout.Spec.Archive!.Destination.Encryption is null ||
+        return layout.ArchiveDestination!.Encryption is null ||
             (await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken))?.Data?
                 .ContainsKey(RestoreSource.IdentityKey) == true
             ? null
@@ -130,6 +93,6 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
                 $"{RestoreSource.IdentityKey}.";
     }
 
-    /// <summary>The result of <c>archive restore</c> and <c>archive verify</c>.</summary>
-    private sealed record Moment(int Timeline, long Revision, DateTime Time, long Keys, int Leases);
+    /// <summary>The result of <c>archive verify</c>.</summary>
+    private sealed record Moment(int Timeline, long Revision);
 }

@@ -19,6 +19,7 @@ public sealed class ArchiveReconciler(
     public const string ConditionType = "ArchiveReady";
 
     private const int MessageLengthMax = 1500;
+    private const int TimelinesMax = 16;
 
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WhileStarting = TimeSpan.FromSeconds(2);
@@ -37,7 +38,7 @@ public sealed class ArchiveReconciler(
         if (cluster is null || cluster.DeletionTimestamp() is not null)
             return null;
         var layout = new ClusterLayout(cluster, defaults);
-        if (cluster is { Spec.Archive: not null, Status.Archive: null })
+        if (layout.ArchiveDestination is not null && cluster.Status.Archive is null)
         {
             // The status shows that there may be a pod, also once the spec no longer does.
             await SaveAsync(cluster, new KvArchiveStatus(), [], cancellationToken);
@@ -45,7 +46,7 @@ public sealed class ArchiveReconciler(
         }
 
         (V1Pod? pod, (string, string)? problem) = await _pods.KeepAsync(layout, cancellationToken);
-        if (cluster.Spec.Archive is null)
+        if (layout.ArchiveDestination is null)
         {
             if (pod is null)
                 await SaveAsync(cluster, status: null, [], cancellationToken);
@@ -57,23 +58,20 @@ public sealed class ArchiveReconciler(
             : null;
         KvArchiveStatus status = Merge(cluster, report);
         (string Status, string Reason, string Message) finding = Judge(cluster, report, problem, status.Until);
-        bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing" && !layout.IsAsleep;
-        FolderStep[] steps = cluster.Spec.Paused == true
-            ? [new FolderStep(FolderJobs.ConditionOf(cluster, ArchiveJobs.ConditionType))]
-            :
-            [
-                await _jobs.VerifyAsync(layout, status, isArchiving, cancellationToken),
-                await _jobs.TryOutAsync(layout, status, cancellationToken),
-            ];
+        bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing" && !layout.IsAsleep &&
+            cluster.Status is { Recovery: null, QuorumLostSince: null };
+        FolderStep trial = cluster.Spec.Paused == true
+            ? new FolderStep(FolderJobs.ConditionOf(cluster, ArchiveJobs.ConditionType))
+            : await _jobs.VerifyAsync(layout, status, isArchiving, cancellationToken);
         finding.Message = finding.Message[..Math.Min(finding.Message.Length, MessageLengthMax)];
         V1Condition? ready =
             layout.IsAsleep ? null : FolderJobs.Say(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
-        await SaveAsync(cluster, status, [ready, .. steps.Select(step => step.Condition)], cancellationToken);
+        await SaveAsync(cluster, status, [ready, trial.Condition], cancellationToken);
         Announce(cluster, status);
-        foreach (V1Job job in steps.Select(step => step.Finished).OfType<V1Job>())
+        if (trial.Finished is { } job)
             await client.DeleteAsync(job, "Background", cancellationToken);
         TimeSpan pause = finding.Reason == "Starting" && !layout.IsAsleep ? WhileStarting : Heartbeat;
-        return steps.Select(step => step.Recheck).Append(pause).Min();
+        return trial.Recheck < pause ? trial.Recheck : pause;
     }
 
     private KvArchiveStatus Merge(V1KvCluster cluster, ArchiverReport? report)
@@ -89,6 +87,11 @@ public sealed class ArchiveReconciler(
             (status.Until, status.UntilRevision) = (Floor(until), report.UntilRevision);
         (status.Timeline, status.From, status.FromRevision) =
             (report.Timeline, Floor(from).AddSeconds(1), report.FromRevision);
+        KvTimelineStatus[] earlier =
+            [.. (report.Timelines ?? []).Where(each => each.Timeline != report.Timeline).TakeLast(TimelinesMax)];
+        foreach (KvTimelineStatus each in earlier)
+            (each.From, each.Until) = (Floor(each.From ?? from).AddSeconds(1), Floor(each.Until ?? from));
+        status.EarlierTimelines = earlier.Length > 0 ? earlier : null;
         status.GapEndedAt = report.GapEnded is { } gap ? Floor(gap) : status.GapEndedAt;
         return status;
     }
@@ -127,12 +130,6 @@ public sealed class ArchiveReconciler(
         {
             events.Publish(cluster, isWarning: true, "ArchiveGap",
                 $"Some log was never archived. Timeline {status.Timeline} begins at {status.GapEndedAt:u}.");
-        }
-
-        if (status.DryRun is ({ Failed: true } or { Timeline: not null }) and { Message: { } result } &&
-            result != before?.DryRun?.Message)
-        {
-            events.Publish(cluster, status.DryRun.Failed == true, "RestoreDryRun", result);
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         ];
 
         // While a cluster is restored it has no ID, and the old pod may still have something to store.
-        bool isWanted = layout.Spec.Archive is not null && !HasSlept(layout);
+        bool isWanted = layout.ArchiveDestination is not null && !HasSlept(layout);
         if (layout.Spec.Paused == true || (isWanted && layout.Cluster.Status?.ClusterId is null))
             return (pods.FirstOrDefault(), null);
         V1Pod? wanted = isWanted ? ArchiverPod.Build(layout) : null;

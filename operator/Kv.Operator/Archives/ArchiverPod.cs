@@ -50,8 +50,8 @@ public static class ArchiverPod
     /// <summary>A KvSnapshot that exists only to stand for the archive's destination.</summary>
     internal static V1KvSnapshot FolderOf(ClusterLayout layout)
     {
-        V1KvSnapshot folder = FolderJobs.FolderOf(layout, layout.Spec.Archive!.Destination);
-        folder.Spec.ServiceAccountName = layout.Spec.Archive.ServiceAccountName;
+        V1KvSnapshot folder = FolderJobs.FolderOf(layout, layout.ArchiveDestination!);
+        folder.Spec.ServiceAccountName = layout.Spec.Archive!.ServiceAccountName;
         return folder;
     }
 
@@ -72,7 +72,7 @@ public static class ArchiverPod
         [
             "archive", "run",
             .. ClusterFlags(layout),
-            $"--to={SnapshotStorage.ArchiveUrlOf(layout, spec.Destination)}",
+            $"--to={SnapshotStorage.ArchiveUrlOf(layout, layout.ArchiveDestination!)}",
             $"--owner={layout.Uid}",
             $"--interval={spec.IntervalSeconds}s",
             $"--keep-for={Minutes(spec.KeepFor)}",
@@ -83,7 +83,7 @@ public static class ArchiverPod
 
             // Variables get the values of a changed Secret only when the container starts.
             "--exit-after-failing=5m",
-            .. SnapshotJob.EncodingFlags(spec.Destination),
+            .. SnapshotJob.EncodingFlags(layout.ArchiveDestination!),
         ];
     }
 

@@ -1,3 +1,5 @@
+using Kv.Operator.Api;
+
 namespace Kv.Operator.Archives;
 
 /// <summary>Asks an archiver how far it is.</summary>
@@ -22,6 +24,9 @@ public sealed record ArchiverReport
     public DateTime? Until { get; init; }
 
     public long? UntilRevision { get; init; }
+
+    /// <summary>All timelines that can be restored; null if the image does not report them.</summary>
+    public IReadOnlyList<KvTimelineStatus>? Timelines { get; init; }
 
     public DateTime? GapEnded { get; init; }
 

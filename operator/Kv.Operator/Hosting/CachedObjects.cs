@@ -23,6 +23,7 @@ public sealed class CachedObjects : IClusterObjects
     private readonly IIndexedCache<V1PersistentVolumeClaim> _volumes;
     private readonly Informer<V1Service> _services;
     private readonly Informer<V1PodDisruptionBudget> _budgets;
+    private readonly Informer<V1KvRestore> _restores;
     private readonly IClusterObjects _live;
     private readonly TimeProvider _clock;
     private readonly ConcurrentDictionary<string, (bool? CanGrow, long At)> _classes = new();
@@ -36,6 +37,7 @@ public sealed class CachedObjects : IClusterObjects
     {
         (_live, _clock) = (live, clock);
         Clusters = new InformerOptions { Namespaces = namespaces };
+        Restores = Clusters with { IsOptional = true };
         Parts = Clusters with { LabelSelector = Names.Cluster };
         PresentParts = Parts with { MetadataOnly = true };
         Informer<V1Pod> pods = runtime.GetInformer<V1Pod>(Parts);
@@ -44,12 +46,17 @@ public sealed class CachedObjects : IClusterObjects
         volumes.AddIndex(ByCluster, claim => KeysOf(claim));
         (_pods, _volumes) = (pods, volumes);
         _clusters = runtime.GetInformer<V1KvCluster>(Clusters);
+        _restores = runtime.GetInformer<V1KvRestore>(Restores);
+        _restores.AddIndex(ByCluster, restore => [KeyOf(restore.Namespace() ?? "", restore.Spec.Cluster)]);
         _services = runtime.GetInformer<V1Service>(PresentParts);
         _budgets = runtime.GetInformer<V1PodDisruptionBudget>(PresentParts);
     }
 
     /// <summary>Selects the clusters to watch.</summary>
     public InformerOptions Clusters { get; }
+
+    /// <summary>An installation with the CRDs or the roles of an earlier release has no KvRestores.</summary>
+    public InformerOptions Restores { get; }
 
     /// <summary>Selects the pods and claims to watch.</summary>
     public InformerOptions Parts { get; }
@@ -73,6 +80,10 @@ public sealed class CachedObjects : IClusterObjects
     public Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
         string @namespace, string cluster, CancellationToken cancellationToken) =>
         Task.FromResult(_volumes.ByIndex(ByCluster, KeyOf(@namespace, cluster)));
+
+    public Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+        Task.FromResult(_restores.ByIndex(ByCluster, KeyOf(@namespace, cluster)));
 
     public bool IsServiceGone(string @namespace, string name) => _services.Get(new ObjectKey(@namespace, name)) is null;
 

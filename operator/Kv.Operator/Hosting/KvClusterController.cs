@@ -5,12 +5,14 @@ using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Reconciling;
+using Kv.Operator.Restores;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Operator.Hosting;
 
 /// <summary>The KvCluster controller. Reconciling and finalizing run the same logic.</summary>
-public sealed class KvClusterController(ClusterReconciler reconciler, IKubernetesClient client, ILogger logger)
+public sealed class KvClusterController(
+    ClusterReconciler reconciler, RestoreReconciler restores, IKubernetesClient client, ILogger logger)
     : IEntityController<V1KvCluster>, IEntityFinalizer<V1KvCluster>
 {
     /// <summary>The retry delay after the cluster rejects a change. Retrying sooner would not help.</summary>
@@ -40,22 +42,34 @@ public sealed class KvClusterController(ClusterReconciler reconciler, IKubernete
     {
         try
         {
-            TimeSpan? again =
-                await reconciler.ReconcileAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
+            TimeSpan? again = await PassAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
             if (again is not null)
                 await StampAsync(entity, cancellationToken);
             return ReconciliationResult<V1KvCluster>.Success(entity, again ?? otherwise);
-        }
-        catch (MemberCallException refused)
-        {
-            Log.MemberRefused(logger, $"{entity.Namespace()}/{entity.Name()}", refused.Message);
-            return ReconciliationResult<V1KvCluster>.Success(entity, AfterRefusal);
         }
         catch (KubernetesException conflict) when (conflict.IsConflict)
         {
             // A concurrent write or a stale cache caused a conflict. Reconcile again.
             return ReconciliationResult<V1KvCluster>.Success(entity, TimeSpan.FromMilliseconds(100));
         }
+    }
+
+    /// <summary>A restore may be the remedy for a cluster that rejects every call, so it goes on after that too.
+    /// </summary>
+    private async Task<TimeSpan?> PassAsync(string @namespace, string name, CancellationToken cancellationToken)
+    {
+        TimeSpan? again;
+        try
+        {
+            again = await reconciler.ReconcileAsync(@namespace, name, cancellationToken);
+        }
+        catch (MemberCallException refused)
+        {
+            Log.MemberRefused(logger, $"{@namespace}/{name}", refused.Message);
+            again = AfterRefusal;
+        }
+
+        return new[] { again, await restores.ReconcileAsync(@namespace, name, cancellationToken) }.Min();
     }
 
     /// <summary>Renews status.observedAt, whose age shows that no operator is watching the cluster.</summary>

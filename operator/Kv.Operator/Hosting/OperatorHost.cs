@@ -15,6 +15,7 @@ using Kv.Operator.Objects;
 using Kv.Operator.Pages;
 using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
+using Kv.Operator.Restores;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Trust;
 using Kv.Telemetry;
@@ -157,6 +158,9 @@ internal static class OperatorHost
         .AddSingleton<ScheduleReconciler>()
         .AddSingleton<IArchiverClient, HttpArchiverClient>()
         .AddSingleton<ArchiveReconciler>()
+        .AddSingleton(services => ActivatorUtilities.CreateInstance<RestoreReconciler>(
+            services, services.Get<CachedObjects>()))
+        .AddSingleton<KvRestoreController>()
         .AddSingleton<KvClusterController>()
         .AddSingleton<KvSnapshotController>()
         .AddSingleton<SnapshotScheduleController>()

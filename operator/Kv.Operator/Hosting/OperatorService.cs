@@ -79,7 +79,21 @@ internal sealed class OperatorService(
             .Watches<V1Pod>(cached.Parts, CachedObjects.ClusterOf)
             .Watches<V1PersistentVolumeClaim>(cached.Parts, CachedObjects.ClusterOf)
             .Watches<V1Service>(cached.PresentParts, CachedObjects.ClusterOf)
-            .Watches<V1PodDisruptionBudget>(cached.PresentParts, CachedObjects.ClusterOf));
+            .Watches<V1PodDisruptionBudget>(cached.PresentParts, CachedObjects.ClusterOf)
+            .Watches<V1KvRestore>(
+                cached.Restores,
+                restore => [new ObjectKey(restore.Namespace(), restore.Spec.Cluster)],
+                ChangeFilters.ByIntent));
+
+        Informer<V1KvRestore> restores = runtime.GetInformer<V1KvRestore>(cached.Restores);
+        runtime.AddController(
+            services.GetRequiredService<KvRestoreController>(),
+            new ControllerOptions { Name = "kvrestore", Informer = cached.Restores },
+            builder => builder.Watches<V1KvCluster>(
+                cached.Clusters,
+                cluster => restores.List().Where(each => each.Spec.Cluster == cluster.Name())
+                    .Select(each => ObjectKey.Of(each)),
+                change => change.Type == WatchEventType.Deleted));
     }
 
     private void AddSnapshots()

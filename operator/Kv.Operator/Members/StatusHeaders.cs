@@ -12,9 +12,10 @@ internal static class StatusHeaders
     private const string Release = "kv-release";
     private const string Clients = "kv-clients";
     private const string Writes = "kv-writes";
+    private const string LastEntry = "kv-last-entry";
 
     public static Metadata Request(Metadata? others) =>
-        [.. others ?? [], new(Release, "?"), new(Clients, "?"), new(Writes, "?")];
+        [.. others ?? [], new(Release, "?"), new(Clients, "?"), new(Writes, "?"), new(LastEntry, "?")];
 
     public static ObservedMemberStatus AddTo(ObservedMemberStatus status, Metadata headers) => status with
     {
@@ -25,6 +26,11 @@ internal static class StatusHeaders
             double.TryParse(seconds, CultureInfo.InvariantCulture, out double sum) && double.IsFinite(sum)
                 ? (number, sum)
                 : default,
+        LastEntry = headers.GetValue(LastEntry)?.Split('/') is [var first, var second] &&
+            ulong.TryParse(first, NumberStyles.None, null, out ulong term) &&
+            ulong.TryParse(second, NumberStyles.None, null, out ulong index)
+                ? (term, index)
+                : null,
     };
 
     private static PortUser? ReadUser(string text) =>

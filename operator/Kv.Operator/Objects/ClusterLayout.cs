@@ -86,8 +86,11 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     };
 
     /// <summary>Null if the cluster has no recover annotation.</summary>
-    public RecoveryRequest? RecoveryRequest =>
-        RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover), Uid, cluster.Status?.ClusterId);
+    public RecoveryRequest? RecoveryRequest => RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover));
+
+    /// <summary>Null if the cluster has no archive, or no destination for it.</summary>
+    public SnapshotDestination? ArchiveDestination =>
+        Spec.Archive is { } archive ? archive.Destination ?? Spec.Snapshots?.Destination : null;
 
     /// <summary>The Secret with the private key for the cluster's own archive.</summary>
     public string ArchiveIdentitySecret => Spec.Archive?.IdentitySecret ?? IdentitySecret;

@@ -43,14 +43,21 @@ public static class InspectionPod
         if (ended.ExitCode != 0)
             return pending with { Failure = $"exit code {ended.ExitCode}: {ContainerError.Of(ended.Message)}" };
 
+        return Parse(ended.Message, layout, pod.Name()) is { } contents
+            ? pending with { Contents = contents }
+            : pending with { Failure = "its result cannot be read" };
+    }
+
+    /// <summary>Reads the output of <c>data inspect</c>; null if it is something else.</summary>
+    public static VolumeContents? Parse(string? output, ClusterLayout layout, string member)
+    {
         try
         {
-            JsonNode result = JsonNode.Parse(ended.Message ?? "") ?? throw new FormatException("It is null.");
-            return pending with { Contents = Parse(result, layout, pod.Name()) };
+            return JsonNode.Parse(output ?? "") is { } result ? Parse(result, layout, member) : null;
         }
         catch (Exception wrong) when (wrong is JsonException or InvalidOperationException or FormatException)
         {
-            return pending with { Failure = "its result cannot be read" };
+            return null;
         }
     }
 
@@ -65,6 +72,8 @@ public static class InspectionPod
             ClusterId = (string?)result["clusterId"] ?? throw new FormatException("The cluster ID is missing."),
             Term = (ulong?)result["term"] ?? 0,
             Index = (ulong?)result["index"] ?? 0,
+            Revision = (long?)result["revision"],
+            RaisesRevision = (bool?)result["raisesRevision"] ?? false,
             Voters = (int?)result["voters"] ?? 0,
             IsLearner = (bool?)result["isLearner"] ?? false,
             HasOwnAddress = result["peerUrls"]?.AsArray()

@@ -43,7 +43,7 @@ public static class MemberPod
 
             // A restarted container still has its bootstrap flags. The marker keeps it from bootstrapping again if its
             // volume was emptied.
-            .. start is PodStart.Resume or PodStart.Survive ? [] : new[] { $"--data-marker={MarkerFile}" },
+            .. start is PodStart.FormCluster or PodStart.JoinCluster ? new[] { $"--data-marker={MarkerFile}" } : [],
             .. start == PodStart.Survive ? new[] { "--force-new-cluster=true" } : [],
         ];
 

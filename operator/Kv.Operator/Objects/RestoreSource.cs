@@ -13,6 +13,10 @@ public sealed record RestoreSource(string Url, StoreAccess Access, long BumpRevi
     /// <summary>The SHA-256 recorded when the snapshot was taken; null if unknown.</summary>
     public string? Sha256 { get; init; }
 
+    /// <summary>See <see cref="RevisionFloor"/>; 0 for none. It takes the place of the bump if it is higher than the
+    /// source's revision.</summary>
+    public long NewRevision { get; init; }
+
     /// <summary>Limits the search in a folder to one cluster's snapshots.</summary>
     public string? ClusterId { get; init; }
 

@@ -17,8 +17,8 @@ public static class VolumePreparation
     public static string UrlOf(StoreAccess access, string key) =>
         (access.Root ?? $"file://{SnapshotFolder}/") + Escape(key);
 
-    /// <summary>Restores the first member's data directory from a snapshot or an archive.</summary>
-    public static void Restore(V1Pod pod, ClusterLayout layout, string member, RestoreSource source)
+    /// <summary>The command that restores a member's data directory from a snapshot or an archive.</summary>
+    public static List<string> RestoreArguments(ClusterLayout layout, string member, RestoreSource source)
     {
         string peerUrl = layout.PeerUrlOf(member);
         List<string> arguments =
@@ -44,25 +44,39 @@ public static class VolumePreparation
             arguments.Add($"--sha256={hash}");
         if (source.ClusterId is { } id)
             arguments.Add($"--cluster-id={id}");
-        arguments.AddRange(source.Access.Flags());
-        V1Container container = Add(pod, "restore", arguments);
+        return [.. arguments, .. source.Access.Flags()];
+    }
+
+    /// <summary>Restores the first member's data directory before the member starts.</summary>
+    public static void Restore(V1Pod pod, ClusterLayout layout, string member, RestoreSource source)
+    {
+        V1Container container = Add(pod, "restore", RestoreArguments(layout, member, source));
+        AddSource(pod.Metadata, pod.Spec, container, layout, source);
+        PlaceLog(pod);
+    }
+
+    /// <summary>A restore writes the log beside the database. This moves it to its own volume, if there is one.
+    /// </summary>
+    public static void PlaceLog(V1Pod pod)
+    {
+        if (HasLogVolume(pod))
+            Add(pod, "place-log", ["copy", "--move", $"--data-dir={UsualLog}", $"--to={MemberPod.LogDirectory}"]);
+    }
+
+    /// <summary>Gives the container that restores the variables, the identity and the claim that it needs.</summary>
+    public static void AddSource(
+        V1ObjectMeta metadata, V1PodSpec pod, V1Container container, ClusterLayout layout, RestoreSource source)
+    {
         container.Env = [.. container.Env!, .. source.Access.Variables()];
         if (source.IdentitySecret is { } identity)
             container.Env.Add(StoreAccess.FromSecret("AGE_IDENTITY", identity, RestoreSource.IdentityKey));
-        if (layout.IsAuthManaged && LoginSecret.OfOperator(layout) is { } login)
-        {
-            container.Env =
-                [.. container.Env, .. login.Variables("KV_RESTORE_ROOT_USER", "KV_RESTORE_ROOT_PASSWORD", false)];
-        }
-
-        source.Access.Label(pod.Metadata);
-        if (HasLogVolume(pod))
-            Add(pod, "place-log", ["copy", "--move", $"--data-dir={UsualLog}", $"--to={MemberPod.LogDirectory}"]);
+        container.Env = [.. container.Env, .. RootLogin(layout), .. FloorOf(source.NewRevision)];
+        source.Access.Label(metadata);
         if (source.Access.Claim is { } claim)
         {
             container.VolumeMounts!.Add(
                 new V1VolumeMount { Name = SnapshotVolume, MountPath = SnapshotFolder, ReadOnlyProperty = true });
-            pod.Spec.Volumes!.Add(new V1Volume
+            pod.Volumes!.Add(new V1Volume
             {
                 Name = SnapshotVolume,
                 PersistentVolumeClaim = new() { ClaimName = claim, ReadOnlyProperty = true },
@@ -71,18 +85,22 @@ public static class VolumePreparation
     }
 
     /// <summary>Turns the copied data of another cluster's member into that of a new cluster's first member.</summary>
-    /// <param name="claimUid">Makes the ID new even if the same KvCluster formed the cluster that was copied.</param>
-    public static void Detach(V1Pod pod, ClusterLayout layout, string member, string claimUid) => Add(
-        pod,
-        "detach",
-        [
-            "data",
+    /// <param name="occasion">Makes the ID new even if the same KvCluster formed the cluster that was copied.</param>
+    public static void Detach(V1Pod pod, ClusterLayout layout, string member, string occasion, long newRevision = 0)
+    {
+        V1Container container = Add(
+            pod,
             "detach",
-            .. DirectoryFlags(pod),
-            $"--name={member}",
-            $"--initial-cluster-token={layout.Uid}-{claimUid}",
-            $"--initial-advertise-peer-urls={layout.PeerUrlOf(member)}",
-        ]);
+            [
+                "data",
+                "detach",
+                .. DirectoryFlags(pod),
+                $"--name={member}",
+                $"--initial-cluster-token={layout.Uid}-{occasion}",
+                $"--initial-advertise-peer-urls={layout.PeerUrlOf(member)}",
+            ]);
+        container.Env = [.. container.Env!, .. RootLogin(layout), .. FloorOf(newRevision)];
+    }
 
     /// <summary>Backs up a member's data before it starts with --force-new-cluster.</summary>
     public static void Keep(V1Pod pod, RecoveryRecord recovery)
@@ -93,10 +111,14 @@ public static class VolumePreparation
         if (HasLogVolume(pod))
             Add(pod, "keep-log", ["copy", $"--data-dir={MemberPod.LogDirectory}", $"--to={copy}-wal"]);
         pod.SetAnnotation(Names.Recovery, number);
+        V1Container node = pod.Spec.Containers![0];
+        node.Env = [.. node.Env!, .. FloorOf(recovery.NewRevision)];
     }
 
     /// <summary>The flags with which a tool finds the member's files.</summary>
-    internal static string[] DirectoryFlags(V1Pod pod) => HasLogVolume(pod)
+    internal static string[] DirectoryFlags(V1Pod pod) => DirectoryFlags(HasLogVolume(pod));
+
+    internal static string[] DirectoryFlags(bool hasLogVolume) => hasLogVolume
         ? [$"--data-dir={MemberPod.DataDirectory}", $"--wal-dir={MemberPod.LogDirectory}"]
         : [$"--data-dir={MemberPod.DataDirectory}"];
 
@@ -117,6 +139,16 @@ public static class VolumePreparation
             VolumeMounts = [.. node.VolumeMounts!.Where(mount => mount.Name is "data" or "log" or "tmp")],
         };
     }
+
+    /// <summary>The users in restored data may not include the operator's, or may have an older password.</summary>
+    private static V1EnvVar[] RootLogin(ClusterLayout layout) =>
+        layout.IsAuthManaged && LoginSecret.OfOperator(layout) is { } login
+            ? login.Variables("KV_RESTORE_ROOT_USER", "KV_RESTORE_ROOT_PASSWORD", isOptional: false)
+            : [];
+
+    private static V1EnvVar[] FloorOf(long revision) => revision > 0
+        ? [new V1EnvVar { Name = RevisionFloor.Variable, Value = revision.ToString(CultureInfo.InvariantCulture) }]
+        : [];
 
     private static bool HasLogVolume(V1Pod pod) => pod.Spec.Volumes!.Any(volume => volume.Name == "log");
 

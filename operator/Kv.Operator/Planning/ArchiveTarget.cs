@@ -1,4 +1,4 @@
-using System.Text.RegularExpressions;
+using System.Globalization;
 using Kv.Operator.Api;
 
 namespace Kv.Operator.Planning;
@@ -15,12 +15,12 @@ public sealed record ArchiveTarget
 
     public string? Timeline { get; init; }
 
-    /// <summary>Reads <c>latest</c>, a revision or a time. Returns null for anything else.</summary>
-    public static ArchiveTarget? Parse(string text) => text switch
+    public static ArchiveTarget Of(ArchiveOrigin moment) => new()
     {
-        "latest" => new ArchiveTarget(),
-        { Length: < 19 } when text.All(char.IsAsciiDigit) => new ArchiveTarget { Revision = text },
-        _ => Regex.IsMatch(text, Patterns.Time) ? new ArchiveTarget { Time = text } : null,
+        Time = moment.Time,
+        Revision = moment.Revision?.ToString(CultureInfo.InvariantCulture),
+        DeletedKey = moment.BeforeDeletionOf,
+        Timeline = moment.Timeline?.ToString(CultureInfo.InvariantCulture),
     };
 
     /// <summary>Kubernetes would expand <c>$(NAME)</c> in a key, and an error could then show a Secret.</summary>

@@ -49,6 +49,9 @@ public enum PodStart
 
     /// <summary>Back up the data, then start as the only member (--force-new-cluster).</summary>
     Survive,
+
+    /// <summary>Start as the only member of a restored cluster, from a prepared or an old volume.</summary>
+    Succeed,
 }
 
 /// <summary>One action on a cluster, with its reason. Actions must be idempotent, because the operator can crash before
@@ -148,19 +151,28 @@ public abstract record ClusterAction(string Why)
 
     public sealed record AdvanceRecovery(RecoveryStep Step, string Why) : ClusterAction(Why)
     {
+        /// <summary>The ID of the restored cluster, in the step that learns it.</summary>
+        internal ulong NewClusterId { get; init; }
+
+        /// <summary>The record of the restored cluster's first member, in the step that gives up the old ones.
+        /// </summary>
+        internal MemberRecord? Successor { get; init; }
+
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
         {
-            ClusterRecord next = record with { Recovery = record.Recovery! with { Step = Step } };
+            RecoveryRecord recovery = record.Recovery!;
+            ulong id = NewClusterId != 0 ? NewClusterId : recovery.NewClusterId;
+            ClusterRecord next = record with { Recovery = recovery with { Step = Step, NewClusterId = id } };
             return Step switch
             {
                 // The survivor becomes a regular voter, regardless of its previous phase.
                 RecoveryStep.Forcing => next.Change(
-                    record.Recovery.Survivor,
+                    recovery.Member,
                     member => member with { Phase = MemberPhase.Ready, Cause = null, Since = now, Reason = Why }),
 
-                // Clear the ID so that a new cluster can form.
-                RecoveryStep.Seeding => next with { ClusterId = 0 },
-                _ => next,
+                // Without a prepared volume, the ID is cleared so that a new cluster can form.
+                RecoveryStep.Seeding when recovery.Member.Length == 0 => next with { ClusterId = 0 },
+                _ => Successor is { } first ? next.ExpectingChange() with { ClusterId = id, Members = [first] } : next,
             };
         }
     }
@@ -168,18 +180,22 @@ public abstract record ClusterAction(string Why)
     public sealed record EndRecovery(string Why) : ClusterAction(Why)
     {
         public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
-            record.Recovery is not { } recovery
-                ? record
-                : record with
+            record.Recovery is not { } recovery ? record : record with
+            {
+                Recovery = null,
+                LastRecovery = new PastRecovery(recovery.Request, recovery.Number)
                 {
-                    Recovery = null,
-                    LastRecovery = new PastRecovery(recovery.Request, recovery.Number)
-                    {
-                        StartedAt = recovery.StartedAt,
-                        EndedAt = now,
-                        Outcome = Why,
-                    },
-                };
+                    RestoreUid = recovery.RestoreUid,
+                    IsRestored = recovery.Step == RecoveryStep.Ending,
+                    NewRevision = Math.Max(recovery.NewRevision, record.LastRecovery?.NewRevision ?? 0),
+                    StartedAt = recovery.StartedAt,
+                    EndedAt = now,
+                    Outcome = Why,
+                },
+
+                // The members were stopped on purpose, which must not count towards their repair.
+                Members = [.. record.Members.Select(member => member with { SilentSince = null })],
+            };
     }
 
     /// <summary>Records that the pre-upgrade snapshot has been verified.</summary>
@@ -244,6 +260,9 @@ public abstract record ClusterAction(string Why)
     /// <summary>Fences a volume: it is retained but no longer belongs to a member.</summary>
     /// <param name="Recovery">The number of the recovery; 0 for a copied volume that was not chosen.</param>
     public sealed record FenceVolume(string Member, string Uid, int Recovery, string Why) : ClusterAction(Why);
+
+    /// <summary>Makes a fenced claim the volume of a restored cluster's first member.</summary>
+    public sealed record UseVolume(string Member, string Uid, ulong ClusterId, string Why) : ClusterAction(Why);
 
     public sealed record CreateVolume(string Member, string Why) : ClusterAction(Why);
 

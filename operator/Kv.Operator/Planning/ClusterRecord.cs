@@ -48,6 +48,8 @@ public sealed record ClusterRecord
     /// <summary>Null while the cluster is awake.</summary>
     public HibernationRecord? Hibernation { get; init; }
 
+    public int NextRecoveryNumber => (Recovery?.Number ?? LastRecovery?.Number ?? 0) + 1;
+
     public MemberRecord? Find(string name) => Members.FirstOrDefault(member => member.Name == name);
 
     /// <summary>Returns a copy with this member replaced, or appended if it is new.</summary>

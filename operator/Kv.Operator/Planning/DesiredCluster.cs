@@ -75,8 +75,9 @@ public sealed record DesiredCluster
     /// <summary>A member is defragmented once that would free this many bytes; 0 disables it.</summary>
     public long DefragmentFromBytes { get; init; }
 
-    /// <summary>The user's request to recover from a loss of quorum, if any.</summary>
-    public RecoveryRequest? Recovery { get; init; }
+    /// <summary>The recover annotation, if any.</summary>
+    public AnnotatedRequest? Request { get; init; }
+
     /// <summary>The release or etcd version in the image's tag; null if the tag is neither, or if version checks are
     /// disabled.</summary>
     public Version? Version { get; init; }

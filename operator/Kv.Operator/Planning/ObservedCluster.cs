@@ -41,6 +41,25 @@ public sealed record ObservedCluster
     /// <summary>Why the bootstrap or recovery snapshot cannot be read; null if it can be, or if none is needed.
     /// </summary>
     public string? SnapshotProblem { get; init; }
+    /// <summary>The KvRestores whose plan is confirmed, and that have not ended or been withdrawn.</summary>
+    public IReadOnlyList<ObservedRestore> Restores { get; init; } = [];
+
+    /// <summary>The status of <see cref="RecoveryRecord.Successor"/>; null unless it serves as the only member of its
+    /// cluster.</summary>
+    public ObservedMemberStatus? Successor { get; init; }
+
+    /// <summary>The error with which that member denies the operator access, if it does.</summary>
+    public string? SuccessorDenial { get; init; }
+
+    /// <summary>Whether the next status has a larger default quota, which makes the members outdated.</summary>
+    public bool RaisesQuota { get; init; }
+
+    /// <summary>Whether an alias does not lead to the operator's members yet.</summary>
+    public bool AwaitsAliases { get; init; }
+
+    /// <summary>What spec.auth.enabled still waits for; null if it is in force.</summary>
+    public string? AwaitedAuth { get; init; }
+
     /// <summary>The state of the etcd cluster being adopted; null if no adoption is in progress.</summary>
     public ObservedSource? Source { get; init; }
 
@@ -125,6 +144,10 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
     public long Revision { get; init; }
 
     public ulong Term { get; init; }
+
+    /// <summary>The last entry of its log. It is null if the image does not report that, and such an image also
+    /// ignores <see cref="RevisionFloor"/>.</summary>
+    public (ulong Term, ulong Index)? LastEntry { get; init; }
 
     /// <summary>Whether a linearizable read through the member succeeded, which proves that it takes part in the
     /// cluster.</summary>

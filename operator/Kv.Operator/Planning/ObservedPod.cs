@@ -144,6 +144,12 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// <summary>Whether its member is known to have been removed, or fenced by a recovery.</summary>
     public bool IsStale { get; init; }
 
+    /// <summary>The number of the recovery that has fenced it; null if it is not fenced.</summary>
+    public int? FencedBy { get; init; }
+
+    /// <summary>The UID of the KvRestore that fills it; null once a member may have run on it.</summary>
+    public string? PreparedFor { get; init; }
+
     /// <summary>The voters when its cluster was deleted; empty if they were not recorded.</summary>
     public IReadOnlyList<string> Voters { get; init; } = [];
 

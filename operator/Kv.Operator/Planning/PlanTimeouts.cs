@@ -67,6 +67,10 @@ public sealed record PlanTimeouts
     /// <summary>A cluster that has no quorum this long after its sleep is reported like any other.</summary>
     public TimeSpan WakeDeadline { get; init; } = TimeSpan.FromMinutes(5);
 
+    /// <summary>A restore gives the old cluster back if the new member has not started this long after the switch
+    /// began. A member that runs gets four times as long, to load a large database.</summary>
+    public TimeSpan SwitchDeadline { get; init; } = TimeSpan.FromMinutes(5);
+
     /// <summary>How long the kubelet gets to expand a mounted file system before the pod is restarted.</summary>
     public TimeSpan OnlineResizeTimeout { get; init; } = TimeSpan.FromMinutes(5);
 }

@@ -1,5 +1,16 @@
 namespace Kv.Operator.Planning;
 
+/// <summary>Where the data of a recovery comes from.</summary>
+public enum RecoverySource
+{
+    Survivor,
+    Snapshot,
+    Archive,
+
+    /// <summary>The most recent of the volumes that an earlier recovery has set aside.</summary>
+    OldVolumes,
+}
+
 /// <summary>The steps of a recovery. Each is saved before it starts.</summary>
 public enum RecoveryStep
 {
@@ -13,31 +24,38 @@ public enum RecoveryStep
     /// <summary>The survivor restarts without --force-new-cluster.</summary>
     Restarting,
 
-    /// <summary>All claims are fenced, which abandons the old cluster.</summary>
-    Clearing,
-
-    /// <summary>A new first member is restored from the snapshot.</summary>
+    /// <summary>The first member of the new cluster starts, outside the client Service. The old cluster is intact, so
+    /// the request can still be withdrawn.</summary>
     Seeding,
+
+    /// <summary>The old claims are fenced, which abandons the old cluster.</summary>
+    Clearing,
 
     /// <summary>The recovery annotation is removed.</summary>
     Ending,
 }
 
 /// <summary>A recovery in progress. It is saved because it cannot be derived from observation.</summary>
-/// <param name="Request">The annotation value, verbatim.</param>
+/// <param name="Request">The annotation's value, or the kind and name of the KvRestore.</param>
 /// <param name="Number">The recovery's sequence number in this cluster, starting at 1.</param>
 public sealed record RecoveryRecord(string Request, int Number)
 {
-    public string Survivor { get; init; } = "";
+    public RecoverySource Source { get; init; }
 
+    /// <summary>The member whose volume has the data; empty if the data has yet to be fetched.</summary>
+    public string Member { get; init; } = "";
+
+    /// <summary>The KvSnapshot; empty for any other source.</summary>
     public string Snapshot { get; init; } = "";
 
-    public bool IsFromArchive => Survivor.Length == 0 && Snapshot.Length == 0;
+    /// <summary>Empty if an operator without KvRestores began the recovery.</summary>
+    public string RestoreUid { get; init; } = "";
 
-    /// <summary>Names where the data comes from, for a sentence.</summary>
-    public string Source => Survivor.Length > 0 ? $"the survivor {Survivor}"
-        : IsFromArchive ? "the archive"
-        : $"the snapshot {Snapshot}";
+    /// <summary>See <see cref="RevisionFloor"/>; 0 for none.</summary>
+    public long NewRevision { get; init; }
+
+    /// <summary>The ID of the cluster on <see cref="Member"/>; 0 until that serves.</summary>
+    public ulong NewClusterId { get; init; }
 
     public RecoveryStep Step { get; init; }
 
@@ -45,11 +63,33 @@ public sealed record RecoveryRecord(string Request, int Number)
 
     /// <summary>Members with lower numbers predate the recovery.</summary>
     public int FirstSerial { get; init; }
+
+    /// <summary>The member that runs beside the record until the new cluster serves; null if there is none.</summary>
+    public string? Successor() =>
+        Source != RecoverySource.Survivor && Member.Length > 0 && Step is RecoveryStep.Seeding or RecoveryStep.Clearing
+            ? Member
+            : null;
+
+    /// <summary>Names where the data comes from, for a sentence.</summary>
+    public string DescribeSource() => Source switch
+    {
+        RecoverySource.Survivor => $"the survivor {Member}",
+        RecoverySource.Snapshot => $"the snapshot {Snapshot}",
+        RecoverySource.Archive => "the archive",
+        _ => $"the old volume of {Member}",
+    };
 }
 
 /// <summary>A finished recovery.</summary>
 public sealed record PastRecovery(string Request, int Number)
 {
+    public string RestoreUid { get; init; } = "";
+
+    /// <summary>False if the cluster has kept its data, or an earlier operator ended the recovery.</summary>
+    public bool IsRestored { get; init; }
+
+    public long NewRevision { get; init; }
+
     public DateTimeOffset StartedAt { get; init; }
 
     public DateTimeOffset EndedAt { get; init; }

@@ -1,11 +1,15 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Kv.Operator.Api;
+
 namespace Kv.Operator.Planning;
 
-/// <summary>The parsed recovery annotation: <c>survivor=MEMBER,confirm=UID</c> or
-/// <c>snapshot=KVSNAPSHOT,confirm=UID</c>. A recovery can lose writes that only other members hold, so parsing is
-/// strict and the UID must match the KvCluster's.
-/// <para>A restore from the archive, <c>archive=MOMENT,confirm=CLUSTER_ID</c>, also works on a healthy cluster. It is
-/// confirmed with the ID that it changes, so that an annotation that is applied again cannot repeat it.</para>
-/// </summary>
+/// <summary>The parsed recover annotation, a short form of a KvRestore that carries its confirmation with it:
+/// <c>survivor=MEMBER,confirm=UID</c>, <c>snapshot=NAME,confirm=UID</c> or <c>archive=MOMENT,confirm=CLUSTER_ID</c>.
+/// Only the last may stop a cluster that has a quorum, and without a confirmation it is a dry run. A confirmed value
+/// works once, so <c>attempt=N</c> exists to make a new value.</summary>
 /// <param name="Text">The annotation value.</param>
 public sealed record RecoveryRequest(string Text)
 {
@@ -13,95 +17,91 @@ public sealed record RecoveryRequest(string Text)
         "Use survivor=MEMBER,confirm=UID or snapshot=NAME,confirm=UID, where UID is metadata.uid of this KvCluster, " +
         "or archive=latest, archive=TIME, archive=REVISION or before-deletion-of=KEY";
 
-    /// <summary>The member whose data is kept; empty for a recovery from a snapshot.</summary>
-    public string Survivor { get; private init; } = "";
+    /// <summary>Empty if the value is malformed.</summary>
+    public RestoreOrigin From { get; private init; } = new();
 
-    /// <summary>The KvSnapshot to restore; empty for a recovery from a surviving member.</summary>
-    public string Snapshot { get; private init; } = "";
+    /// <summary>Empty if the value has none.</summary>
+    public string Confirmation { get; private init; } = "";
 
-    /// <summary>The moment of the archive to restore; null for any other request, and for a malformed one.</summary>
-    public ArchiveTarget? Archive { get; private init; }
+    public bool IsDryRun => From.Archive is not null && Confirmation.Length == 0;
 
-    /// <summary>Whether only a dry run of <see cref="Archive"/> is asked for.</summary>
-    public bool IsDryRun { get; private init; }
+    /// <summary>Stands for the value in the cluster's status and in the name of its KvRestore.</summary>
+    public string Hash => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Text)), 0, 6);
 
-    /// <summary>Why the request is invalid; null if it is valid.</summary>
-    public string? Problem { get; private init; }
+    private string? Malformation { get; init; }
 
     /// <summary>Returns null if the annotation is missing or empty.</summary>
-    /// <param name="clusterId">In hexadecimal; null while the cluster has none, and so has nothing to lose.</param>
-    public static RecoveryRequest? Read(string? annotation, string clusterUid, string? clusterId = null)
+    public static RecoveryRequest? Read(string? annotation)
     {
         string text = (annotation ?? "").Trim();
         if (text.Length == 0)
             return null;
-
         var request = new RecoveryRequest(text);
-        (string confirmed, ArchiveTarget? target, string? timeline) = ("", null, null);
+        var from = new RestoreOrigin();
+        (string confirmed, int? timeline) = ("", null);
         foreach (string part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             int equals = part.IndexOf('=');
             string value = part[(equals + 1)..].Trim();
-            string? key = equals > 0 && value.Length > 0 ? part[..equals].TrimEnd() : null;
-            switch (key)
+            switch (equals > 0 && value.Length > 0 ? part[..equals].TrimEnd() : null)
             {
-                case "survivor" when request.Survivor.Length == 0:
-                    request = request with { Survivor = value };
+                case "survivor" when from.Survivor is null:
+                    from.Survivor = new SurvivorOrigin { Member = value };
                     break;
-                case "snapshot" when request.Snapshot.Length == 0:
-                    request = request with { Snapshot = value };
+                case "snapshot" when from.Snapshot is null:
+                    from.Snapshot = new SnapshotOrigin { Name = value };
                     break;
-                case "archive" when target is null && ArchiveTarget.Parse(value) is { } moment:
-                    target = moment;
+                case "archive" when from.Archive is null && MomentOf(value) is { } moment:
+                    from.Archive = moment;
                     break;
-                case "before-deletion-of" when target is null:
-                    target = new ArchiveTarget { DeletedKey = Uri.UnescapeDataString(value) };
+                case "before-deletion-of" when from.Archive is null:
+                    from.Archive = new ArchiveOrigin { BeforeDeletionOf = Uri.UnescapeDataString(value) };
                     break;
-                case "timeline" when timeline is null && value.Length < 9 && value.All(char.IsAsciiDigit):
-                    timeline = value;
+                case "timeline" when timeline is null && int.TryParse(value, NumberStyles.None, null, out int number):
+                    timeline = number;
                     break;
                 case "confirm" when confirmed.Length == 0:
                     confirmed = value;
                     break;
+                case "attempt":
+                    break;
                 default:
-                    return request with { Problem = $"The recover annotation has an invalid part, '{part}'. {Form}." };
+                    return request with { Malformation = $"has an invalid part, '{part}'" };
             }
         }
 
-        if (target is null && timeline is null)
-            return Confirm(request, confirmed, clusterUid);
-        return target is null || request is not { Survivor: "", Snapshot: "" }
-            ? request with { Problem = $"The recover annotation mixes parts of different requests. {Form}." }
-            : ConfirmArchive(request with { Archive = target with { Timeline = timeline } }, confirmed, clusterId);
-    }
-
-    private static RecoveryRequest ConfirmArchive(RecoveryRequest request, string confirmed, string? clusterId)
-    {
-        if (confirmed.Length == 0)
+        from.Archive?.Timeline = timeline;
+        return (from.Survivor, from.Snapshot, from.Archive, timeline) switch
         {
-            string advice = $"To restore, add confirm={clusterId ?? "CLUSTER_ID"}.";
-            return request with { IsDryRun = true, Problem = $"The recover annotation asks for a dry run. {advice}" };
-        }
-
-        return clusterId is null || confirmed == clusterId ? request : request with
-        {
-            Archive = null,
-            Problem = $"The recover annotation confirms {confirmed}, but the cluster's ID is {clusterId}. A restore " +
-                "changes the ID. If it is done, remove the annotation.",
+            ({ }, null, null, null) or (null, { }, null, null) or (null, null, { }, _) =>
+                request with { From = from, Confirmation = confirmed },
+            (_, _, null, null) => request with { Malformation = "must set either survivor or snapshot" },
+            _ => request with { Malformation = "mixes parts of different requests" },
         };
     }
 
-    private static RecoveryRequest Confirm(RecoveryRequest request, string confirmed, string clusterUid)
+    /// <summary>Why the request is malformed, or is not meant for this cluster; null if it is valid.</summary>
+    /// <param name="clusterId">In hexadecimal; null while the cluster has none.</param>
+    public string? ProblemFor(string clusterUid, string? clusterId)
     {
-        if (request.Survivor.Length > 0 == request.Snapshot.Length > 0)
-            return request with { Problem = $"The recover annotation must set either survivor or snapshot. {Form}." };
-        return confirmed == clusterUid
-            ? request
-            : request with
-            {
-                Problem = confirmed.Length == 0
-                    ? $"The recover annotation is not confirmed: add confirm={clusterUid}."
-                    : $"The recover annotation confirms the wrong UID. This KvCluster's UID is {clusterUid}.",
-            };
+        if (Malformation is not null)
+            return $"The recover annotation {Malformation}. {Form}.";
+        if (IsDryRun || Confirmation == (From.Archive is null ? clusterUid : clusterId))
+            return null;
+        if (From.Archive is not null)
+        {
+            return $"The recover annotation confirms {Confirmation}, but the cluster's ID is {clusterId ?? "unset"}. " +
+                "A restore changes the ID. If it is done, remove the annotation.";
+        }
+
+        return Confirmation.Length == 0
+            ? $"The recover annotation is not confirmed: add confirm={clusterUid}."
+            : $"The recover annotation confirms the wrong UID. This KvCluster's UID is {clusterUid}.";
     }
+
+    private static ArchiveOrigin? MomentOf(string text) =>
+        text == "latest" ? new ArchiveOrigin()
+        : long.TryParse(text, NumberStyles.None, null, out long revision) ? new ArchiveOrigin { Revision = revision }
+        : Regex.IsMatch(text, Patterns.Time) ? new ArchiveOrigin { Time = text }
+        : null;
 }

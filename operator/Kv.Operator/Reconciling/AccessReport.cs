@@ -26,7 +26,7 @@ internal static class AccessReport
         if (observation.Denial is not { } denial || step.Desired is not { IsPaused: false, Problem: null })
             return step;
         var denied = new ClusterAction.Blocked(Obstacle.AccessDenied, denial);
-        return step.Action is ClusterAction.Nothing || (isLockedOut && step.Action.IsPassive)
+        return step.Action is ClusterAction.Nothing || step.IsLastResort || (isLockedOut && step.Action.IsPassive)
             ? step with { Action = denied }
             : step with { Beside = step.Beside ?? denied };
     }

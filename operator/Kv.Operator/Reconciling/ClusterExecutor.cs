@@ -42,6 +42,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 layout, resume.Member, resume.Uid, claim => Resume(layout, claim), cancellationToken),
             ClusterAction.FenceVolume fence => ChangeVolumeAsync(
                 layout, fence.Member, fence.Uid, claim => Fence(layout, claim, fence), cancellationToken),
+            ClusterAction.UseVolume use => ChangeVolumeAsync(
+                layout, use.Member, use.Uid, claim => Use(layout, claim, use.ClusterId), cancellationToken),
             ClusterAction.TakeCopy take => ChangeVolumeAsync(
                 layout, take.Member, take.Uid, claim => TakeCopy(layout, claim, take), cancellationToken),
             ClusterAction.InspectVolume inspect => InspectAsync(layout, observation, inspect, cancellationToken),
@@ -133,7 +135,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         CancellationToken cancellationToken)
     {
         await _logs.CreateAsync(layout, create.Member, cancellationToken);
-        await CreateAsync(NewVolume(layout, observation, create.Member), cancellationToken);
+        await CreateAsync(NewVolume(layout, observation.Observed, create.Member), cancellationToken);
     }
 
     private async Task DeleteVolumeAsync(
@@ -158,12 +160,30 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         ObservedVolume? copy =
             observation.Observed.Volumes.FirstOrDefault(
                 volume => volume.Member == create.Member && volume.IsChosenCopy);
+        RecoveryRecord? recovery = observation.Observed.Record.Recovery;
         if (create.Start == PodStart.FormCluster && copy is not null)
-            VolumePreparation.Detach(pod, layout, create.Member, copy.Uid);
+            VolumePreparation.Detach(pod, layout, create.Member, copy.Uid, RevisionFloor.At(observation.Observed.Now));
         else if (create.Start == PodStart.FormCluster && observation.Snapshot is { } source)
             VolumePreparation.Restore(pod, layout, create.Member, source);
-        if (create.Start == PodStart.Survive && observation.Observed.Record.Recovery is { } recovery)
-            VolumePreparation.Keep(pod, recovery);
+        else if (create.Start == PodStart.Survive)
+            VolumePreparation.Keep(pod, recovery!);
+        else if (create.Start == PodStart.Succeed && recovery!.Source == RecoverySource.OldVolumes)
+            VolumePreparation.Detach(pod, layout, create.Member, recovery.RestoreUid, recovery.NewRevision);
+        else if (create.Start == PodStart.Succeed)
+            VolumePreparation.PlaceLog(pod);
+
+        // A volume on which a member may have run is no longer deleted with its restore.
+        if (observation.Observed.Volumes.FirstOrDefault(
+                volume => volume.Member == create.Member && volume.PreparedFor is not null) is { } prepared)
+        {
+            await ChangeVolumeAsync(
+                layout,
+                prepared.Member,
+                prepared.Uid,
+                claim => claim.SetAnnotation(Names.PreparedFor, null),
+                cancellationToken);
+        }
+
         await CreateAsync(
             await _memory.AddAsync(pod, layout, observation.Observed.Volumes, cancellationToken), cancellationToken);
     }
@@ -279,6 +299,13 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         claim.SetAnnotation(Names.Home, ClaimHome.Of(layout, claim).ToString());
     }
 
+    private static void Use(ClusterLayout layout, V1PersistentVolumeClaim claim, ulong clusterId)
+    {
+        claim.SetLabel(Names.Retained, null);
+        claim.SetAnnotation(Names.Fenced, null);
+        Mark(layout, claim, clusterId);
+    }
+
     private static void TakeCopy(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.TakeCopy take)
     {
         Label(layout, claim, take.Member);
@@ -323,14 +350,14 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
 
     /// <summary>Builds a claim at least as large as the other members' claims. It must hold the same data, and theirs
     /// do not shrink if the spec's size is lowered.</summary>
-    private static V1PersistentVolumeClaim NewVolume(ClusterLayout layout, Observation observation, string member)
+    internal static V1PersistentVolumeClaim NewVolume(ClusterLayout layout, ObservedCluster observed, string member)
     {
         V1PersistentVolumeClaim claim = MemberVolume.Build(layout, member);
         claim.SetAnnotation(Names.RequestedClass, layout.Spec.Storage.StorageClassName);
         claim.SetAnnotation(Names.HasLogVolume, layout.Spec.Storage.Log is null ? null : "true");
-        if (DefaultMemory.AppliesTo(layout, observation.Observed))
+        if (DefaultMemory.AppliesTo(layout, observed))
             claim.SetAnnotation(Names.DefaultMemory, "true");
-        long most = observation.Observed.Volumes
+        long most = observed.Volumes
             .Where(volume => volume is { IsOurs: true, IsRetained: false } &&
                 volume.CapacityBytes >= volume.RequestedBytes)
             .Select(volume => volume.RequestedBytes).DefaultIfEmpty().Max();

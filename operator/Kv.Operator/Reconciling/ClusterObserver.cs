@@ -41,6 +41,8 @@ public sealed class ClusterObserver(
         IReadOnlyList<MemberEndpoint> endpoints = desired.IsDeleting
             ? []
             : await EndpointsAsync(layout, pods, certificates.Trust, state.Access, cancellationToken);
+        MemberEndpoint? successor = endpoints.FirstOrDefault(each => each.Member == record.Recovery?.Successor());
+        endpoints = [.. endpoints.Where(each => each != successor)];
         (MemberReport[] reports, string? denial) = await AskAsync(endpoints, record.ClusterId, cancellationToken);
         SourceObservation? source = await new AdoptionSourceReader(client, calls, state.Access)
             .LookAsync(layout, desired, record, reports, cancellationToken);
@@ -53,7 +55,7 @@ public sealed class ClusterObserver(
         ObservedVolume[] volumesFound = await ReadAllAsync(layout, volumes, claims, stranded, cancellationToken);
         bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < desired.VolumeBytes);
         (RestoreSource? snapshot, string? problem) =
-            await new SnapshotFinder(client).FindAsync(layout, record, desired.Recovery, cancellationToken);
+            await new SnapshotFinder(client).FindAsync(layout, record, clock.GetUtcNow(), cancellationToken);
         podsFound = [.. podsFound.Select(pod => RestoreCorrection.Apply(pod, pods, layout, snapshot))];
         var observed = new ObservedCluster
         {
@@ -76,16 +78,35 @@ public sealed class ClusterObserver(
             BridgedAt = certificates.BridgedAt,
             IsAuthEnabled = denial is null ? reports.Min(report => report.IsAuthEnabled) : true,
         };
+        observed = await AddRestoresAsync(layout, observed, successor, cancellationToken);
         observed = await AddOnDemandAsync(layout, desired, observed, state, pods, cancellationToken);
         return new Observation(pods, volumes, endpoints, observed)
         {
             Snapshot = snapshot,
+            LogClaims = [.. claims.Where(each => ClusterLayout.MemberOfLog(each.Name()) is not null)],
             CertificatesEndAt = certificates.EndsAt,
             AuthorityRotation = certificates.Rotation,
             AuthorityLoss = certificates.Loss,
             ConnectionFailures = _failures,
             IsAuthEnabled = observed.IsAuthEnabled,
             Denial = denial is null ? null : state.Access.OnDenied(layout, certificates.Trust, denial),
+        };
+    }
+
+    /// <param name="successor">It belongs to another cluster than the members, so it is asked apart from them.</param>
+    private async Task<ObservedCluster> AddRestoresAsync(
+        ClusterLayout layout, ObservedCluster observed, MemberEndpoint? successor, CancellationToken cancellationToken)
+    {
+        (MemberReport? report, string? denial) =
+            successor is null ? default : await AskAsync(successor, cancellationToken);
+        bool serves = report is { Answer.ServesReads: true, Members: [{ } only] } &&
+            layout.MemberAt(only.PeerUrl) == successor!.Member && report.Answer.ClusterId != observed.Record.ClusterId;
+        return observed with
+        {
+            Restores = RestoreReader.Confirmed(
+                await objects.RestoresOfAsync(layout.Namespace, layout.Name, cancellationToken), layout),
+            Successor = serves ? report!.Answer : null,
+            SuccessorDenial = denial,
         };
     }
 

@@ -47,6 +47,7 @@ public sealed class ClusterReconciler(
     /// <exception cref="MemberCallException">The cluster rejected a call; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
     {
+        _states.GetValueOrDefault($"{@namespace}/{name}")?.View = null;
         V1KvCluster? cluster = await cached.FindAsync(@namespace, name, cancellationToken);
         if (cluster is null)
         {
@@ -78,6 +79,9 @@ public sealed class ClusterReconciler(
     /// <summary>A member that served this reconciler when it last looked; null if there was none.</summary>
     public MemberEndpoint? VoterOf(V1KvCluster cluster) => FindState(cluster)?.Voter;
 
+    /// <summary>What the latest pass has seen; null if it failed before that.</summary>
+    public PlanContext? ViewOf(V1KvCluster cluster) => FindState(cluster)?.View;
+
     public IReadOnlyList<ClusterSample> HistoryOf(V1KvCluster cluster) => FindState(cluster)?.History.Samples ?? [];
 
     private ReconcileState? FindState(V1KvCluster cluster) =>
@@ -106,7 +110,8 @@ public sealed class ClusterReconciler(
             await PrepareAsync(objects, layout, desired, state, cancellationToken);
 
         // etcd's members stay for as long as a Service of the clients still leads to them.
-        if (!state.AreAliasesKept && ServiceAliases.Of(layout).Count > 0)
+        bool awaitsAliases = !state.AreAliasesKept && ServiceAliases.Of(layout).Count > 0;
+        if (awaitsAliases)
             desired = desired with { IsAdoptionFinal = false };
         var observer = new ClusterObserver(objects, client, calls, _zones, clock);
         Observation observation = await observer.ObserveAsync(
@@ -119,15 +124,20 @@ public sealed class ClusterReconciler(
         ClusterRecord record = isLockedOut
             ? observation.Observed.Record
             : RecordTimers.Refresh(desired, observation.Observed);
-        ObservedCluster observed =
-            observation.Observed with { Record = record, AreCertificatesReady = obstacle is null };
+        ObservedCluster observed = observation.Observed with
+        {
+            Record = record,
+            AreCertificatesReady = obstacle is null,
+            RaisesQuota = desired.Problem is null && StatusReport.RaisesQuota(layout, observation),
+            AwaitsAliases = awaitsAliases,
+            AwaitedAuth = AwaitedAuthOf(layout),
+        };
+        state.View = new PlanContext(desired, observed);
         Step step =
             AccessReport.Add(PlanStep(desired, observed, obstacle, certificates is null), observation, isLockedOut);
-        if (step.Action is ClusterAction.Nothing && IsTouched(desired) && !desired.IsHibernated)
-            step = OutsideThePlan.Await(step, layout, observation, state, Times.Recheck);
         step = step with
         {
-            AdoptionDelay = state.Adoption.Observe(new PlanContext(desired, observed), step),
+            AdoptionDelay = state.Adoption.Observe(state.View, step),
             IsProtected = await state.Protection.CheckAsync(client, cluster, observed.Now, cancellationToken),
         };
 
@@ -136,6 +146,15 @@ public sealed class ClusterReconciler(
 
         record = step.Action.RecordIntent(record, observed.Now);
         return await ActAsync(layout, observation with { Observed = observed }, record, state, step, cancellationToken);
+    }
+
+    private static string? AwaitedAuthOf(ClusterLayout layout)
+    {
+        KvAuthStatus? status = layout.Cluster.Status?.Auth;
+        string cause = status?.Message is { } message ? $" ({message.TrimEnd('.')})" : "";
+        return layout.Spec.Auth?.Enabled is { } isOn && status?.Enabled != isOn
+            ? $"authentication to be {(isOn ? "on" : "off")}{cause}"
+            : null;
     }
 
     /// <summary>Earlier versions of the operator put the finalizer on every cluster.</summary>
@@ -249,10 +268,10 @@ public sealed class ClusterReconciler(
             return BlockedBy(desired, obstacle);
         (PlanRule rule, ClusterAction action) = ClusterPlan.Explain(desired, observed);
         if (obstacle is null)
-            return new Step(desired, rule.Reason, action);
+            return new Step(desired, rule.Reason, action) { IsLastResort = ClusterPlan.IsLastResort(rule) };
 
         Step blocked = BlockedBy(desired, obstacle);
-        bool isIdle = action is ClusterAction.Nothing ||
+        bool isIdle = action is ClusterAction.Nothing || ClusterPlan.IsLastResort(rule) ||
             (action.IsPassive && (isBlind || rule.Reason == ProgressReason.SwitchingTls));
         return isIdle
             ? blocked

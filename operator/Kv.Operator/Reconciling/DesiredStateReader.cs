@@ -36,7 +36,7 @@ public static class DesiredStateReader
             DefragmentFromBytes = problem is null && defragmentation.Enabled
                 ? new ExactQuantity(defragmentation.Threshold).RoundUp()
                 : 0,
-            Recovery = layout.RecoveryRequest,
+            Request = RestoreReader.RequestOf(layout),
             Version = layout.Images.ExpectedVersion,
             VersionRefusal = layout.Images.Refusal,
             Upgrade = layout.Images.Upgrade,

@@ -39,6 +39,7 @@ public static class EventReasons
         ClusterAction.DropSnapshot => "DropSnapshot",
         ClusterAction.DropRequest => "DropRequest",
         ClusterAction.FenceVolume => "FenceVolume",
+        ClusterAction.UseVolume => "UseVolume",
         ClusterAction.CreateVolume => "CreateVolume",
         ClusterAction.MarkVolume => "MarkVolume",
         ClusterAction.GrowVolume => "GrowVolume",

@@ -27,6 +27,7 @@ internal static class EventText
         ClusterAction.UpdatePeerUrl update => $"Changing the peer URL of {update.Member}",
         ClusterAction.DropRequest drop => $"Removing the {drop.Annotation.Split('/')[^1]} annotation",
         ClusterAction.FenceVolume fence => $"Retaining the volume of {fence.Member}",
+        ClusterAction.UseVolume use => $"Using the volume of {use.Member}",
         ClusterAction.CreateVolume create => $"Creating a volume for {create.Member}",
         ClusterAction.MarkVolume mark => $"Marking the volume of {mark.Member} as initialized",
         ClusterAction.GrowVolume grow => $"Resizing the volume of {grow.Member}",

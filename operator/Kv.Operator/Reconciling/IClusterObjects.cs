@@ -14,6 +14,10 @@ public interface IClusterObjects
     Task<IReadOnlyList<V1PersistentVolumeClaim>> VolumesOfAsync(
         string @namespace, string cluster, CancellationToken cancellationToken);
 
+    /// <summary>Empty if the CRD or the right to list them is missing.</summary>
+    Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken);
+
     /// <summary>Whether the operator's Service with this name is known to be missing.</summary>
     bool IsServiceGone(string @namespace, string name);
 

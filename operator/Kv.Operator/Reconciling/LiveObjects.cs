@@ -20,6 +20,21 @@ public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
         string @namespace, string cluster, CancellationToken cancellationToken) =>
         [.. await client.ListAsync<V1PersistentVolumeClaim>(@namespace, SelectorOf(cluster), cancellationToken)];
 
+    public async Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken)
+    {
+        try
+        {
+            IList<V1KvRestore> all =
+                await client.ListAsync<V1KvRestore>(@namespace, cancellationToken: cancellationToken);
+            return [.. all.Where(each => each.Spec.Cluster == cluster)];
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden || refused.IsNotFound)
+        {
+            return []; // An installation with the CRDs or the roles of an earlier release must still be maintained.
+        }
+    }
+
     /// <summary>Always false here; the cached implementation detects deletions through its watch.</summary>
     public bool IsServiceGone(string @namespace, string name) => false;
 

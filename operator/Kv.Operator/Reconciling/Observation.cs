@@ -16,6 +16,8 @@ public sealed record Observation(
     /// <summary>The snapshot from which the first member is restored; null if it starts empty.</summary>
     public RestoreSource? Snapshot { get; init; }
 
+    public IReadOnlyList<V1PersistentVolumeClaim> LogClaims { get; init; } = [];
+
     /// <summary>The earliest certificate expiry; null if unknown.</summary>
     public DateTimeOffset? CertificatesEndAt { get; init; }
 

@@ -70,6 +70,10 @@ public static class ObservedStateReader
             IsLeftOver = claim.GetAnnotation(Names.ClusterUid) is { } owner && owner != clusterUid,
             IsResumed = claim.GetAnnotation(Names.Resumed) is not null,
             IsStale = (claim.GetAnnotation(Names.Removed) ?? claim.GetAnnotation(Names.Fenced)) is not null,
+            FencedBy = int.TryParse(claim.GetAnnotation(Names.Fenced), CultureInfo.InvariantCulture, out int number)
+                ? number
+                : null,
+            PreparedFor = claim.GetAnnotation(Names.PreparedFor),
             Voters = claim.GetAnnotation(Names.Voters)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [],
             StorageClass = claim.Spec.StorageClassName,
             HasDefaultMemory = claim.GetAnnotation(Names.DefaultMemory) == "true",
@@ -166,7 +170,7 @@ public static class ObservedStateReader
         return $"{subject} exited with code {code}" + (error.Length == 0 ? "; see its log" : $": {error}");
     }
 
-    private static long BytesOf(IDictionary<string, ResourceQuantity>? amounts) =>
+    internal static long BytesOf(IDictionary<string, ResourceQuantity>? amounts) =>
         amounts is not null && amounts.TryGetValue("storage", out ResourceQuantity? amount) ? amount.RoundUp() : 0;
 
     internal static DateTimeOffset TimeOf(DateTime? time) =>

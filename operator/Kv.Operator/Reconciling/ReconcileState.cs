@@ -44,6 +44,9 @@ public sealed class ReconcileState
     /// <summary>One of the operator's members that reached a quorum in the last observation.</summary>
     public MemberEndpoint? Voter { get; set; }
 
+    /// <summary>What the latest pass has seen; null if it failed before that.</summary>
+    public PlanContext? View { get; set; }
+
     /// <summary>Whether all aliases lead to the operator's members.</summary>
     public bool AreAliasesKept { get; set; }
 

@@ -9,62 +9,46 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Locates the snapshot for a bootstrap or recovery and checks that it can be read. Makes no requests if
-/// neither is pending.</summary>
+/// <summary>Locates the snapshot or the archive for a restore, and checks that it can be read.</summary>
 public sealed class SnapshotFinder(IKubernetesClient client)
 {
-    /// <returns>The source or a problem; both are null if no snapshot is needed.</returns>
+    /// <summary>Finds the source of a cluster that has yet to form.</summary>
+    /// <returns>The source or a problem; both are null if none is needed.</returns>
     public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
-        ClusterLayout layout, ClusterRecord record, RecoveryRequest? request, CancellationToken cancellationToken)
+        ClusterLayout layout, ClusterRecord record, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        string asked = request is { Problem: null } ? request.Snapshot : "";
-        string recovering = record.Recovery is { Step: RecoveryStep.Clearing or RecoveryStep.Seeding } under
-            ? under.Snapshot
-            : "";
-        bool isToForm = record.ClusterId == 0;
-        if (recovering.Length > 0 && isToForm)
-            return await FindAsync(layout, recovering, SnapshotSource.DefaultBump, cancellationToken);
-        if (isToForm && record.Recovery is { IsFromArchive: true } restoring)
-            return await FindInArchiveAsync(layout, restoring.Request, mustBeTried: false, cancellationToken);
-        if (!isToForm && request is { Problem: null, Archive: not null })
-            return await FindInArchiveAsync(layout, request.Text, mustBeTried: true, cancellationToken);
-        if (asked.Length > 0 && !isToForm)
-            return await FindAsync(layout, asked, SnapshotSource.DefaultBump, cancellationToken);
-        if (!isToForm || layout.Spec.Bootstrap?.FromSnapshot is not { } desired)
+        if (record.ClusterId != 0 || record.Recovery is { Member.Length: > 0 })
             return (null, null);
+        (RestoreSource? source, string? problem) = await (record.Recovery switch
+        {
+            null => FindForBootstrapAsync(layout, cancellationToken),
+            { Source: RecoverySource.Snapshot, Snapshot: var name } =>
+                FindAsync(layout, name, SnapshotSource.DefaultBump, cancellationToken),
+            { Request: var request } => FindInArchiveAsync(layout, TriedMomentOf(layout, request), cancellationToken),
+        });
 
-        if (desired.Name is { } name)
-            return await FindAsync(layout, name, desired.BumpRevision, cancellationToken);
-        if (desired.Newest is { } newest)
-            return await CheckAsync(layout, SourceOf(newest, layout, desired.BumpRevision), cancellationToken);
-        if (desired.Archive is { } moment)
-            return await CheckAsync(layout, SourceOf(moment, layout, desired.BumpRevision), cancellationToken);
-        return desired.Location is { } location
-            ? await CheckAsync(layout, SourceOf(location, desired.BumpRevision), cancellationToken)
-            : (null, "spec.bootstrap.fromSnapshot must set name, location or newest, or archive.");
+        // Whoever sets another bump wants exactly that.
+        return source?.BumpRevision == SnapshotSource.DefaultBump
+            ? (source with { NewRevision = RevisionFloor.At(now) }, null)
+            : (source, problem);
     }
 
-    /// <summary>The restore uses the timeline that its dry run chose, because the cluster has no ID by then.</summary>
-    private async Task<(RestoreSource? Source, string? Problem)> FindInArchiveAsync(
-        ClusterLayout layout, string request, bool mustBeTried, CancellationToken cancellationToken)
+    /// <summary>Finds a moment of the cluster's own archive.</summary>
+    public async Task<(RestoreSource? Source, string? Problem)> FindInArchiveAsync(
+        ClusterLayout layout, ArchiveOrigin moment, CancellationToken cancellationToken)
     {
-        if (layout.Spec.Archive is not { } archive)
+        if (layout.ArchiveDestination is not { } destination)
             return (null, "The cluster cannot be restored from its archive, because spec.archive is not set.");
-        KvDryRunStatus? tried =
-            layout.Cluster.Status?.Archive?.DryRun is { } run && run.Request == request ? run : null;
-        if (mustBeTried && tried?.Timeline is null)
-            return (null, tried?.Failed == true ? tried.Message : RecoveryRules.DryRunPending);
-        ArchiveTarget target = RecoveryRequest.Read(request, layout.Uid)?.Archive ?? new ArchiveTarget();
-        var moment = new ArchiveMoment { Destination = archive.Destination };
-        RestoreSource source = SourceOf(moment, layout, SnapshotSource.DefaultBump) with
+        var archive = new ArchiveMoment { Destination = destination };
+        RestoreSource source = SourceOf(archive, layout, SnapshotSource.DefaultBump) with
         {
-            Archive = tried?.Timeline is { } timeline ? target with { Timeline = $"{timeline}" } : target,
+            Archive = ArchiveTarget.Of(moment),
             IdentitySecret = layout.ArchiveIdentitySecret,
         };
         return await CheckAsync(layout, source, cancellationToken);
     }
 
-    private async Task<(RestoreSource? Source, string? Problem)> FindAsync(
+    public async Task<(RestoreSource? Source, string? Problem)> FindAsync(
         ClusterLayout layout, string name, long bump, CancellationToken cancellationToken)
     {
         V1KvSnapshot? snapshot = await client.GetAsync<V1KvSnapshot>(name, layout.Namespace, cancellationToken);
@@ -79,6 +63,31 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return SourceOf(snapshot, bump) is { } source
             ? await CheckAsync(layout, source, cancellationToken)
             : (null, $"The KvSnapshot {name} has an invalid location, {snapshot.Status.Location}.");
+    }
+
+    /// <summary>A recovery that an earlier operator began uses the timeline that its dry run chose.</summary>
+    private static ArchiveOrigin TriedMomentOf(ClusterLayout layout, string request)
+    {
+        ArchiveOrigin moment = RecoveryRequest.Read(request)?.From.Archive ?? new ArchiveOrigin();
+        if (layout.Cluster.Status?.Archive?.DryRun is { Timeline: { } timeline } tried && tried.Request == request)
+            moment.Timeline = timeline;
+        return moment;
+    }
+
+    private async Task<(RestoreSource? Source, string? Problem)> FindForBootstrapAsync(
+        ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (layout.Spec.Bootstrap?.FromSnapshot is not { } desired)
+            return (null, null);
+        if (desired.Name is { } name)
+            return await FindAsync(layout, name, desired.BumpRevision, cancellationToken);
+        if (desired.Newest is { } newest)
+            return await CheckAsync(layout, SourceOf(newest, layout, desired.BumpRevision), cancellationToken);
+        if (desired.Archive is { } moment)
+            return await CheckAsync(layout, SourceOf(moment, layout, desired.BumpRevision), cancellationToken);
+        return desired.Location is { } location
+            ? await CheckAsync(layout, SourceOf(location, desired.BumpRevision), cancellationToken)
+            : (null, "spec.bootstrap.fromSnapshot must set name, location or newest, or archive.");
     }
 
     private async Task<(RestoreSource? Source, string? Problem)> CheckAsync(
@@ -101,7 +110,6 @@ public sealed class SnapshotFinder(IKubernetesClient client)
         return await AddIdentityAsync(layout, source, cancellationToken);
     }
 
-    /// <summary>A recovery clears the volumes before it restores, so a missing key must stop it earlier.</summary>
     private async Task<(RestoreSource? Source, string? Problem)> AddIdentityAsync(
         ClusterLayout layout, RestoreSource source, CancellationToken cancellationToken)
     {

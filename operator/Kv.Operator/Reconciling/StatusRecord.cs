@@ -21,6 +21,9 @@ public static class StatusRecord
         LastRecovery = status.LastRecovery is { } last
             ? new PastRecovery(last.Request ?? "", last.Number ?? 0)
             {
+                RestoreUid = last.RestoreUid ?? "",
+                IsRestored = last.Restored == true,
+                NewRevision = last.NewRevision ?? 0,
                 StartedAt = ToTime(last.StartedAt) ?? DateTimeOffset.UnixEpoch,
                 EndedAt = ToTime(last.EndedAt) ?? DateTimeOffset.UnixEpoch,
                 Outcome = last.Outcome ?? "",
@@ -47,16 +50,7 @@ public static class StatusRecord
         status.MoveFailedAt = record.MoveFailedAt?.UtcDateTime;
         status.QuorumLostSince = record.QuorumLostSince?.UtcDateTime;
         status.Recovery = record.Recovery is { } recovery ? Write(recovery) : null;
-        status.LastRecovery = record.LastRecovery is { } last
-            ? new KvPastRecoveryStatus
-            {
-                Request = last.Request,
-                Number = last.Number,
-                Outcome = last.Outcome,
-                StartedAt = last.StartedAt.UtcDateTime,
-                EndedAt = last.EndedAt.UtcDateTime,
-            }
-            : null;
+        status.LastRecovery = record.LastRecovery is { } last ? Write(last) : null;
         status.MembersBeforeRoll = record.MembersBeforeRoll.Length == 0 ? null : record.MembersBeforeRoll;
         status.UpgradeSnapshot = record.UpgradeSnapshot is { } snapshot ? Write(snapshot) : null;
         status.Hibernation = record.Hibernation is { } sleep
@@ -79,10 +73,21 @@ public static class StatusRecord
     public static ulong ParseId(string? text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id : 0;
 
+    public static DateTimeOffset? ToTime(DateTime? time) =>
+        time is { } given ? new DateTimeOffset(DateTime.SpecifyKind(given, DateTimeKind.Utc)) : null;
+
+    // Earlier operators recorded no source.
     private static RecoveryRecord Read(KvRecoveryStatus line) => new(line.Request!, line.Number ?? 0)
     {
-        Survivor = line.Survivor ?? "",
+        Source = Enum.TryParse(line.Source, out RecoverySource source) ? source
+            : line.Survivor is not null ? RecoverySource.Survivor
+            : line.Snapshot is not null ? RecoverySource.Snapshot
+            : RecoverySource.Archive,
+        Member = line.Survivor ?? line.Member ?? "",
         Snapshot = line.Snapshot ?? "",
+        RestoreUid = line.RestoreUid ?? "",
+        NewRevision = line.NewRevision ?? 0,
+        NewClusterId = ParseId(line.NewClusterId),
         Step = Enum.TryParse(line.Step, out RecoveryStep step) ? step : RecoveryStep.Fencing,
         StartedAt = ToTime(line.StartedAt) ?? DateTimeOffset.UnixEpoch,
         FirstSerial = line.FirstMember ?? 0,
@@ -93,10 +98,27 @@ public static class StatusRecord
         Request = recovery.Request,
         Number = recovery.Number,
         Step = recovery.Step.ToString(),
-        Survivor = recovery.Survivor.Length == 0 ? null : recovery.Survivor,
+        Source = recovery.Source.ToString(),
+        Survivor = recovery.Source == RecoverySource.Survivor ? recovery.Member : null,
+        Member = recovery.Source == RecoverySource.Survivor || recovery.Member.Length == 0 ? null : recovery.Member,
         Snapshot = recovery.Snapshot.Length == 0 ? null : recovery.Snapshot,
+        RestoreUid = recovery.RestoreUid.Length == 0 ? null : recovery.RestoreUid,
+        NewRevision = recovery.NewRevision == 0 ? null : recovery.NewRevision,
+        NewClusterId = recovery.NewClusterId == 0 ? null : FormatId(recovery.NewClusterId),
         FirstMember = recovery.FirstSerial,
         StartedAt = recovery.StartedAt.UtcDateTime,
+    };
+
+    private static KvPastRecoveryStatus Write(PastRecovery last) => new()
+    {
+        Request = last.Request,
+        Number = last.Number,
+        RestoreUid = last.RestoreUid.Length == 0 ? null : last.RestoreUid,
+        Restored = last.IsRestored ? true : null,
+        NewRevision = last.NewRevision == 0 ? null : last.NewRevision,
+        Outcome = last.Outcome,
+        StartedAt = last.StartedAt.UtcDateTime,
+        EndedAt = last.EndedAt.UtcDateTime,
     };
 
     private static UpgradeSnapshot Read(KvUpgradeSnapshotStatus line) => new(
@@ -149,7 +171,4 @@ public static class StatusRecord
         int.TryParse(name.AsSpan(name.LastIndexOf('-') + 1), CultureInfo.InvariantCulture, out int serial)
             ? serial
             : -1;
-
-    private static DateTimeOffset? ToTime(DateTime? time) =>
-        time is { } given ? new DateTimeOffset(DateTime.SpecifyKind(given, DateTimeKind.Utc)) : null;
 }

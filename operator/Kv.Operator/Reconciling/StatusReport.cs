@@ -11,6 +11,8 @@ namespace Kv.Operator.Reconciling;
 /// action. An unchanged status is not written.</summary>
 public static class StatusReport
 {
+    private const int OldVolumesMax = 32;
+
     public static KvClusterStatus Make(ClusterLayout layout, Observation observation, ClusterRecord record, Step step)
     {
         KvClusterStatus status = KubernetesJson.Clone(layout.Cluster.Status ?? new KvClusterStatus());
@@ -45,6 +47,7 @@ public static class StatusReport
         status.CertificatesExpireAt = observation.CertificatesEndAt?.UtcDateTime ?? status.CertificatesExpireAt;
         if (observation.AuthorityRotation is { } rotation)
             status.AuthorityRotation = rotation.Length > 0 ? rotation : null;
+        status.OldVolumes = OldVolumesOf(observation) is [_, ..] old ? old : null;
         status.Tls = TlsReport.Make(layout, context, observation.Pods);
         status.Adoption = AdoptionReport.Make(context, status.Adoption);
         status.Leader = context.Members.FirstOrDefault(member => member.IsLeader)?.Name;
@@ -62,6 +65,19 @@ public static class StatusReport
 
     public static bool AreEqual(KvClusterStatus? left, KvClusterStatus right) =>
         left is not null && KubernetesJson.Serialize(left) == KubernetesJson.Serialize(right);
+
+    private static KvOldVolume[] OldVolumesOf(Observation observation) =>
+    [
+        .. (from volume in observation.Observed.Volumes
+            where volume is { IsOurs: true, IsTerminating: false, FencedBy: not null, PreparedFor: null }
+            from claim in observation.Volumes.Concat(observation.LogClaims)
+            where claim.Name() == ClusterLayout.VolumeNameOf(volume.Member) ||
+                claim.Name() == ClusterLayout.LogVolumeNameOf(volume.Member)
+            let size = ObservedStateReader.BytesOf(claim.Status.Capacity ?? claim.Spec.Resources?.Requests)
+            select new KvOldVolume { Name = claim.Name(), Size = size, Recovery = volume.FencedBy })
+            .OrderByDescending(each => each.Recovery).ThenBy(each => each.Name, StringComparer.Ordinal)
+            .Take(OldVolumesMax),
+    ];
 
     private static void Describe(KvMemberStatus line, PlanContext context, Observation observation)
     {
@@ -178,6 +194,9 @@ public sealed record Step(DesiredCluster Desired, ProgressReason Reason, Cluster
 {
     /// <summary>A problem that blocks something other than this action, if any.</summary>
     public ClusterAction.Blocked? Beside { get; init; }
+
+    /// <summary>Whether the cluster itself needs nothing, so that any known problem is reported instead.</summary>
+    public bool IsLastResort { get; init; }
 
     /// <summary>Why an adoption is stalled; see <see cref="AdoptionProgress"/>.</summary>
     public string? AdoptionDelay { get; init; }

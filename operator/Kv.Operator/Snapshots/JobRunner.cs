@@ -16,9 +16,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {
         V1Container container = job.Spec.Template.Spec!.Containers![0];
-        V1ResourceRequirements[] choices = (snapshot.Spec.Resources ?? layout.Spec.Snapshots?.Resources) is { } given
-            ? [given]
-            : JobResources.DefaultsFor(layout.Spec.Resources);
+        V1ResourceRequirements[] choices = ChoicesOf(snapshot.Spec.Resources, layout);
         bool usesScratch = snapshot.Spec.Destination.S3 is not null &&
             job.Name() == SnapshotNames.TakeJobOf(snapshot) && !JobResources.Streams(container.Image!);
         if (usesScratch && JobResources.ScratchOf(layout.Cluster) is { } scratch)
@@ -30,7 +28,21 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             ];
         }
 
-        container.Resources = choices is [var only]
+        await CreateAsync(job, choices, cancellationToken);
+    }
+
+    /// <summary>Starts a Job with the resources of the cluster's snapshots.</summary>
+    public Task StartAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken) =>
+        CreateAsync(job, ChoicesOf(given: null, layout), cancellationToken);
+
+    private static V1ResourceRequirements[] ChoicesOf(V1ResourceRequirements? given, ClusterLayout layout) =>
+        (given ?? layout.Spec.Snapshots?.Resources) is { } set
+            ? [set]
+            : JobResources.DefaultsFor(layout.Spec.Resources);
+
+    private async Task CreateAsync(V1Job job, V1ResourceRequirements[] choices, CancellationToken cancellationToken)
+    {
+        job.Spec.Template.Spec!.Containers![0].Resources = choices is [var only]
             ? only
             : await ChooseResourcesAsync(job, choices, cancellationToken);
         try

@@ -6,23 +6,18 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Builds the Jobs that take and delete a snapshot. Their pods run the kv-node image, meet the restricted Pod
-/// Security Standard, and report their result in the termination message.</summary>
+/// <summary>Builds the Jobs that take, copy, check and delete a snapshot.</summary>
 public static class SnapshotJob
 {
-    public const string Container = "snapshot";
+    public const string Container = BackupJob.Container;
 
     public static readonly TimeSpan DefaultDeadline = TimeSpan.FromHours(1);
 
-    private const string MessageFile = "/dev/termination-log";
-    internal const string ScratchFolder = "/tmp";
+    private const string MessageFile = BackupJob.MessageFile;
+    internal const string ScratchFolder = BackupJob.ScratchFolder;
     private const string SourceFolder = "/source";
     private const string TlsFolder = "/etc/kv/tls";
     private const string TlsVolume = "tls";
-
-    // 4 MiB, in hexadecimal as the .NET runtime expects. By default generation 0 can grow to the size of the largest
-    // CPU cache, which wastes memory on the Job's short-lived allocations.
-    private const string YoungGenerationMaxBytes = "400000";
 
     private const int RetryMax = 3;
 
@@ -198,77 +193,9 @@ public static class SnapshotJob
 
     private static V1Job Make(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage site, string name)
     {
-        var labels = new Dictionary<string, string>
-        {
-            [Names.AppName] = IngressRules.SnapshotAppName,
-            [Names.ManagedBy] = Names.FieldManager,
-            [SnapshotNames.JobLabel] = name,
-            ["velero.io/exclude-from-backup"] = "true", // A restored Job would run again.
-        };
-        var job = new V1Job
-        {
-            Metadata = new V1ObjectMeta
-            {
-                Name = name,
-                NamespaceProperty = snapshot.Namespace(),
-                Labels = labels,
-                OwnerReferences = [snapshot.MakeOwnerReference()],
-            },
-            Spec = new V1JobSpec
-            {
-                BackoffLimit = RetryMax,
-                Template = new V1PodTemplateSpec
-                {
-                    Metadata = new V1ObjectMeta
-                    {
-                        Labels = labels.UnionBy(UserLabels(layout), each => each.Key).ToDictionary(),
-                        Annotations = layout.Spec.PodMetadata?.Annotations,
-                    },
-                    Spec = Pod(snapshot, layout),
-                },
-            },
-        };
+        V1Job job = BackupJob.Build(layout, snapshot, name, snapshot.Spec.ServiceAccountName);
+        job.Spec.BackoffLimit = RetryMax;
         site.AddTo(job.Spec.Template);
         return job;
     }
-
-    // The labels that identify members are left out, so that the Job's pod is never taken for one.
-    private static IEnumerable<KeyValuePair<string, string>> UserLabels(ClusterLayout layout) =>
-        layout.Spec.PodMetadata?.Labels?.Where(each => !layout.Labels().ContainsKey(each.Key)) ?? [];
-
-    private static V1PodSpec Pod(V1KvSnapshot snapshot, ClusterLayout layout) => new()
-    {
-        RestartPolicy = "Never",
-        AutomountServiceAccountToken = false,
-        EnableServiceLinks = false,
-        ImagePullSecrets = layout.Spec.ImagePullSecrets,
-        NodeSelector = layout.Spec.Scheduling?.NodeSelector,
-        Tolerations = layout.Spec.Scheduling?.Tolerations,
-        PriorityClassName = layout.Spec.Scheduling?.PriorityClassName,
-        ServiceAccountName = snapshot.Spec.ServiceAccountName ?? layout.Spec.Snapshots?.ServiceAccountName ??
-            layout.Spec.Scheduling?.ServiceAccountName,
-
-        // The members' anti-affinity would keep the Job off every node that runs a member.
-        Affinity = Spread.Affinity(layout)?.NodeAffinity is { } nodes ? new V1Affinity { NodeAffinity = nodes } : null,
-        SecurityContext = RestrictedProfile.OfPod(layout.Spec),
-        Containers =
-        [
-            new V1Container
-            {
-                Name = Container,
-                Image = layout.Images.ForJobs,
-                ImagePullPolicy = layout.Spec.ImagePullPolicy.ToString(),
-                Env =
-                [
-                    new V1EnvVar { Name = "DOTNET_EnableDiagnostics", Value = "0" },
-                    new V1EnvVar { Name = "DOTNET_GCGen0MaxBudget", Value = YoungGenerationMaxBytes },
-                ],
-                SecurityContext = RestrictedProfile.OfContainer(),
-                TerminationMessagePath = MessageFile,
-                TerminationMessagePolicy = "FallbackToLogsOnError",
-                VolumeMounts = [new V1VolumeMount { Name = "tmp", MountPath = ScratchFolder }],
-            },
-        ],
-        Volumes = [new V1Volume { Name = "tmp", EmptyDir = new V1EmptyDirVolumeSource() }],
-    };
 }

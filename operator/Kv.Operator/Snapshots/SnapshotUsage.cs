@@ -13,7 +13,7 @@ internal static class SnapshotUsage
     {
         string name = snapshot.Name();
         bool isRecovered = cluster.Status?.Recovery?.Snapshot == name ||
-            RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover), cluster.Uid())?.Snapshot == name;
+            RecoveryRequest.Read(cluster.GetAnnotation(Names.Recover))?.From.Snapshot?.Name == name;
         bool isToForm = cluster.Status?.ClusterId is null && cluster.DeletionTimestamp() is null;
         SnapshotSource? source = isToForm ? cluster.Spec.Bootstrap?.FromSnapshot : null;
         return isRecovered || source?.Name == name || IsAt(source?.Location, snapshot);

@@ -8,6 +8,7 @@ internal sealed class ClusterView(JsonNode json)
 {
     public const string Resource = "kvclusters.kvoperator.io";
     public const string Snapshots = "kvsnapshots.kvoperator.io";
+    public const string Restores = "kvrestores.kvoperator.io";
 
     public JsonNode Json => json;
 
@@ -18,6 +19,10 @@ internal sealed class ClusterView(JsonNode json)
     public JsonNode? Spec => json["spec"];
 
     public JsonNode? Status => json["status"];
+
+    /// <summary>Null if the cluster has no archive.</summary>
+    public JsonNode? ArchiveDestination =>
+        Spec.At("archive") is { } archive ? archive["destination"] ?? Spec.At("snapshots.destination") : null;
 
     public JsonNode[] Members => Status.Items("members");
 

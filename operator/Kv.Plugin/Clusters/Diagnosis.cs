@@ -66,6 +66,10 @@ internal static partial class Diagnosis
             string reason = condition.Text("reason");
             if (!cluster.Says(type, status) || reason is "Forming" or "Hibernated" or "NoneYet" or "Starting")
                 continue;
+
+            // Without a quorum, advice for a single member or about their number only misleads.
+            if (cluster.Says("Available", "False") && (type == "FaultTolerant" || reason == "MemberDown"))
+                continue;
             string text = (AdviceFor(reason) ?? advice).Replace("NAME", cluster.Name, StringComparison.Ordinal);
             yield return new Finding(
                 isFault ? reason : $"{type}={status} ({reason})", condition.Text("message"), text, isFault);

@@ -56,11 +56,31 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
                 $"{last.Text("status.revision")}{next}",
         });
         JsonNode? archive = cluster.Status.At("archive");
-        screen.Fact("Restorable", archive.Time("until") is { } until
-            ? $"{Screen.Moment(archive.Time("from"))} to {Screen.Moment(until)} (revisions " +
-                $"{archive.Text("fromRevision")} to {archive.Text("untilRevision")})"
-            : cluster.Spec.At("archive") is null ? "only snapshots; spec.archive is not set" : "the archive is empty");
+        screen.Fact("Restorable", archive.At("until") is not null
+            ? WindowOf(archive)
+            : cluster.Spec.At("archive") is null ? "only snapshots; spec.archive is not set" : "nothing is reported yet");
+        foreach (JsonNode timeline in archive.Items("earlierTimelines").Reverse())
+            screen.Fact("", WindowOf(timeline));
+        WriteOldVolumes();
     }
+
+    public void WriteOldVolumes()
+    {
+        foreach (var volumes in cluster.Status.Items("oldVolumes").GroupBy(each => each.Number("recovery")))
+        {
+            string way = volumes.Key > 0
+                ? $" To return to them, run kubectl kv restore {cluster.Name} --old-volumes {volumes.Key}"
+                : "";
+            screen.Fact(
+                "Set aside",
+                $"{string.Join(", ", volumes.Select(each => each.Text("name")))} " +
+                $"({Screen.Bytes(volumes.Sum(each => each.Number("size")))}), kept until you delete them.{way}");
+        }
+    }
+
+    private static string WindowOf(JsonNode? timeline) =>
+        $"{Screen.Moment(timeline.Time("from"))} to {Screen.Moment(timeline.Time("until"))} (revisions " +
+        $"{timeline.Text("fromRevision")} to {timeline.Text("untilRevision")}), timeline {timeline.Text("timeline")}";
 
     private void WriteFacts()
     {

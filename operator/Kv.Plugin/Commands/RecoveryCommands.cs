@@ -10,7 +10,6 @@ namespace Kv.Plugin.Commands;
 /// <summary>The commands that take a cluster back to an earlier state. Each shows what is lost, and asks.</summary>
 internal static class RecoveryCommands
 {
-    private const string Request = "recover";
 
     /// <summary>Fields that would make a copy share backups or names with the original, or not start.</summary>
     private static readonly string[] NotCopied =
@@ -18,6 +17,11 @@ internal static class RecoveryCommands
 
     private static readonly Option<string?> Snapshot = Text("--snapshot", "the KvSnapshot to restore");
     private static readonly Option<string?> Survivor = Text("--survivor", "the member whose data is kept");
+    private static readonly Option<int?> Old = new("--old-volumes")
+    {
+        Description = "return to the volumes that the recovery with this number has set aside",
+    };
+
     private static readonly Option<string?> Into = Text("--into", "create this new cluster instead");
 
     public static Subcommand[] All { get; } =
@@ -25,7 +29,7 @@ internal static class RecoveryCommands
         Subcommand.Of(
             "restore",
             "Restores a moment of the archive or a snapshot, in place or into a new cluster",
-            [Cluster, .. ArchiveMoment.Options, Snapshot, Into, Yes, Minutes],
+            [Cluster, .. ArchiveMoment.Options, Snapshot, Old, Into, Yes, Minutes],
             RestoreAsync),
         Subcommand.Of(
             "recover", "Rebuilds a cluster that has lost its quorum", [Cluster, Survivor, Yes, Minutes], RecoverAsync),
@@ -33,10 +37,12 @@ internal static class RecoveryCommands
 
     private static async Task<int> RestoreAsync(Invocation run)
     {
-        (ArchiveMoment? moment, string? snapshot) = (ArchiveMoment.Read(run), run.Of(Snapshot));
-        if (moment is null == snapshot is null)
-            throw new PluginException("name one of --to, --before-deletion-of and --snapshot");
-        ClusterView cluster = await (run.Of(Into) is null ? ReadIdleAsync(run) : run.Change.ReadAsync());
+        (ArchiveMoment? moment, string? snapshot, int? old) = (ArchiveMoment.Read(run), run.Of(Snapshot), run.Of(Old));
+        if (new object?[] { moment, snapshot, old }.Count(each => each is not null) != 1)
+            throw new PluginException("name one of --to, --before-deletion-of, --snapshot and --old-volumes");
+        if (old is not null && run.Of(Into) is not null)
+            throw new PluginException("--old-volumes restores in place, so it cannot be combined with --into");
+        ClusterView cluster = await (run.Of(Into) is null ? run.Change.ReadUnpausedAsync() : run.Change.ReadAsync());
         if (moment is not null && cluster.Spec.At("archive") is null)
             throw new PluginException($"{run.Name} has no spec.archive. Restore a snapshot with --snapshot");
         JsonNode? source = snapshot is null ? null : await run.Kubectl.GetAsync($"{ClusterView.Snapshots}/{snapshot}");
@@ -44,51 +50,14 @@ internal static class RecoveryCommands
             throw new PluginException($"the snapshot {snapshot} is not verified: {source.Text("status.message")}");
         if (run.Of(Into) is { } copy)
             return await CopyAsync(run, cluster, copy, moment, source);
-        if (moment is not null)
-            return await RestoreArchiveAsync(run, cluster, moment.Annotation);
-
-        if (cluster.Says("Available"))
-            throw new PluginException($"{run.Name} has a quorum. Restore the snapshot into a new cluster with --into");
-        run.Screen.Line(
-            $"All writes after revision {source.Text("status.revision")}, of " +
-            $"{Screen.Moment(source.Time("status.startedAt"))}, will be lost. The old volumes are kept.",
-            Tone.Bad);
-        await run.Change.ConfirmAsync();
-        return await CarryOutAsync(run, cluster, $"snapshot={snapshot},confirm={cluster.Json.Text("metadata.uid")}");
-    }
-
-    private static async Task<int> RestoreArchiveAsync(Invocation run, ClusterView cluster, string request)
-    {
-        string id = cluster.Status.Text("clusterId");
-        bool isConfirmed = false;
-        try
-        {
-            run.Screen.Line("Trying the restore in a Job. The cluster does not change yet.");
-            await run.Change.AnnotateAsync(Request, request);
-            cluster = new ClusterView(await run.Change.FollowAsync(
-                $"{ClusterView.Resource}/{run.Name}",
-                each => each.At("status.archive.dryRun") is var trial && trial.Text("request") == request &&
-                    (trial.IsTrue("failed") || trial.At("revision") is not null),
-                "status.archive.dryRun.message"));
-            JsonNode result = cluster.Status.At("archive.dryRun")!;
-            if (result.At("revision") is null)
-                throw new PluginException(result.Text("message"));
-            run.Screen.Line(result.Text("message").Split(" To carry it out")[0]);
-            run.Screen.Line(
-                $"All writes after revision {result.Text("revision")} will be lost. When last checked, the archive " +
-                $"was at revision {cluster.Status.Text("archive.untilRevision")}. The cluster is down during the " +
-                "restore. Its old volumes are kept.",
-                Tone.Bad);
-            await run.Change.ConfirmAsync();
-            isConfirmed = true;
-        }
-        finally
-        {
-            if (!isConfirmed)
-                await run.Change.AnnotateAsync(Request, null);
-        }
-
-        return await CarryOutAsync(run, cluster, $"{request},confirm={id}");
+        JsonObject? point = moment?.Of(cluster);
+        point?.Remove("cluster");
+        point?.Remove("destination");
+        return await RestoreInPlace.RunAsync(
+            run,
+            point is not null ? JsonPaths.Nest("archive", point)
+            : snapshot is not null ? JsonPaths.Nest("snapshot.name", snapshot)
+            : JsonPaths.Nest("oldVolumes.recovery", old));
     }
 
     private static async Task<int> CopyAsync(
@@ -100,7 +69,7 @@ internal static class RecoveryCommands
         JsonObject source = moment is null
             ? JsonPaths.Nest("name", snapshot.Name())
             : JsonPaths.Nest("archive", moment.Of(cluster));
-        if ((snapshot?["spec"] ?? cluster.Spec["archive"]).At("destination.encryption") is not null)
+        if ((snapshot.At("spec.destination") ?? cluster.ArchiveDestination).At("encryption") is not null)
             source["identitySecret"] = ArchiveMoment.IdentityOf(cluster);
         spec["bootstrap"] = JsonPaths.Nest("fromSnapshot", source);
         await run.Kubectl.CreateAsync(new JsonObject
@@ -120,58 +89,12 @@ internal static class RecoveryCommands
 
     private static async Task<int> RecoverAsync(Invocation run)
     {
-        ClusterView cluster = await ReadIdleAsync(run);
+        ClusterView cluster = await run.Change.ReadUnpausedAsync();
         if (cluster.Condition("Available").Text("reason") is not ("QuorumLost" or "DataLost"))
             throw new PluginException($"{run.Name} has not lost its quorum, so there is nothing to recover");
         run.Screen.Line(cluster.Condition("Available").Text("message"));
         new StatusScreen(run.Screen, cluster, DateTimeOffset.UtcNow).WriteMembers(
             await run.Kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(run.Name)}"));
-        JsonNode? best = cluster.Members.Where(each => each.At("raftIndex") is not null)
-            .MaxBy(each => each.Number("raftIndex"));
-        string survivor = run.Of(Survivor) ?? best?.Text("name") ?? throw new PluginException(
-            $"no member answers. Name one that has its volume with --survivor, or run kubectl kv restore {run.Name}");
-        run.Screen.Line(
-            $"The cluster will be rebuilt from {survivor}. Writes that never reached it will be lost, even " +
-            "acknowledged ones. If the other members can come back, wait for them instead. Their volumes are kept.",
-            Tone.Bad);
-        await run.Change.ConfirmAsync();
-        return await CarryOutAsync(run, cluster, $"survivor={survivor},confirm={cluster.Json.Text("metadata.uid")}");
-    }
-
-    private static async Task<ClusterView> ReadIdleAsync(Invocation run)
-    {
-        ClusterView cluster = await run.Change.ReadUnpausedAsync();
-        if (cluster.Spec.IsTrue("hibernated"))
-            throw new PluginException($"{run.Name} is hibernated. To wake it, run kubectl kv wake {run.Name}");
-        return cluster.Status.At("recovery") is null || cluster.Condition("Degraded").Text("reason") == "RecoveryFailed"
-            ? cluster
-            : throw new PluginException($"a recovery is in progress. Follow it with kubectl kv status {run.Name}");
-    }
-
-    private static async Task<int> CarryOutAsync(Invocation run, ClusterView before, string request)
-    {
-        await run.Change.AnnotateAsync(Request, request);
-        string stale = before.Condition("Degraded").Text("message");
-        bool IsOver(ClusterView each) => each.Status.At("recovery") is null &&
-            (each.Status.Number("lastRecovery.number") ?? 0) > (before.Status.Number("lastRecovery.number") ?? 0);
-        ClusterView cluster = await run.Change.FollowAsync(each => IsOver(each) ||
-            (each.Condition("Degraded") is var fault && fault.Text("message") != stale &&
-                fault.Text("reason") is "RecoveryRefused" or "RecoveryFailed" or "RestoreFailed" &&
-                !fault.Text("message").Contains("dry run", StringComparison.Ordinal)) ||
-            each.Status.IsTrue("archive.dryRun.failed"));
-        if (!IsOver(cluster))
-        {
-            // A refused request must not take effect at some later time.
-            if (cluster.Status.At("recovery") is null)
-                await run.Change.AnnotateAsync(Request, null);
-            throw new PluginException(cluster.Status.IsTrue("archive.dryRun.failed")
-                ? cluster.Status.Text("archive.dryRun.message")
-                : cluster.Condition("Degraded").Text("message"));
-        }
-
-        run.Screen.Line(cluster.Status.Text("lastRecovery.outcome"), Tone.Strong);
-        await run.Change.FollowAsync(each => each.Says("Ready"));
-        run.Screen.Line($"{run.Name} is ready.", Tone.Good);
-        return 0;
+        return await RestoreInPlace.RunAsync(run, JsonPaths.Nest("survivor.member", run.Of(Survivor)));
     }
 }

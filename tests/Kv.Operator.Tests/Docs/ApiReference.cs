@@ -13,7 +13,7 @@ internal static class ApiReference
         """
         # API reference
 
-        This page lists every field of `KvCluster`, `KvSnapshot` and `KvUser` (`apiVersion: kvoperator.io/v1`). For
+        This page lists every field of the operator's resources (`apiVersion: kvoperator.io/v1`). For
         examples, see the [README](../README.md), [Back up and restore](backup.md) and [Users](users.md).
 
         - KvCluster: [spec](#kvcluster-spec), [status](#kvcluster-status),
@@ -21,6 +21,7 @@ internal static class ApiReference
         - KvSnapshot: [spec](#kvsnapshot-spec), [status](#kvsnapshot-status),
           [validation rules](#kvsnapshot-validation-rules)
         - KvUser: [spec](#kvuser-spec), [status](#kvuser-status), [validation rules](#kvuser-validation-rules)
+        - KvRestore: [spec](#kvrestore-spec), [status](#kvrestore-status), [validation rules](#kvrestore-validation-rules)
 
         In a field's path, `[]` stands for each item of a list and `{}` for each value of a map. A field marked
         "required" must be set whenever its parent is set.

@@ -67,7 +67,7 @@ public sealed class PlanTranscripts
             WhenScaled = command.Has("keep-scaled") ? VolumeRetentionPolicy.Retain : VolumeRetentionPolicy.Delete,
             WhenDeleted = command.Has("drop-deleted") ? VolumeRetentionPolicy.Delete : VolumeRetentionPolicy.Retain,
             DefragmentFromBytes = (long)command.Number("defragment", 0),
-            Recovery = RecoveryRequest.Read(command.Text("recover", ""), "uid"),
+            Request = TranscriptRecoveries.RequestOf(command),
             Version = VersionSteps.Parse(command.Text("version", "")),
             VersionRefusal = command.Has("refused") ? command.Text("refused") : null,
             Upgrade = command.Has("upgrade")
@@ -85,6 +85,7 @@ public sealed class PlanTranscripts
         {
             Now = Now,
             HasFinalizer = !command.Has("new"),
+            Restores = TranscriptRecoveries.RestoresOf(command, Now),
             CanVolumesGrow = !command.Has("rigid"),
             ResizeRefusal = command.Has("resize-refused") ? "(why)" : null,
             Source = command.Has("source") ? SourceOf(command.Text("source")) : null,
@@ -108,7 +109,7 @@ public sealed class PlanTranscripts
                 CompactedAt = Ago(command, "compacted"),
                 CompactedRevision = (long)command.Number("compacted-to", 0),
                 QuorumLostSince = Ago(command, "quorum-lost"),
-                Recovery = command.Has("step") ? RecoveryAt(command) : null,
+                Recovery = TranscriptRecoveries.RecordOf(command),
             },
         };
     }
@@ -120,19 +121,6 @@ public sealed class PlanTranscripts
         _entries.Clear();
         _answers.Clear();
         _leader = 0;
-    }
-
-    /// <summary>Builds the recovery record from the <c>begun</c> argument, or else from the current request.</summary>
-    private static RecoveryRecord RecoveryAt(Command command)
-    {
-        RecoveryRequest begun = RecoveryRequest.Read(command.Text("begun", command.Text("recover", "")), "uid")!;
-        return new RecoveryRecord(begun.Text, Number: 2)
-        {
-            Survivor = begun.Survivor,
-            Snapshot = begun.Snapshot,
-            Step = Enum.Parse<RecoveryStep>(command.Text("step"), ignoreCase: true),
-            FirstSerial = (int)command.Number("next", 0),
-        };
     }
 
     private void AddMember(Command command)

@@ -33,8 +33,18 @@ public sealed class RecoveryProperties
 
         bool fromSurvivor = left.Length > 0 && random.Next(3) != 0;
         string survivor = fromSurvivor ? left[random.Next(left.Length)].Member : "";
-        string text = fromSurvivor ? $"survivor={survivor},confirm=u" : "snapshot=daily,confirm=u";
-        world.Desired = world.Desired with { Recovery = RecoveryRequest.Read(text, "u") };
+        if (fromSurvivor)
+        {
+            Confirm(world, survivor);
+        }
+        else
+        {
+            // As an earlier operator began it. StormTests has the restores that are prepared first.
+            var begun = new RecoveryRecord("snapshot=daily", 1) { Source = RecoverySource.Snapshot };
+            world.Record = world.Record with { Recovery = begun with { FirstSerial = world.Record.NextSerial } };
+            world.Desired = world.Desired with { Request = new AnnotatedRequest(begun.Request) };
+        }
+
         Disturb(world, operation, random);
         Settle(world, operation);
 
@@ -59,13 +69,10 @@ public sealed class RecoveryProperties
             world.Silence(entry.Member, TimeSpan.FromSeconds(random.Next(20, 200)));
 
         // Pods that run but are unreachable for the operator may still form a quorum.
-        world.Desired = world.Desired with
-        {
-            Recovery = RecoveryRequest.Read($"survivor={world.Config[0].Member},confirm=u", "u"),
-        };
+        Confirm(world, world.Config[0].Member);
         Disturb(world, operation, random);
         world.EndSilence();
-        world.Desired = world.Desired with { Recovery = null };
+        world.Restores = [];
         Settle(world, operation);
 
         PlanProperties.AssertIsAsWanted(world);
@@ -73,12 +80,18 @@ public sealed class RecoveryProperties
         Assert.Equal(before, world.Config.Select(entry => entry.Id));
     }
 
+    private static void Confirm(SimulatedCluster world, string survivor)
+    {
+        var recovery = new RecoveryRecord("kvr/one", 1) { Member = survivor, RestoreUid = "r" };
+        world.Restores = [new ObservedRestore(recovery, world.Record.ClusterId) { NeedsQuorumLoss = true }];
+    }
+
     private static void Disturb(SimulatedCluster world, SimulatedOperator operation, Random random)
     {
         for (int step = 0; step < 60; step++)
         {
             SimulatedPod[] pods = [.. world.Pods.Values.Where(pod => pod.UpSince is not null)];
-            if (pods.Length > 0 && world.Desired.Recovery is { Survivor: "" } && random.Next(20) == 0)
+            if (pods.Length > 0 && world.Desired.Request is not null && random.Next(20) == 0)
                 world.Crash(pods[random.Next(pods.Length)], "killed");
             operation.Step();
             world.Tick();

@@ -67,6 +67,9 @@ public sealed class SimulatedCluster(Random random)
             _configVersion++;
     }
 
+    /// <summary>The confirmed KvRestores.</summary>
+    public ObservedRestore[] Restores { get; set; } = [];
+
     public ObservedCluster Look(bool isStale, ObservedCluster? earlier)
     {
         bool useEarlier = isStale && earlier is not null;
@@ -74,6 +77,7 @@ public sealed class SimulatedCluster(Random random)
         bool isListed = HasQuorum && answers.Length > 0 && random.Next(50) != 0;
         return new ObservedCluster
         {
+            Restores = Restores,
             Now = Now,
             Record = Record,
             HasFinalizer = HasFinalizer,
@@ -147,7 +151,7 @@ public sealed class SimulatedCluster(Random random)
                 Volume(fence.Member, fence.Uid).IsRetained = true;
                 break;
             case ClusterAction.DropRequest:
-                Desired = Desired with { Recovery = null };
+                Desired = Desired with { Request = null };
                 break;
             case ClusterAction.DeleteVolume delete:
                 DeleteVolume(delete);
@@ -254,7 +258,7 @@ public sealed class SimulatedCluster(Random random)
         Demand(!isNew || _clustersFormed == 0 || isAgain || HasIntactData(create.Member), "a second cluster");
         bool isForced = create.Start == PodStart.Survive;
         Demand(
-            !isForced || Record.Recovery is { Step: RecoveryStep.Forcing } forcing && forcing.Survivor == create.Member,
+            !isForced || Record.Recovery is { Step: RecoveryStep.Forcing } forcing && forcing.Member == create.Member,
             "a cluster made of one that nobody asked for");
         Demand(!(isForced || (isNew && isAgain)) || AreOthersFenced(create.Member), "a second majority");
         Pods.TryAdd(create.Member, new SimulatedPod(create.Member, $"p{_nextUid++}", Desired.Template, Now)

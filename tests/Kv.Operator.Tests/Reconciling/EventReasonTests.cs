@@ -16,7 +16,8 @@ public sealed class EventReasonTests
         OpenToClients Promote QuorumAtRisk QuorumLost Recall RecoveryFailed RecoveryRefused Remove RestartPod
         RestoreFailed ResumeUncertain ResumeVolume RetainVolume RolloutStalled SkipSnapshot StoreFull SwitchTls
         TakeCopy TakeInHand TakeLastSnapshot TakeSnapshot TlsChangeRefused UnexpectedMembers UnexpectedVersion
-        UnsupportedVersion UpdatePeerUrl UpgradeSnapshotFailed Wait
+        UnsupportedVersion UpdatePeerUrl UpgradeSnapshotFailed
+        UseVolume Wait
         """;
 
     [Fact]

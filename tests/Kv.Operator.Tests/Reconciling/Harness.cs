@@ -5,6 +5,8 @@ using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
+using Kv.Operator.Restores;
+using Kv.Operator.Snapshots;
 using Kv.Operator.Trust;
 using Kv.Testing;
 
@@ -43,6 +45,7 @@ public sealed class Harness : IDisposable
         Members = from?.Members.Copy(Api, CallFaultInjector) ?? new SimulatedMembers(Api, CallFaultInjector);
         Kubelet = new SimulatedKubelet(Api, Members, clock);
         Snapshots = new SimulatedSnapshots(Api, clock);
+        Restores = new SimulatedRestores(this);
         Invariants = new SafetyInvariants(Api, Members, Uid);
         CallFaultInjector.CheckInvariants = Invariants.Judge;
         Cache = new LaggingObjects(Api);
@@ -63,6 +66,8 @@ public sealed class Harness : IDisposable
     public SimulatedKubelet Kubelet { get; }
 
     public SimulatedSnapshots Snapshots { get; }
+
+    public SimulatedRestores Restores { get; }
 
     public SafetyInvariants Invariants { get; }
 
@@ -141,7 +146,7 @@ public sealed class Harness : IDisposable
     public async Task<TimeSpan?> PassAsync()
     {
         int deaths = Deaths;
-        TimeSpan? again = await PassAsync(_reconciler);
+        TimeSpan? again = await PassAsync(_reconciler, _cached);
         if (Deaths > deaths)
             _reconciler = NewReconciler(_cached);
         Note();
@@ -152,16 +157,18 @@ public sealed class Harness : IDisposable
     public async Task RivalPassAsync()
     {
         int deaths = Deaths;
-        await PassAsync(_rival);
+        await PassAsync(_rival, _rivalCache);
         if (Deaths > deaths)
             _rival = NewReconciler(_rivalCache);
     }
 
-    private async Task<TimeSpan?> PassAsync(ClusterReconciler reconciler)
+    private async Task<TimeSpan?> PassAsync(ClusterReconciler reconciler, IClusterObjects cached)
     {
         try
         {
             TimeSpan? again = await reconciler.ReconcileAsync("default", "demo", CancellationToken.None);
+            await new RestoreReconciler(Api, cached, reconciler, new Listener(Events), new OperatorDefaults(), Clock)
+                .ReconcileAsync("default", "demo", CancellationToken.None);
             if (Archive is not null)
                 await Archive.PassAsync();
             return again;
@@ -186,6 +193,7 @@ public sealed class Harness : IDisposable
         Kubelet.Tick();
         Members.Tick();
         Snapshots.Tick();
+        Restores.Tick();
         Archive?.Tick();
         Cache.Tick();
         _rivalCache.Tick();
@@ -239,7 +247,8 @@ public sealed class Harness : IDisposable
             claims.All(claim => claim.DeletionTimestamp() is null) &&
             claims.All(claim => claim.Status.Capacity!["storage"].ToInt64() == layout.VolumeBytes) &&
             cluster.Status.Members!.All(line => line.Phase == nameof(MemberPhase.Ready)) &&
-            cluster.Status.Recovery is null && cluster.GetAnnotation(Names.Recover) is null &&
+            cluster.Status.Recovery is null && Api.All<V1KvRestore>().All(each => each.Status.EndedAt is not null) &&
+            (cluster.GetAnnotation(Names.Recover) is null || cluster.Status.RecoverRequest?.Ignored == true) &&
             (cluster.Spec.Bootstrap?.FromEtcd is null || cluster.Status.Adoption?.AdoptedAt is not null) &&
             IsAuthoritySteady(cluster) && IsUpdated(layout, pods);
     }
@@ -287,8 +296,11 @@ public sealed class Harness : IDisposable
         Deletions = Deletions,
     };
 
-    private sealed class Listener(List<string> heard) : IClusterEvents
+    private sealed class Listener(List<string> heard) : IClusterEvents, ISnapshotEvents
     {
+        public void Publish(k8s.IKubernetesObject<V1ObjectMeta> about, bool isWarning, string reason, string message) =>
+            heard.Add($"Restore {reason} {message}");
+
         public void Publish(V1KvCluster cluster, bool isWarning, string reason, string message) =>
             heard.Add($"{(isWarning ? "Warning" : "Normal")} {reason} {message}");
 

@@ -41,6 +41,10 @@ public sealed class LaggingObjects(MemoryApi api) : IClusterObjects
         string cluster,
         CancellationToken cancellationToken) => OfAsync<V1PersistentVolumeClaim>(cluster);
 
+    public Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
+        string @namespace, string cluster, CancellationToken cancellationToken) =>
+        Task.FromResult<IReadOnlyList<V1KvRestore>>([.. All<V1KvRestore>().Select(api.CopyOf)]);
+
     public bool IsServiceGone(string @namespace, string name) => !All<V1Service>().Exists(each => each.Name() == name);
 
     public bool IsBudgetGone(string @namespace, string name) =>

@@ -220,6 +220,8 @@ public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IK
             cluster.Metadata.Generation = old.Generation() + (isSame ? 0 : 1);
         }
 
+        if (entity is V1KvRestore restore && _objects.GetValueOrDefault(key) is V1KvRestore earlier)
+            restore.Metadata.Generation = earlier.Generation() + (earlier.Spec.Confirm == restore.Spec.Confirm ? 0 : 1);
         _objects[key] = KubernetesJson.Clone(entity);
         _journal.Add((key, _objects[key]));
     }

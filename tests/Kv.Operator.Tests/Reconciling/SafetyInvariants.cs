@@ -13,6 +13,7 @@ namespace Kv.Operator.Tests.Reconciling;
 public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, string clusterUid)
 {
     private readonly Dictionary<string, int> _created = [];
+    private readonly Dictionary<string, int?> _begun = [];
 
     public string ClusterUid { get; set; } = clusterUid;
 
@@ -40,6 +41,10 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
                     changed.GetLabel(Names.Serving) != "true" || members.IsVoter(changed.Name()),
                     "clients for one that is no voter");
                 break;
+            case ("update", V1KvCluster { Status.Recovery: var before }, V1KvCluster { Status.Recovery: { } begun } now)
+                when begun.Number != before?.Number && now.ResourceVersion() == Version:
+                DemandConfirmation(begun);
+                break;
             case ("update", V1KvCluster, V1KvCluster changed):
                 bool letsGo = call.What == "update V1KvCluster" && !changed.HasFinalizer(Names.Finalizer);
                 Demand(
@@ -48,10 +53,23 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
         }
     }
 
+    private string? Version => api.All<V1KvCluster>().SingleOrDefault()?.ResourceVersion();
+
     private bool IsDeleting => api.All<V1KvCluster>().Any(cluster => cluster.DeletionTimestamp() is not null);
 
     private bool IsOurs(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
         entity.GetAnnotation(Names.ClusterUid) == ClusterUid;
+
+    /// <summary>A recovery begins only for a plan that is confirmed, has not expired, and has not begun before.
+    /// </summary>
+    private void DemandConfirmation(KvRecoveryStatus begun)
+    {
+        V1KvRestore? restore = api.All<V1KvRestore>().SingleOrDefault(each => each.Uid() == begun.RestoreUid);
+        Demand(
+            restore?.Status.Plan is { } plan && restore.Spec.Confirm == plan.Id && begun.StartedAt < plan.ExpiresAt,
+            "a recovery without a fresh confirmation");
+        Demand(_begun.TryAdd(begun.RestoreUid!, begun.Number) || _begun[begun.RestoreUid!] == begun.Number, "a rerun");
+    }
 
     /// <summary>A member that accepts only one scheme must be listed with it.</summary>
     private void DemandReachablePeers()
@@ -80,10 +98,11 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
         Demand(!isForeign || isResumed || isHandedOver || IsRestored(call), $"{call.What} of what is not ours");
     }
 
-    /// <summary>Jobs and the archiver's pod have only an owner reference.</summary>
+    /// <summary>KvRestores are for the operator, and Jobs and the archiver's pod have only an owner reference.
+    /// </summary>
     private bool IsOurTool(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
-        (entity is V1Job || entity.GetLabel(ArchiverPod.Label) is not null) &&
-        entity.OwnerReferences() is [{ } owner] && owner.Uid == ClusterUid;
+        entity is V1KvRestore || ((entity is V1Job || entity.GetLabel(ArchiverPod.Label) is not null) &&
+            entity.OwnerReferences() is [{ } owner] && (owner.Uid == ClusterUid || owner.Kind == "KvRestore"));
 
     /// <summary>What a backup tool has restored may be adopted, and such a pod may be stopped. Unmarked claims may be
     /// taken on request.</summary>
@@ -147,9 +166,8 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
             members.IsVoter(pod.Name()) && !members.HasQuorumWithout(pod.Name());
         bool isTooSmall = members.VoterCount <= 2 &&
             members.Members.All(line => line.IsLearner || members.IsUp(SimulatedMembers.HostOf(line)));
-        bool isAskedFor = api.All<V1KvCluster>().Any(each => each.Status.Recovery is not null &&
-            (!members.HasQuorum() || each.GetAnnotation(Names.Recover)?.Split(',') is [.., { } last] &&
-                last == $"confirm={each.Status.ClusterId}" && each.Status.Archive?.DryRun is not null));
+        bool isAskedFor = api.All<V1KvCluster>().Any(each => each.Status.Recovery is { } recovery &&
+            (!members.HasQuorum() || recovery.Source is not (null or "Survivor")));
         bool isHibernating = api.All<V1KvCluster>().Any(each => each.Status.Hibernation?.Step == "Stopping" &&
             (each.Spec.Snapshots is null || each.Status.Hibernation.Snapshot is not null));
         Demand(!costs || isTooSmall || isAskedFor || isHibernating, "an end of a pod that costs the quorum");

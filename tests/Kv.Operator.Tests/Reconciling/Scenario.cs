@@ -123,6 +123,18 @@ public sealed record Scenario(string Name, int From, Action<Harness> Change)
             IsDone = harness => harness.Cluster!.Status.LastRecovery?.Number == 1 &&
                 harness.Api.All<V1PersistentVolumeClaim>().Count(each => each.GetAnnotation(Names.Fenced) == "1") == 3,
         },
+        new("restore and return", 1, harness =>
+        {
+            Disasters.AddSnapshot(harness);
+            harness.Restores.Confirms = true;
+            harness.Restores.Ask("a", SimulatedRestores.Daily);
+            harness.Clock.Advance(TimeSpan.FromSeconds(1));
+            harness.Restores.Ask("b", new RestoreOrigin { OldVolumes = new() });
+        })
+        {
+            Volumes = 1,
+            IsDone = harness => harness.Members.Discards == 2 && harness.Cluster!.Status.Leader == "demo-0",
+        },
         new("adopt", 0, _ => { }) { Etcds = 3, Adds = 3, Removes = 3, Volumes = 3 },
         new("finalize", 0, harness => harness.Change(cluster => cluster.Spec.Bootstrap!.FromEtcd!.Finalize = true))
         {

@@ -8,7 +8,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Simulates a cluster's members without a Raft log: the membership, data locations, leader and each member's
 /// view. An unsafe membership change fails the test.</summary>
-public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : IMemberClient
+public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : IMemberClient
 {
     private const long RoomyBytes = 20480;
     private const ulong FirstClusterId = 0xc1;
@@ -76,6 +76,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
         _views = new Dictionary<ulong, string>(_views),
         _writes = new Dictionary<string, (ulong, long)>(_writes),
         _lastWrite = _lastWrite,
+        _filled = new Dictionary<string, long>(_filled),
+        Revision = Revision,
         _members = [.. _members],
         _etcds = [.. _etcds],
         _nextId = _nextId,
@@ -98,6 +100,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
         if (!Serves())
             return;
         _lastWrite++;
+        Revision++;
         foreach (string member in _members.Select(HostOf).Where(host => !_etcds.Contains(host) && Answers(host)))
             _writes[ClaimOf(member)!.Uid()] = (_clusterId, _lastWrite);
     }
@@ -191,31 +194,6 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
         foreach (MemberListItem line in _members)
             _views[line.Id] = View();
         Elect();
-    }
-
-    /// <summary>Simulates a kv-node start with the pod's flags and volume.</summary>
-    /// <returns>Whether the start succeeded.</returns>
-    public bool Start(V1Pod pod, V1PersistentVolumeClaim claim)
-    {
-        if (_copies.Remove(claim.Uid()))
-        {
-            Demand(pod.Spec.InitContainers is [{ Name: "detach" }], "a member that starts from a copy");
-            Demand(_data.Remove(claim.Uid()), "a new cluster from an empty copy");
-            Abandon();
-        }
-
-        if (!_data.TryGetValue(claim.Uid(), out ulong id) && !TryStartEmpty(pod, claim, out id))
-            return false;
-
-        int index = _members.FindIndex(line => line.Id == id);
-        if (index < 0)
-            return false;
-        if (pod.Spec.Containers![0].Args!.Contains("--force-new-cluster=true"))
-            index = ForceAlone(pod, id);
-        _ran.Add(pod.Uid());
-        if (HasQuorum())
-            _members[index] = _members[index] with { Name = pod.Name() };
-        return true;
     }
 
     public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken cancellationToken)
@@ -359,8 +337,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
 
     private MemberReport? Report(string member)
     {
+        FollowSwitch();
         if (!Answers(member))
-            return null;
+            return ReportOfSuccessor(member);
 
         Elect();
         bool isEtcd = _etcds.Contains(member);
@@ -374,6 +353,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             RaftIndex = 10,
             AppliedIndex = 10,
             Term = 1,
+            Revision = Revision,
+            LastEntry = LastEntries.GetValueOrDefault(member, (1UL, 10UL)),
             ServesReads = serves,
             MembersSeen = serves ? ViewOf(id) : "",
             StoreBytes = StoreBytes.GetValueOrDefault(member, RoomyBytes),
@@ -416,60 +397,6 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             return Task.FromException(refused);
         }
     }
-
-    /// <summary>On an empty volume, a node bootstraps a cluster, joins one that lists it as a learner, or exits.
-    /// </summary>
-    private bool TryStartEmpty(V1Pod pod, V1PersistentVolumeClaim claim, out ulong id)
-    {
-        id = 0;
-        IList<string> args = pod.Spec.Containers![0].Args!;
-        bool isMarked = _ran.Contains(pod.Uid()) &&
-            args.Any(arg => arg.StartsWith("--data-marker=", StringComparison.Ordinal));
-        if (isMarked)
-            return false;
-        string reported = args.Single(arg => arg.StartsWith("--initial-cluster=", StringComparison.Ordinal));
-        if (args.Contains("--initial-cluster-state=new"))
-        {
-            bool isAgain = pod.Spec.InitContainers is { Count: > 0 } && api.All<V1KvCluster>().Single()
-                .Status.Recovery?.Step == nameof(RecoveryStep.Seeding);
-            Demand(_members.Count == 0 || isAgain, "a second cluster");
-            Demand(!isAgain || IsOnlyLiveMember(pod), "a second cluster beside the old one");
-            _clusterId += _members.Count == 0 ? 0UL : 1UL;
-            _members.Clear();
-            Alarms.Clear();
-            id = _nextId++;
-            _members.Add(
-                new MemberListItem(id, pod.Name(), reported[(reported.LastIndexOf('=') + 1)..], IsLearner: false));
-        }
-        else
-        {
-            MemberListItem? self = _members.Find(line => HostOf(line) == pod.Name());
-            bool mayJoin = self is { IsLearner: true } && HasQuorum() && reported.Split(',').Length == _members.Count;
-            if (!mayJoin)
-                return false;
-            id = self!.Id;
-        }
-
-        _data[claim.Uid()] = id;
-        return true;
-    }
-
-    /// <summary>Removes all other members, as --force-new-cluster does.</summary>
-    private int ForceAlone(V1Pod pod, ulong id)
-    {
-        Demand(IsOnlyLiveMember(pod), "a second majority");
-        _members.RemoveAll(line => line.Id != id);
-        return 0;
-    }
-
-    /// <summary>Whether no other volume of the cluster has a pod, or could be given one.</summary>
-    private bool IsOnlyLiveMember(V1Pod pod) =>
-        api.All<V1Pod>().All(other => other.Name() == pod.Name() || !IsSame(other, pod)) &&
-        api.All<V1PersistentVolumeClaim>().All(claim => claim.Name() == $"data-{pod.Name()}" || !IsSame(claim, pod) ||
-            claim.GetLabel(Names.Retained) == "true" || claim.DeletionTimestamp() is not null);
-
-    private static bool IsSame(k8s.IKubernetesObject<V1ObjectMeta> one, V1Pod other) =>
-        one.GetAnnotation(Names.ClusterUid) == other.GetAnnotation(Names.ClusterUid);
 
     private void Elect()
     {

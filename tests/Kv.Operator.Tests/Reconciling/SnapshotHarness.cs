@@ -70,7 +70,7 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>The result of <c>snapshot check</c>.</summary>
     public string MissingRights { get; set; } = "{}";
 
-    /// <summary>The result of <c>archive verify</c> and <c>archive restore</c>.</summary>
+    /// <summary>The result of <c>archive verify</c>.</summary>
     public string ArchiveResult { get; set; } = """{"timeline":1,"revision":41,"keys":7,"leases":2}""";
 
     /// <summary>Until then, the bucket reveals a lock on new files and rejects all deletions.</summary>
@@ -217,7 +217,7 @@ internal sealed class SnapshotHarness : IDisposable
 
     public void RunJobs()
     {
-        foreach (V1Job job in Api.All<V1Job>())
+        foreach (V1Job job in Api.All<V1Job>().Where(job => !SimulatedRestores.IsOfRestore(job)))
         {
             bool hasPod = Api.All<V1Pod>().Any(pod => pod.IsOwnedBy(job));
             if (!AreJobsStuck && !hasPod && job.Status?.Conditions is not { Count: > 0 })
@@ -235,7 +235,7 @@ internal sealed class SnapshotHarness : IDisposable
             "take" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), ValueOf(args, "--endpoints") != ","),
             "latest" or "check" or "list" when HasEarlierImage => "Unrecognized command",
             "copy" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), Kept.ContainsKey(ValueOf(args, "--from"))),
-            "verify" or "restore" => ArchiveResult,
+            "verify" => ArchiveResult,
             "check" => MissingRights,
             "list" => List(ValueOf(args, "--in"), args.Any(IsAfter) ? ValueOf(args, "--after") : ""),
             "latest" => Latest(ValueOf(args, "--in"), ValueOf(args, "--before")),

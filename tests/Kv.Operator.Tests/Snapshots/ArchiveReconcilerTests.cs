@@ -86,46 +86,36 @@ public sealed class ArchiveReconcilerTests
     }
 
     [Fact]
-    public async Task A_healthy_cluster_is_restored_only_after_a_confirmed_dry_run_and_only_once()
+    public async Task Earlier_timelines_are_shown_and_the_destination_defaults_to_that_of_the_snapshots()
     {
-        using var harness = new Harness(3);
-        await harness.SettleAsync();
-        using var site = new Site(new SnapshotHarness(harness));
-        string id = harness.Cluster!.Status.ClusterId!;
-        async Task RequestAsync(string request)
+        using var site = new Site(new SnapshotHarness());
+        site.World.Schedule(keepLast: 1);
+        site.Change(cluster => cluster.Spec.Archive!.Destination = null);
+        site.Report = report => report with
         {
-            harness.Change(cluster => cluster.SetAnnotation(Names.Recover, request));
-            await harness.RunAsync(minutes: 1);
-            Assert.Null(harness.Cluster.Status.Recovery);
-            await site.StepAsync();
-            site.ForgetPods();
-        }
+            Timeline = 2,
+            Timelines = [new() { Timeline = 1, UntilRevision = 9 }, new() { Timeline = 2 }],
+        };
+        await site.StepAsync();
 
-        await RequestAsync("before-deletion-of=$(AGE_IDENTITY)%2C");
-        await harness.RunAsync(minutes: 1);
-        Assert.Equal("Running", harness.Cluster.Status.Phase);
-        Assert.Contains("revision 41 of timeline 1", site.Status.DryRun!.Message, Ordinal);
-        Assert.Contains(
-            "--before-deletion-of=$$(AGE_IDENTITY),",
-            site.World.Ran.SelectMany(job => job.Spec.Template.Spec!.Containers![0].Args!));
+        Assert.Contains("--to=s3://bucket/default/demo.archive/", site.Archivers[0].Spec.Containers![0].Args!);
+        Assert.Equal(9, Assert.Single(site.Status.EarlierTimelines!).UntilRevision);
+    }
 
-        site.World.DoJobsFail = true;
-        await RequestAsync($"archive=7,confirm={id}");
-        await harness.RunAsync(minutes: 1);
-        Assert.Contains("dry run of the restore failed: the disk is on fire", harness.Cluster.Status.Message, Ordinal);
+    [Fact]
+    public async Task A_trial_that_a_recovery_has_overtaken_does_not_count()
+    {
+        using var site = new Site(new SnapshotHarness { AreJobsStuck = true });
+        await site.StepAsync();
+        site.Change(cluster => cluster.Status.Recovery = new KvRecoveryStatus { Number = 1 });
+        (site.World.AreJobsStuck, site.World.DoJobsFail) = (false, true);
+        await site.StepAsync();
 
         site.World.DoJobsFail = false;
-        await RequestAsync($"archive=41,confirm={id}");
-        await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Any(pod => pod.Spec.InitContainers is [_]));
-        IList<string> restore = harness.Api.All<V1Pod>().Single().Spec.InitContainers![0].Args!;
-        Assert.Matches("^archive restore [^ ]+ --to-revision=41 --timeline=1 ", string.Join(' ', restore));
-        await harness.SettleAsync();
-        Assert.Equal(
-            3, harness.Api.All<V1PersistentVolumeClaim>().Count(claim => claim.GetAnnotation(Names.Fenced) == "1"));
+        site.Change(cluster => (cluster.Status.Recovery, cluster.Status.LastRecovery) = (null, new() { Number = 1 }));
+        await site.StepAsync();
 
-        await RequestAsync($"archive=41,confirm={id}");
-        await harness.RunAsync(minutes: 1);
-        Assert.Contains("A restore changes the ID", harness.Cluster.Status.Message, Ordinal);
+        Assert.Equal("True", site.Verified?.Status);
     }
 
     [Fact]
@@ -192,13 +182,6 @@ public sealed class ArchiveReconcilerTests
                     World.Api.Change<V1Pod>(pod.Name(), started => started.Status.PodIP = "10.0.0.1");
                 World.RunJobs();
             }
-        }
-
-        /// <summary>The simulated kubelet takes every pod for a member.</summary>
-        public void ForgetPods()
-        {
-            foreach (V1Pod pod in World.Api.All<V1Pod>().Where(pod => pod.GetLabel(Names.Member) is null))
-                World.Api.Remove<V1Pod>(pod.Name());
         }
 
         public Task<ArchiverReport?> AskAsync(string address, CancellationToken cancellationToken) =>

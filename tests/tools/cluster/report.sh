@@ -11,7 +11,7 @@ report() { # [NAMESPACE]
     echo "--- statuses"
     kubectl get pods "${scope[@]}" -o json | jq -c '.items[] | {pod: .metadata.name} +
         (.status | .initContainerStatuses[]?, .containerStatuses[]? | {name, ready, restartCount, state, lastState})'
-    kubectl get kvclusters,kvsnapshots,kvusers "${scope[@]}" -o json | jq -c '.items[] | {name: .metadata.name, status}'
+    kubectl get kvclusters,kvsnapshots,kvrestores,kvusers "${scope[@]}" -o json | jq -c '.items[] | {name: .metadata.name, status}'
     # Read from the nodes' disks, because kubectl cannot get logs from a node that is off.
     for log in "$dir"/nodes/*/log/pods/${1:-*}_*/*/*.log; do print_tail "$log"; done
     [ $# = 1 ] || report_daemons

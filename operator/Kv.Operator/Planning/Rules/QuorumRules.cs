@@ -15,7 +15,7 @@ public static class QuorumRules
             : RecoveryRules.RefuseRequest(context) ?? new ClusterAction.Blocked(
                 Obstacle.DataLost,
                 "All volumes with the cluster's data are lost. " +
-                "Recover the cluster from a snapshot with the kvoperator.io/recover annotation.");
+                "Recover the cluster from a snapshot or its archive with a KvRestore.");
     }
 
     public static ClusterAction? WaitForQuorum(PlanContext context)
@@ -28,7 +28,7 @@ public static class QuorumRules
             return new ClusterAction.Blocked(
                 Obstacle.Corrupt,
                 "The cluster has no quorum: too many members are unhealthy or have a CORRUPT alarm. " +
-                "Recover it with the kvoperator.io/recover annotation.");
+                "Recover it with a KvRestore.");
         }
 
         // Full volumes may be why the members fail. Expanding them changes no membership and needs no quorum.
@@ -43,7 +43,7 @@ public static class QuorumRules
             ? new ClusterAction.Blocked(
                 Obstacle.QuorumLost,
                 $"The cluster has lost quorum{text}. Bring the members back or, if they are permanently lost, " +
-                "recover the cluster with the kvoperator.io/recover annotation.")
+                "recover the cluster with a KvRestore.")
             : context.Wait($"a quorum of voters{text}");
     }
 

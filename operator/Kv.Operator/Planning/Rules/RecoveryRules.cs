@@ -1,253 +1,65 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Recovers a cluster from a permanent loss of quorum. Writes held only by the lost members are discarded, so
-/// a user must request it and confirm the cluster's UID. A restore from the archive takes the same steps, also with a
-/// quorum, once a dry run has shown that it works.
-///
-/// The old members are first stopped and their volumes fenced, so they can never form a second majority. No volume is
-/// deleted.</summary>
+/// <summary>Replaces a cluster's data as a confirmed KvRestore asks. All members are stopped first. Then
+/// <see cref="SurvivorRules"/> or <see cref="SwitchRules"/> start the new cluster. No volume is deleted. Each recovery
+/// takes the next number, and a plan is made for one number, so no plan can begin twice.</summary>
 public static class RecoveryRules
 {
-    /// <summary>Stands in <see cref="ObservedCluster.SnapshotProblem"/> while a restore waits for its dry run.
-    /// </summary>
-    public const string DryRunPending = "the dry run of the requested restore";
+    /// <summary>A pod on a healthy node has ended by then.</summary>
+    private static readonly TimeSpan UsualStop = TimeSpan.FromMinutes(2);
 
     public static ClusterAction? Recover(PlanContext context)
     {
-        if (context.Observed.Record.Recovery is not { } recovery)
-            return IsWanted(context) ? Begin(context) : null;
-
-        if (IsAnotherWanted(context, recovery))
-            return Begin(context); // a new request replaces the unsuccessful one
-
-        return recovery.Step switch
+        if (Begin(context) is { } beginning)
+            return beginning;
+        return context.Observed.Record.Recovery switch
         {
-            RecoveryStep.Fencing => Fence(context, recovery),
-            RecoveryStep.Forcing => Force(context, recovery),
-            RecoveryStep.Restarting => Restart(context, recovery),
-            RecoveryStep.Clearing => Clear(context, recovery),
-            RecoveryStep.Seeding => Seed(context, recovery),
-            _ => End(context, recovery),
+            null => null,
+            { Step: RecoveryStep.Fencing } recovery => Withdraw(context, recovery) ?? Stop(context, recovery),
+            { Step: RecoveryStep.Forcing } recovery => SurvivorRules.Force(context, recovery),
+            { Step: RecoveryStep.Restarting } recovery => SurvivorRules.Restart(context, recovery),
+            { Step: RecoveryStep.Ending } recovery => End(context, recovery),
+            { Member: "" } recovery => FinishUnprepared(context, recovery),
+            { Step: RecoveryStep.Seeding } recovery => SwitchRules.Seed(context, recovery),
+            var recovery => SwitchRules.Clear(context, recovery),
         };
     }
 
-    /// <summary>Reports an invalid recovery request. Runs after the rules that can restore quorum automatically.
-    /// </summary>
+    /// <summary>Reports an annotation that will not bring the quorum back.</summary>
     public static ClusterAction? RefuseRequest(PlanContext context) =>
-        context.Observed.Record.Recovery is null && !context.Quorum.Holds && ProblemOf(context) is { } problem
-            ? Refuse(context, problem)
+        context is { Observed.Record.Recovery: null, Quorum.Holds: false, Desired.Request.Problem: { } problem }
+            ? new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem)
             : null;
 
-    /// <summary>Reports a recovery request on a cluster that has quorum. Runs only when there is nothing else to do.
-    /// </summary>
-    public static ClusterAction? RefuseUnneeded(PlanContext context) => context.Desired.Recovery switch
+    /// <summary>Reports the annotation of a cluster that has a quorum.</summary>
+    public static ClusterAction? ReportRequest(PlanContext context) => context.Desired.Request switch
     {
-        null or { IsDryRun: true } => null,
-        { Archive: not null } => Refuse(context, ProblemOf(context) ?? DryRunPending),
-        var request => Refuse(
-            context,
-            request.Problem
-                ?? "The cluster has quorum and needs no recovery. Remove the kvoperator.io/recover annotation."),
+        null or { IsHarmless: true } => null,
+        { Problem: { } problem } => new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem),
+        _ => context.Wait("the KvRestore of the recover annotation to prepare the data"),
     };
 
-    private static ClusterAction Refuse(PlanContext context, string problem) => problem == DryRunPending
-        ? context.Wait(problem)
-        : new ClusterAction.Blocked(Obstacle.RecoveryRefused, problem);
+    /// <summary>Null if it was withdrawn, or if an earlier operator began the recovery.</summary>
+    internal static ObservedRestore? RestoreOf(PlanContext context, RecoveryRecord recovery) =>
+        context.Observed.Restores.FirstOrDefault(each => each.Recovery.RestoreUid == recovery.RestoreUid);
 
-    private static bool IsWanted(PlanContext context) =>
-        context is { HasFormed: true, Desired.Recovery: { } request } &&
-        (request.Archive is not null || context.HasLostQuorum) && ProblemOf(context) is null;
-
-    /// <summary>A recovery that can no longer be cancelled can still be replaced by a new request for a snapshot or
-    /// for the archive.</summary>
-    private static bool IsAnotherWanted(PlanContext context, RecoveryRecord recovery)
+    /// <summary>Without an ID there is no old cluster to return to, and an empty one would form.</summary>
+    internal static ClusterAction? Withdraw(PlanContext context, RecoveryRecord recovery)
     {
-        bool isAsked = context.Desired.Recovery is { Problem: null, Survivor: "" } request &&
-            request.Text != recovery.Request;
-        return isAsked && recovery.Step switch
-        {
-            RecoveryStep.Forcing or RecoveryStep.Restarting or RecoveryStep.Clearing => IsWanted(context),
-            RecoveryStep.Seeding => !context.HasFormed,
-            _ => false,
-        };
+        ObservedRestore? restore = RestoreOf(context, recovery);
+        (bool isAsked, bool needsQuorumLoss) = recovery.RestoreUid.Length > 0
+            ? (restore is not null, restore is { NeedsQuorumLoss: true })
+            : (context.Desired.Request?.Text == recovery.Request, recovery.Source != RecoverySource.Archive);
+        return !context.HasFormed ? null
+            : !isAsked ? new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.")
+            : needsQuorumLoss && context.Quorum.Holds
+                ? new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.")
+                : null;
     }
-
-    private static string? ProblemOf(PlanContext context)
-    {
-        if (context.Desired.Recovery is not { } request)
-            return null;
-        if (request.Problem is { } problem)
-            return problem;
-        if (request.Archive is not null)
-            return context.Observed.SnapshotProblem;
-
-        // Members that the operator cannot reach may still be serving clients.
-        MemberContext[] voters = [.. context.Members.Where(member => member.Record.Phase != MemberPhase.Joining)];
-        int ready = voters.Count(member => member.Pod is { IsTerminating: false, ReadySince: not null });
-        if (voters.Length > 0 && ready >= new Quorum(voters.Length, ready).Size)
-        {
-            return $"Recovery is refused: {ready} of {voters.Length} pods are ready, so the cluster may still have " +
-                "quorum. Check that the operator can reach the members.";
-        }
-
-        return request.Survivor.Length > 0 ? ProblemOfSurvivor(
-            context, request.Survivor) : context.Observed.SnapshotProblem;
-    }
-
-    private static string? ProblemOfSurvivor(PlanContext context, string name)
-    {
-        MemberContext? survivor = context.Members.FirstOrDefault(member => member.Name == name);
-        bool isFit = survivor is { HasData: true, Record.Phase: not MemberPhase.Joining };
-        if (isFit)
-            return null;
-
-        string[] fit =
-        [
-            .. context.Members.Where(member => member is { HasData: true, Record.Phase: not MemberPhase.Joining })
-                .Select(member => member.Name),
-        ];
-        string choice = fit.Length > 0
-            ? $"Choose {string.Join(" or ", fit)} instead."
-            : "No voter still has its data, so recover from a snapshot.";
-        string why = survivor switch
-        {
-            null => "is not a member",
-            { HasData: false } => "has lost its volume or never had data",
-            _ => "never became a voter",
-        };
-        return $"{name} cannot be the survivor: it {why}. {choice}";
-    }
-
-    private static ClusterAction.BeginRecovery Begin(PlanContext context)
-    {
-        RecoveryRequest request = context.Desired.Recovery!;
-        int last = context.Observed.Record.Recovery?.Number ?? context.Observed.Record.LastRecovery?.Number ?? 0;
-        var recovery = new RecoveryRecord(request.Text, last + 1)
-        {
-            Survivor = request.Survivor,
-            Snapshot = request.Snapshot,
-            StartedAt = context.Now,
-            FirstSerial = context.Observed.Record.NextSerial,
-        };
-        return new ClusterAction.BeginRecovery(
-            recovery,
-            request.Survivor.Length > 0
-                ? $"Starting the requested recovery from the surviving member {request.Survivor}."
-                : $"Starting the requested recovery from {recovery.Source}.");
-    }
-
-    private static ClusterAction Fence(PlanContext context, RecoveryRecord recovery)
-    {
-        if (context.HasFormed && context.Desired.Recovery?.Text != recovery.Request)
-            return new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.");
-        if (context.HasFormed && context.Quorum.Holds && !recovery.IsFromArchive)
-            return new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.");
-
-        ObservedPod? last = null;
-        foreach (ObservedPod pod in context.Observed.Pods.Where(pod => pod.IsOurs)
-            .OrderBy(pod => pod.IsTerminating).ThenBy(pod => pod.Member == recovery.Survivor))
-        {
-            if (!pod.IsTerminating)
-                return DeletePod(pod, "All members must stop before the recovery.");
-            last = pod;
-        }
-
-        if (last is not null)
-            return AwaitEnd(context, last);
-        return recovery.Survivor.Length > 0
-            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Forcing, "All members have stopped for the recovery.")
-            : new ClusterAction.AdvanceRecovery(RecoveryStep.Clearing, "All members have stopped for the recovery.");
-    }
-
-    private static ClusterAction Force(PlanContext context, RecoveryRecord recovery)
-    {
-        if (FenceOthers(context, recovery, member => member != recovery.Survivor) is { } action)
-            return action;
-
-        MemberContext? survivor = context.Members.FirstOrDefault(member => member.Name == recovery.Survivor);
-        if (survivor is not { HasData: true })
-        {
-            return new ClusterAction.Blocked(
-                Obstacle.RecoveryFailed,
-                $"The volume of the survivor {recovery.Survivor} is lost. Request a recovery from a snapshot instead.");
-        }
-
-        if (survivor.Pod is not { } pod)
-        {
-            return new ClusterAction.CreatePod(
-                survivor.Name,
-                PodStart.Survive,
-                "",
-                "The survivor backs up its data and starts as a single-member cluster.");
-        }
-
-        if (pod.IsTerminating)
-            return AwaitEnd(context, pod);
-        if (pod.Recovery != recovery.Number)
-            return DeletePod(pod, "The pod was not created for this recovery.");
-        if (UnblockSurvivor(context, survivor) is { } mending)
-            return mending;
-        if (pod.Trouble == PodProblem.InitFailing)
-        {
-            return new ClusterAction.Blocked(
-                Obstacle.RecoveryFailed,
-                $"The survivor {survivor.Name} cannot start: " +
-                $"{pod.ProblemText}.{VolumeRules.SuffixOf(context, survivor)}");
-        }
-
-        return IsAlone(context, survivor)
-            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Restarting, $"{survivor.Name} is now the only member.")
-            : context.Wait($"{survivor.Name} to start as a single-member cluster{survivor.ProblemSuffix}");
-    }
-
-    private static ClusterAction Restart(PlanContext context, RecoveryRecord recovery)
-    {
-        MemberContext? survivor = context.Members.FirstOrDefault(member => member.Name == recovery.Survivor);
-        if (survivor is not { HasData: true })
-            return new ClusterAction.AdvanceRecovery(RecoveryStep.Forcing, "The survivor has lost its data.");
-        if (survivor.Pod is not { } pod)
-        {
-            return new ClusterAction.CreatePod(
-                survivor.Name, PodStart.Resume, "", "The survivor is now the only member and starts normally.");
-        }
-
-        if (pod.IsTerminating)
-            return AwaitEnd(context, pod);
-        if (pod.Recovery != 0)
-            return DeletePod(pod, "The survivor must leave recovery mode before other members join.");
-        if (UnblockSurvivor(context, survivor) is { } mending)
-            return mending;
-        return IsAlone(context, survivor)
-            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, $"The survivor {survivor.Name} is healthy.")
-            : context.Wait($"{survivor.Name} to become healthy{survivor.ProblemSuffix}");
-    }
-
-    /// <summary>Applies spec changes that may let the survivor start (a larger volume or a new template). This happens
-    /// here because no later rule runs until the survivor serves.</summary>
-    private static ClusterAction? UnblockSurvivor(PlanContext context, MemberContext survivor) =>
-        VolumeRules.GrowFirst(context, survivor) ?? ReattachRules.DeleteDeadPod(survivor);
-
-    private static ClusterAction Clear(PlanContext context, RecoveryRecord recovery) =>
-        FenceOthers(context, recovery, member => context.Desired.SerialOf(member) < recovery.FirstSerial)
-        ?? new ClusterAction.AdvanceRecovery(
-            RecoveryStep.Seeding, $"The old members are removed. Restoring the {KindOf(recovery)}.");
-
-    private static string KindOf(RecoveryRecord recovery) => recovery.IsFromArchive ? "archive" : "snapshot";
-
-    /// <summary>Only detects completion; the regular bootstrap rule creates the cluster.</summary>
-    private static ClusterAction.AdvanceRecovery? Seed(PlanContext context, RecoveryRecord recovery) =>
-        context.HasFormed ? new(RecoveryStep.Ending, $"The cluster was restored from the {KindOf(recovery)}.") : null;
-
-    private static ClusterAction End(PlanContext context, RecoveryRecord recovery) =>
-        context.Desired.Recovery?.Text == recovery.Request
-            ? new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.")
-            : new ClusterAction.EndRecovery(recovery.Survivor.Length > 0
-                ? $"Recovered from the survivor {recovery.Survivor}. The volumes of the other members are retained."
-                : $"Recovered from {recovery.Source}. The volumes of the old members are retained.");
 
     /// <summary>Fences the old members: deletes any remaining pods, marks their claims so that they are never reused,
     /// and then drops them from the record.</summary>
-    private static ClusterAction? FenceOthers(PlanContext context, RecoveryRecord recovery, Func<string, bool> isOther)
+    internal static ClusterAction? FenceOthers(PlanContext context, RecoveryRecord recovery, Func<string, bool> isOther)
     {
         foreach (ObservedPod pod in context.Observed.Pods.Where(pod => pod.IsOurs && isOther(pod.Member)))
         {
@@ -256,29 +68,89 @@ public static class RecoveryRules
                 : DeletePod(pod, "It is not part of the recovered cluster.");
         }
 
-        ObservedVolume? volume = context.Observed.Volumes.FirstOrDefault(volume =>
-            volume is { IsOurs: true, IsRetained: false, IsTerminating: false } && isOther(volume.Member));
-        if (volume is not null)
-        {
-            return new ClusterAction.FenceVolume(
-                volume.Member,
-                volume.Uid,
-                recovery.Number,
-                "Its data is kept, but the recovered cluster does not use it.");
-        }
-
+        if (FenceVolume(context, recovery, isOther) is { } fencing)
+            return fencing;
         return context.Members.FirstOrDefault(member => isOther(member.Name)) is { } other
             ? new ClusterAction.Forget(other.Name, "It is not part of the recovered cluster.")
             : null;
     }
 
-    private static bool IsAlone(PlanContext context, MemberContext survivor) =>
-        context.Observed.Members is [{ } only] && only.Member == survivor.Name && survivor.IsHealthy;
+    internal static ClusterAction? FenceVolume(PlanContext context, RecoveryRecord recovery, Func<string, bool> isOther)
+    {
+        const string Why = "Its data is kept, but the recovered cluster does not use it.";
+        return context.Observed.Volumes.FirstOrDefault(each =>
+            each is { IsOurs: true, IsRetained: false, IsTerminating: false } && isOther(each.Member)) is { } volume
+            ? new ClusterAction.FenceVolume(volume.Member, volume.Uid, recovery.Number, Why)
+            : null;
+    }
 
-    private static ClusterAction.DeletePod DeletePod(ObservedPod pod, string why) =>
+    internal static ClusterAction.DeletePod DeletePod(ObservedPod pod, string why) =>
         new(pod.Member, pod.Uid, pod.Version, why);
 
-    private static ClusterAction.Wait AwaitEnd(PlanContext context, ObservedPod pod) => context.Wait(
-        $"pod {pod.Member} to terminate. If its node{(pod.Node.Length > 0 ? " " + pod.Node : "")} is permanently " +
-        "down, add the taint node.kubernetes.io/out-of-service to the node");
+    internal static ClusterAction.Wait AwaitEnd(PlanContext context, ObservedPod pod) =>
+        pod.NodeDownSince is null && context.Now - context.Observed.Record.Recovery!.StartedAt < UsualStop
+            ? context.Wait($"pod {pod.Member} to terminate")
+            : context.Wait(
+                $"pod {pod.Member} to terminate. If its node{(pod.Node.Length > 0 ? " " + pod.Node : "")} is " +
+                "permanently down, add the taint node.kubernetes.io/out-of-service to the node");
+
+    private static ClusterAction.BeginRecovery? Begin(PlanContext context) =>
+        context.Observed.Restores.FirstOrDefault(restore => RestoreChecks.WhyVoid(context, restore) is null &&
+            RestoreChecks.VolumeOf(context, restore.Recovery) is not null &&
+            RestoreChecks.Awaited(context, restore.Recovery.Source, restore.NeedsQuorumLoss) is null) is { } due
+            ? new ClusterAction.BeginRecovery(
+                due.Recovery with { StartedAt = context.Now, FirstSerial = context.Observed.Record.NextSerial },
+                $"Starting the requested recovery from {due.Recovery.DescribeSource()}.")
+            : null;
+
+    private static ClusterAction Stop(PlanContext context, RecoveryRecord recovery)
+    {
+        RecoveryStep next = recovery.Source == RecoverySource.Survivor ? RecoveryStep.Forcing
+            : recovery.Member.Length > 0 ? RecoveryStep.Seeding
+            : RecoveryStep.Clearing;
+        ObservedPod[] pods =
+        [
+            .. context.Observed.Pods.Where(pod => pod.IsOurs)
+                .OrderBy(pod => pod.IsTerminating).ThenBy(pod => pod.Member == recovery.Member)
+                .ThenBy(pod => context.Members.Any(member => member.Name == pod.Member && member.IsLeader)),
+        ];
+
+        // A minority on dead nodes can neither serve nor join a cluster with another ID.
+        bool isMinority = 2 * pods.Length < context.Ready.Count();
+        bool areStopped = pods.Length == 0 || (next == RecoveryStep.Seeding && isMinority &&
+            pods.All(pod => pod is { IsTerminating: true, NodeDownSince: not null }));
+        TimeSpan deadline = areStopped ? TimeSpan.MaxValue : context.Desired.Times.SwitchDeadline;
+        if (next == RecoveryStep.Seeding &&
+            SwitchRules.GiveUp(context, recovery, deadline, "The old members have not stopped in time.") is { } end)
+        {
+            return end;
+        }
+
+        return areStopped ? new ClusterAction.AdvanceRecovery(next, "All members have stopped for the recovery.")
+            : pods[0].IsTerminating ? AwaitEnd(context, pods[^1])
+            : DeletePod(pods[0], "All members must stop before the recovery.");
+    }
+
+    /// <summary>An earlier operator fenced the volumes first, and left the restore to the bootstrap rule.</summary>
+    private static ClusterAction? FinishUnprepared(PlanContext context, RecoveryRecord recovery)
+    {
+        string source = recovery.DescribeSource();
+        if (recovery.Step == RecoveryStep.Clearing)
+        {
+            return FenceOthers(context, recovery, member => context.Desired.SerialOf(member) < recovery.FirstSerial) ??
+                new ClusterAction.AdvanceRecovery(
+                    RecoveryStep.Seeding, $"The old members are removed. Restoring {source}.");
+        }
+
+        return context.HasFormed
+            ? new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, $"The cluster was restored from {source}.")
+            : null;
+    }
+
+    private static ClusterAction End(PlanContext context, RecoveryRecord recovery) =>
+        context.Desired.Request?.Text == recovery.Request
+            ? new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.")
+            : new ClusterAction.EndRecovery(
+                $"Recovered from {recovery.DescribeSource()}. The volumes of the " +
+                $"{(recovery.Source == RecoverySource.Survivor ? "other" : "old")} members are retained.");
 }

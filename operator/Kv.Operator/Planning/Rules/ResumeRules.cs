@@ -80,7 +80,7 @@ internal static class ResumeRules
         return quorum.Holds
             ? null
             : $"A deleted cluster of this name left volumes for only {quorum.Healthy} of {quorum.Voters} members. " +
-                "If it has no quorum after it resumes, recover it with the kvoperator.io/recover annotation.";
+                "If it has no quorum after it resumes, recover it with a KvRestore.";
     }
 
     private static ClusterAction? Use(PlanContext context, ObservedVolume[] usable, ulong clusterId)

@@ -1,0 +1,120 @@
+using System.ComponentModel;
+using Kv.Kubernetes.Crds;
+using Kv.Kubernetes.Entities;
+
+namespace Kv.Operator.Api;
+
+public sealed class KvRestoreStatus : ApiModel
+{
+    [Description("The metadata.generation that this status is based on.")]
+    public long? ObservedGeneration { get; set; }
+
+    [Description("The metadata.uid that this status was written for. A plan for another UID is never carried out.")]
+    public string? ObservedUid { get; set; }
+
+    [Description("Phase of the restore. Done, Refused, Failed, Expired and Withdrawn are final.")]
+    public RestorePhase? Phase { get; set; }
+
+    [Description("Details of the phase, such as what the plan would discard or why the restore was refused.")]
+    public string? Message { get; set; }
+
+    [Description("Time when the operator first saw the KvRestore.")]
+    public DateTime? StartedAt { get; set; }
+
+    [Description("Time when the restore reached a final phase.")]
+    public DateTime? EndedAt { get; set; }
+
+    [Description("The state of the cluster for which the restore was prepared. If that changes, the restore expires.")]
+    public KvRestoreBasis? Basis { get; set; }
+
+    [Description("What the restore would do. Set once the data is prepared.")]
+    public KvRestorePlan? Plan { get; set; }
+
+    [ItemsMaximum(32)]
+    [Description("The volumes that the restore has set aside. They are kept until you delete them.")]
+    public IList<KvOldVolume>? OldVolumes { get; set; }
+}
+
+public enum RestorePhase
+{
+    Pending,
+    Preparing,
+    AwaitingConfirmation,
+    Switching,
+    Done,
+    Refused,
+    Failed,
+    Expired,
+    Withdrawn,
+}
+
+public sealed class KvRestoreBasis : ApiModel
+{
+    [Description("ID of the cluster, in hexadecimal.")]
+    public string? ClusterId { get; set; }
+
+    [Description("Number that the recovery gets in the cluster's status.")]
+    public int? Recovery { get; set; }
+
+    [Description("Time when the cluster lost its quorum. Unset if it had one.")]
+    public DateTime? QuorumLostSince { get; set; }
+
+    [Description("The member whose volume has the data.")]
+    public string? Member { get; set; }
+
+    [Description("The revision with which the restored cluster begins, if the members' image can set it.")]
+    public long? NewRevision { get; set; }
+}
+
+public sealed class KvRestorePlan : ApiModel
+{
+    [Description("The value for spec.confirm.")]
+    public string? Id { get; set; }
+
+    [Description("Time after which the plan can no longer be confirmed.")]
+    public DateTime? ExpiresAt { get; set; }
+
+    [Description("The plan in words.")]
+    public string? Summary { get; set; }
+
+    [Description("Revision of the restored data. All later writes are discarded. Unset if it is not known.")]
+    public long? Revision { get; set; }
+
+    [Description("The cluster's own revision when the plan was made. Unset if no member answered.")]
+    public long? ClusterRevision { get; set; }
+
+    [Description("The timeline of the archive that has the moment.")]
+    public int? Timeline { get; set; }
+}
+
+public sealed class KvOldVolume : ApiModel
+{
+    [Description("Name of the PersistentVolumeClaim.")]
+    public string Name { get; set; } = "";
+
+    [Description("Size of the volume, in bytes.")]
+    public long? Size { get; set; }
+
+    [Description("Number of the recovery that set it aside. It is 0 if the volume never served this cluster.")]
+    public int? Recovery { get; set; }
+}
+
+/// <summary>What became of the annotation <c>kvoperator.io/recover</c>.</summary>
+public sealed class KvRecoverRequestStatus : ApiModel
+{
+    [Description("Value of the annotation.")]
+    public string? Value { get; set; }
+
+    [Description("UID of the KvRestore that the annotation has confirmed.")]
+    public string? RestoreUid { get; set; }
+
+    [Description("Why the annotation has no effect.")]
+    public string? Problem { get; set; }
+
+    [Description("True if the request has been handled before, and so needs no correction.")]
+    public bool? Ignored { get; set; }
+
+    [ItemsMaximum(64)]
+    [Description("Hashes of the last confirmed requests. None of them runs again.")]
+    public IList<string>? Handled { get; set; }
+}

@@ -1,0 +1,107 @@
+using System.ComponentModel;
+using k8s.Models;
+using Kv.Kubernetes.Crds;
+using Kv.Kubernetes.Entities;
+
+namespace Kv.Operator.Api;
+
+[KubernetesEntity(Group = Names.Group, ApiVersion = "v1", Kind = "KvRestore", PluralName = "kvrestores")]
+[KubernetesEntityShortNames("kvr")]
+[GenericAdditionalPrinterColumn(".spec.cluster", "Cluster", "string")]
+[GenericAdditionalPrinterColumn(".status.phase", "Phase", "string")]
+[GenericAdditionalPrinterColumn(".status.plan.id", "Plan", "string")]
+[GenericAdditionalPrinterColumn(".metadata.creationTimestamp", "Age", "date")]
+[GenericAdditionalPrinterColumn(".status.message", "Message", "string")]
+[Description(
+    "Takes a KvCluster back to earlier data, once. It prepares the data, shows a plan, and acts only if that plan " +
+    "is confirmed.")]
+[ValidationRule("has(self.spec)", "a KvRestore needs spec.cluster and spec.from")]
+public sealed class V1KvRestore : CustomKubernetesEntity<KvRestoreSpec, KvRestoreStatus>;
+
+[ValidationRule(
+    "self.cluster == oldSelf.cluster && self.from == oldSelf.from",
+    "spec.cluster and spec.from of a KvRestore cannot be changed: create a new KvRestore instead")]
+public sealed class KvRestoreSpec : ApiModel
+{
+    [Required]
+    [Pattern(Patterns.ClusterName)]
+    [Length(1, 40)]
+    [Description("Name of the KvCluster whose data is replaced, in the same namespace. Cannot be changed later.")]
+    public string Cluster { get; set; } = "";
+
+    [Required]
+    [Description("Where the data comes from. Cannot be changed later.")]
+    public RestoreOrigin From { get; set; } = new();
+
+    [Length(1, 64)]
+    [Description(
+        "Set it to status.plan.id to carry out that plan. Removing it withdraws the restore. A KvRestore " +
+        "that has it before it has a plan is refused.")]
+    public string? Confirm { get; set; }
+}
+
+[ValidationRule(
+    "(has(self.snapshot) ? 1 : 0) + (has(self.archive) ? 1 : 0) + (has(self.survivor) ? 1 : 0) + " +
+    "(has(self.oldVolumes) ? 1 : 0) == 1",
+    "set exactly one of snapshot, archive, survivor and oldVolumes in spec.from")]
+public sealed class RestoreOrigin : ApiModel
+{
+    [Description("Restores a KvSnapshot.")]
+    public SnapshotOrigin? Snapshot { get; set; }
+
+    [Description("Restores a moment of the cluster's archive. Without a time, revision or key, it is the latest.")]
+    public ArchiveOrigin? Archive { get; set; }
+
+    [Description("Rebuilds a cluster that has lost its quorum from one of its members.")]
+    public SurvivorOrigin? Survivor { get; set; }
+
+    [Description("Returns to the volumes that an earlier restore has set aside.")]
+    public OldVolumesOrigin? OldVolumes { get; set; }
+}
+
+public sealed class SnapshotOrigin : ApiModel
+{
+    [Required]
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 253)]
+    [Description("Name of the KvSnapshot, in the same namespace.")]
+    public string Name { get; set; } = "";
+}
+
+[ValidationRule(
+    "(has(self.time) ? 1 : 0) + (has(self.revision) ? 1 : 0) + (has(self.beforeDeletionOf) ? 1 : 0) <= 1",
+    "set at most one of time, revision and beforeDeletionOf in spec.from.archive")]
+public sealed class ArchiveOrigin : ApiModel
+{
+    [Pattern(Patterns.Time)]
+    [Length(20, 40)]
+    [Description("Restores the state at this time, such as 2026-01-31T12:00:00Z.")]
+    public string? Time { get; set; }
+
+    [RangeMinimum(1)]
+    [Description("Restores the state at this revision.")]
+    public long? Revision { get; set; }
+
+    [Length(1, 2048)]
+    [Description("Restores the state just before this key was last deleted.")]
+    public string? BeforeDeletionOf { get; set; }
+
+    [RangeMinimum(1)]
+    [Description("Number of the timeline. Needed only if several could be meant.")]
+    public int? Timeline { get; set; }
+}
+
+public sealed class SurvivorOrigin : ApiModel
+{
+    [Pattern(Patterns.ObjectName)]
+    [Length(1, 63)]
+    [Description("Name of the member whose data is kept. Defaults to the member with the most recent log.")]
+    public string? Member { get; set; }
+}
+
+public sealed class OldVolumesOrigin : ApiModel
+{
+    [RangeMinimum(1)]
+    [Description("Number of the recovery in the cluster's status.oldVolumes. Defaults to the highest.")]
+    public int? Recovery { get; set; }
+}

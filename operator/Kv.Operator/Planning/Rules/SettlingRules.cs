@@ -1,0 +1,14 @@
+namespace Kv.Operator.Planning.Rules;
+
+/// <summary>Waits for work that is done elsewhere, so that the cluster is not reported as ready before it.</summary>
+internal static class SettlingRules
+{
+    public static ClusterAction? AwaitQuota(PlanContext context) =>
+        context.Observed.RaisesQuota ? context.Wait("the members to get the larger quota") : null;
+
+    public static ClusterAction? AwaitAliases(PlanContext context) =>
+        context.Observed.AwaitsAliases ? context.Wait("the aliases to lead to the new members") : null;
+
+    public static ClusterAction? AwaitAuthentication(PlanContext context) =>
+        context.Observed.AwaitedAuth is { } awaited ? context.Wait(awaited) : null;
+}

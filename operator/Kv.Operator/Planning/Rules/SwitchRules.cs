@@ -1,0 +1,91 @@
+namespace Kv.Operator.Planning.Rules;
+
+/// <summary>Switches a stopped cluster to a volume with restored data. The new member first runs beside the record,
+/// which still describes the old cluster, so ending the recovery is all that it takes to bring the old one back. Only
+/// when the new member serves are the old volumes fenced and the record replaced.</summary>
+internal static class SwitchRules
+{
+    private const int LoadingFactor = 4;
+
+    public static ClusterAction Seed(PlanContext context, RecoveryRecord recovery)
+    {
+        ObservedPod? pod = context.Observed.Pods.FirstOrDefault(each => each.Member == recovery.Member);
+        ObservedMemberStatus? serving = pod is { IsTerminating: false } ? context.Observed.Successor : null;
+
+        // A client that uses the members' own addresses can write to it already.
+        bool hasWrites = recovery.NewRevision > 0 && serving?.Revision > recovery.NewRevision;
+        if (!hasWrites && RecoveryRules.Withdraw(context, recovery) is { } withdrawal)
+            return withdrawal;
+        if (serving is not null)
+        {
+            return new ClusterAction.AdvanceRecovery(RecoveryStep.Clearing, $"{recovery.Member} has the restored data.")
+            {
+                NewClusterId = serving.ClusterId,
+            };
+        }
+
+        string? trouble = context.Observed.SuccessorDenial is { } denial ? $"it denies the operator access: {denial}"
+            : pod is { Trouble: not PodProblem.None } ? pod.ProblemText
+            : null;
+        int factor = pod is not null && trouble is null ? LoadingFactor : 1;
+        string cause = $"{recovery.Member} does not serve the restored data{(trouble is null ? "" : $": {trouble}")}.";
+        return GiveUp(context, recovery, context.Desired.Times.SwitchDeadline * factor, cause) ??
+            Start(context, recovery, pod) ??
+            (trouble is null
+                ? context.Wait($"{recovery.Member} to serve the restored data")
+                : new ClusterAction.Blocked(Obstacle.RestoreFailed, cause));
+    }
+
+    public static ClusterAction Clear(PlanContext context, RecoveryRecord recovery)
+    {
+        if (RecoveryRules.FenceVolume(context, recovery, member => member != recovery.Member) is { } fencing)
+            return fencing;
+        if (RestoreChecks.VolumeOf(context, recovery) is { IsRetained: true } volume)
+        {
+            return new ClusterAction.UseVolume(
+                volume.Member, volume.Uid, recovery.NewClusterId, "It has the restored data.");
+        }
+
+        string why = $"The cluster was restored from {recovery.DescribeSource()}.";
+        return new ClusterAction.AdvanceRecovery(RecoveryStep.Ending, why)
+        {
+            Successor = new MemberRecord(recovery.Member, context.Desired.SerialOf(recovery.Member))
+            {
+                Phase = MemberPhase.Ready,
+                IsSeed = true,
+                Since = context.Now,
+                Reason = why,
+            },
+        };
+    }
+
+    /// <summary>Ends a switch that cannot succeed, or that keeps a working cluster down for too long. A cluster that
+    /// had no quorum loses nothing by waiting.</summary>
+    public static ClusterAction? GiveUp(PlanContext context, RecoveryRecord recovery, TimeSpan deadline, string cause)
+    {
+        if (RestoreChecks.VolumeOf(context, recovery) is null)
+        {
+            string gone = $"The volume of {recovery.Member}, which has the restored data, is gone.";
+            return context.HasFormed
+                ? End(gone)
+                : new ClusterAction.Blocked(Obstacle.RestoreFailed, $"{gone} Create another KvRestore.");
+        }
+
+        return context.HasFormed && RecoveryRules.RestoreOf(context, recovery) is { QuorumLostSince: null } &&
+            context.Now - recovery.StartedAt >= deadline
+                ? End(cause)
+                : null;
+
+        static ClusterAction End(string why) => new ClusterAction.EndRecovery($"{why} The cluster keeps its old data.");
+    }
+
+    private static ClusterAction? Start(PlanContext context, RecoveryRecord recovery, ObservedPod? pod)
+    {
+        if (pod is null)
+            return new ClusterAction.CreatePod(recovery.Member, PodStart.Succeed, "", "It has the restored data.");
+        bool isDead = pod.IsFinished || (pod.ReadySince is null && pod.Template != context.Desired.Template);
+        return pod is { IsOurs: true, IsTerminating: false } && isDead
+            ? RecoveryRules.DeletePod(pod, "The pod has stopped, or its settings are outdated.")
+            : null;
+    }
+}

@@ -1,0 +1,82 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
+using Kv.Operator.Reconciling;
+
+namespace Kv.Operator.Restores;
+
+/// <summary>Decides whether a new KvRestore may be prepared. A refusal is final, so that a restore never happens later
+/// by itself. A cluster has one restore at a time, and so at most one prepared volume.</summary>
+internal static class RestoreAdmission
+{
+    public const string IsCopy =
+        "This KvRestore was applied again or restored from a backup, so it does nothing. To restore, create a new " +
+        "one, and set spec.confirm only when it has a plan.";
+
+    private static readonly TimeSpan PendingMax = TimeSpan.FromMinutes(10);
+
+    /// <summary>An earlier restore's volume may hold the quota. One on a dead node may never go.</summary>
+    private static readonly TimeSpan CleanupMax = TimeSpan.FromMinutes(1);
+
+    /// <param name="earlier">The cluster's unfinished KvRestores that have their turn first.</param>
+    /// <returns>Null if the restore may be prepared.</returns>
+    public static RestoreStep? Check(RestoreContext context, IEnumerable<V1KvRestore> earlier)
+    {
+        if (WhyRefused(context) is { } refusal)
+            return RestoreStep.Refuse(refusal);
+        TimeSpan age = context.View.Now - StatusRecord.ToTime(context.Restore.Status.StartedAt) ?? TimeSpan.Zero;
+        string? awaited = Awaited(context, earlier, age);
+        return age.Duration() >= PendingMax
+            ? new RestoreStep(RestorePhase.Expired, $"It has waited too long for {awaited ?? "the operator"}.")
+            : awaited is null ? null : new RestoreStep(RestorePhase.Pending, $"Waiting for {awaited}.");
+    }
+
+    public static KvRestoreBasis BasisOf(RestoreContext context, string? member)
+    {
+        ClusterRecord record = context.View.Observed.Record;
+        return new KvRestoreBasis
+        {
+            ClusterId = context.Layout.Cluster.Status.ClusterId,
+            Recovery = record.NextRecoveryNumber,
+            QuorumLostSince = context.View.HasLostQuorum ? record.QuorumLostSince?.UtcDateTime : null,
+            Member = member,
+            NewRevision = RevisionFloor.At(context.View.Now, context.KnownRevision),
+        };
+    }
+
+    private static string? WhyRefused(RestoreContext context)
+    {
+        (V1KvRestore restore, PlanContext view) = (context.Restore, context.View);
+        if (restore.GetLabel(Names.VeleroRestore) is not null ||
+            (RestoreReader.RequestOf(restore) is not null &&
+                restore.GetAnnotation(Names.ClusterUid) != context.Layout.Uid))
+        {
+            return IsCopy;
+        }
+
+        if (view is { HasFormed: false, Observed.Record.Recovery: null })
+            return "The cluster has not formed. To start it from a backup, set spec.bootstrap.fromSnapshot.";
+        if (view.Quorum.Holds && RestoreReader.NeedsQuorumLoss(restore))
+            return "The cluster has quorum and needs no recovery.";
+        return view.Others.Any() && view.Quorum.Holds
+            ? "etcd members belong to the cluster, and would go on serving the old data. Finish the adoption first."
+            : null;
+    }
+
+    private static string? Awaited(RestoreContext context, IEnumerable<V1KvRestore> earlier, TimeSpan age)
+    {
+        (V1KvRestore restore, PlanContext view) = (context.Restore, context.View);
+        if (view.Desired.IsPaused)
+            return "spec.paused of the cluster to be false";
+        if (view.Desired.Problem is not null)
+            return "the cluster's spec to be valid";
+        bool IsInTheWay(V1KvRestore other) =>
+            other.Status.Phase != RestorePhase.Switching || !RestoreChecks.IsReplaceable(view);
+        if (earlier.FirstOrDefault(IsInTheWay) is { } first)
+            return $"the KvRestore {first.Name()} to end or be deleted";
+        return age < CleanupMax && view.Observed.Volumes.Any(each => each is { IsOurs: true, PreparedFor: not null })
+            ? "the volume of an earlier KvRestore to be deleted"
+            : RestoreChecks.Awaited(view, RestoreReader.SourceOf(restore), RestoreReader.NeedsQuorumLoss(restore));
+    }
+}

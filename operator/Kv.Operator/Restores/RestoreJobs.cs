@@ -1,0 +1,114 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Restores;
+
+/// <summary>Runs the Jobs of a KvRestore, each on the volume of a member that does not run. A Job has the service
+/// account and the labels of the Job that wrote the backup, so a member never needs access to it.</summary>
+internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
+{
+    /// <summary>On a Job: the UID of its KvRestore.</summary>
+    private const string Label = "kvoperator.io/restore";
+
+    private const int DeadlineSeconds = 12 * 3600;
+    private const int TtlSeconds = 86_400;
+
+    /// <summary>Allows for a node that an autoscaler must add.</summary>
+    private static readonly TimeSpan StartMax = TimeSpan.FromMinutes(10);
+
+    private static readonly TimeSpan RejectionMax = TimeSpan.FromMinutes(1);
+
+    private readonly JobRunner _runner = new(client, clock);
+
+    public static V1Job Fill(RestoreContext context, string member, RestoreSource source, string? serviceAccount)
+    {
+        List<string> arguments = VolumePreparation.RestoreArguments(context.Layout, member, source);
+        if (source.Archive is not null)
+        {
+            arguments.Add($"--message-file={BackupJob.MessageFile}");
+            if (context.Layout.Cluster.Status.ClusterId is { } id)
+                arguments.Add($"--cluster-id={id}");
+        }
+
+        V1Job job = Build(context, member, serviceAccount, arguments);
+        V1PodTemplateSpec pod = job.Spec.Template;
+        VolumePreparation.AddSource(pod.Metadata!, pod.Spec!, pod.Spec!.Containers![0], context.Layout, source);
+        return job;
+    }
+
+    public static V1Job Inspect(RestoreContext context, string member) => Build(
+        context,
+        member,
+        serviceAccount: null,
+        [
+            "data", "inspect", .. VolumePreparation.DirectoryFlags(context.Layout.Spec.Storage.Log is not null),
+            $"--result-file={BackupJob.MessageFile}",
+        ]);
+
+    /// <summary>Returns null if the Job does not exist.</summary>
+    public async Task<JobState?> FindAsync(RestoreContext context, string member, CancellationToken cancellationToken)
+    {
+        V1Job? job = await client.GetAsync<V1Job>(NameOf(context, member), context.Layout.Namespace, cancellationToken);
+        if (job is null)
+            return null;
+        if (!job.IsOwnedBy(context.Restore))
+            return new JobState.Failed($"the Job {job.Name()} exists, and does not belong to this KvRestore");
+        JobResult result = await _runner.ReadAsync(job, cancellationToken);
+        if (result.HasSucceeded)
+            return new JobState.Done(result.Output);
+        V1JobCondition? failure = SnapshotJob.FailureOf(job);
+        bool isStuck = result.Trouble is not null &&
+            clock.GetUtcNow().UtcDateTime - job.CreationTimestamp() >= (result.HasPods ? StartMax : RejectionMax);
+        return failure is not null || result.HasEnded || isStuck || SnapshotJob.IsComplete(job)
+            ? new JobState.Failed(result.Trouble ?? failure?.Message ?? "the Job's result was lost")
+            : new JobState.Running(result.Trouble is { } trouble ? $": {trouble.TrimEnd('.')}" : "");
+    }
+
+    /// <exception cref="KubernetesException">The API server rejected the Job.</exception>
+    public Task StartAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken) =>
+        _runner.StartAsync(job, layout, cancellationToken);
+
+    /// <summary>A Job's pod keeps its claim from being deleted, even after it has ended.</summary>
+    public async Task DeleteAsync(string? @namespace, string restoreUid, CancellationToken cancellationToken)
+    {
+        foreach (V1Job job in await client.ListAsync<V1Job>(@namespace, $"{Label}={restoreUid}", cancellationToken))
+            await client.DeleteAsync(job, "Background", cancellationToken);
+    }
+
+    private static string NameOf(RestoreContext context, string member) =>
+        $"{member}-restore-{FolderJobs.HashOf(context.Restore.Uid())}";
+
+    private static V1Job Build(RestoreContext context, string member, string? serviceAccount, List<string> arguments)
+    {
+        V1Job job = BackupJob.Build(context.Layout, context.Restore, NameOf(context, member), serviceAccount);
+        job.SetLabel(Label, context.Restore.Uid());
+        (job.Spec.ActiveDeadlineSeconds, job.Spec.TtlSecondsAfterFinished) = (DeadlineSeconds, TtlSeconds);
+        V1PodSpec pod = job.Spec.Template.Spec!;
+        pod.Containers![0].Args = arguments;
+        Mount("data", ClusterLayout.VolumeNameOf(member), MemberPod.DataFolder);
+
+        // A restore leaves the log's claim empty. Mounting it makes it bind now, beside the other one.
+        if (context.Layout.Spec.Storage.Log is not null)
+            Mount("log", ClusterLayout.LogVolumeNameOf(member), MemberPod.LogFolder);
+        return job;
+
+        void Mount(string name, string claim, string path)
+        {
+            pod.Volumes!.Add(new V1Volume { Name = name, PersistentVolumeClaim = new() { ClaimName = claim } });
+            pod.Containers[0].VolumeMounts!.Add(new V1VolumeMount { Name = name, MountPath = path });
+        }
+    }
+}
+
+internal abstract record JobState
+{
+    /// <param name="Suffix">What delays it, for the end of a sentence; empty if nothing does.</param>
+    public sealed record Running(string Suffix) : JobState;
+
+    public sealed record Done(string? Output) : JobState;
+
+    public sealed record Failed(string Cause) : JobState;
+}

@@ -1,0 +1,185 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+using Kv.Operator.Reconciling;
+using Kv.Operator.Snapshots;
+
+namespace Kv.Operator.Restores;
+
+/// <summary>Gets the data of a restore ready while the cluster runs on. A snapshot or a moment of the archive is
+/// restored onto the volume of a future member. That volume is fenced from the start, so no rule takes it for a
+/// member's. Old volumes are only read, to find the most recent one.</summary>
+internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider clock)
+{
+    private readonly RestoreJobs _jobs = new(client, clock);
+    private readonly LogClaims _logs = new(client);
+
+    public async Task<RestoreStep> AdvanceAsync(RestoreContext context, CancellationToken cancellationToken)
+    {
+        try
+        {
+            RestoreStep step = context.From.OldVolumes is null
+                ? await FillAsync(context, context.Restore.Status.Basis!.Member!, cancellationToken)
+                : await InspectAsync(context, cancellationToken);
+            if (step.Plan is not null)
+                await TryPodAsync(context, (step.Basis ?? context.Restore.Status.Basis)!.Member!, cancellationToken);
+            return step;
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal)
+        {
+            return RestoreStep.Fail($"The API server rejected an object of the restore: {refused.Status.Message}");
+        }
+        catch (ObstacleException obstacle)
+        {
+            return RestoreStep.Fail(obstacle.Message);
+        }
+    }
+
+    /// <summary>Deletes the volumes on which no member has run, once their restore has ended or is gone.</summary>
+    /// <param name="isNeeded">Gets the UID of a KvRestore.</param>
+    public async Task SweepAsync(
+        string @namespace, string cluster, Func<string, bool> isNeeded, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<V1PersistentVolumeClaim> claims =
+            await new LiveObjects(client).VolumesOfAsync(@namespace, cluster, cancellationToken);
+        foreach (V1PersistentVolumeClaim claim in claims.Where(each => each.GetLabel(Names.Retained) is not null))
+        {
+            if (claim.GetAnnotation(Names.PreparedFor) is not { } uid || isNeeded(uid))
+                continue;
+            await _jobs.DeleteAsync(@namespace, uid, cancellationToken);
+            string name = ClusterLayout.LogVolumeNameOf(ClusterObserver.MemberOf(claim));
+            if (claims.FirstOrDefault(each => each.Name() == name) is { } log)
+                await client.DeleteAsync(log, cancellationToken);
+            if (claim.DeletionTimestamp() is null)
+            {
+                V1DeleteOptions unchanged = ClusterExecutor.Exactly(claim.Uid(), claim.ResourceVersion());
+                await client.DeleteAsync<V1PersistentVolumeClaim>(
+                    claim.Name(), @namespace, unchanged, cancellationToken);
+            }
+        }
+    }
+
+    private async Task<RestoreStep> FillAsync(RestoreContext context, string member, CancellationToken token)
+    {
+        V1KvSnapshot? snapshot = context.From.Snapshot is { Name: var name }
+            ? await client.GetAsync<V1KvSnapshot>(name, context.Layout.Namespace, token)
+            : null;
+        switch (await _jobs.FindAsync(context, member, token))
+        {
+            case JobState.Failed failed:
+                return RestoreStep.Fail($"The data could not be restored: {failed.Cause}");
+            case JobState.Done when context.From.Snapshot is not null:
+                return RestorePlans.OfSnapshot(context, snapshot);
+            case JobState.Done done:
+                return FolderJobs.Parse<ArchivePoint>(done.Output) is { } point
+                    ? RestorePlans.OfArchive(context, point)
+                    : RestoreStep.Fail("The result of the restore's Job was lost");
+            case JobState.Running running:
+                return Filling(member, running.Suffix);
+        }
+
+        (RestoreSource? source, string? problem) = await FindSourceAsync(context, snapshot, token);
+        if (source is null)
+            return RestoreStep.Refuse(problem!);
+        await CreateVolumeAsync(context, member, token);
+        string? account = (snapshot?.Spec.ServiceAccountName, context.From.Archive) switch
+        {
+            (var ofSnapshot, null) => ofSnapshot,
+            _ => context.Layout.Spec.Archive!.ServiceAccountName,
+        };
+        source = source with { NewRevision = context.Restore.Status.Basis!.NewRevision ?? 0 };
+        await _jobs.StartAsync(RestoreJobs.Fill(context, member, source, account), context.Layout, token);
+        return Filling(member, "");
+    }
+
+    private static RestoreStep Filling(string member, string suffix) =>
+        new(RestorePhase.Preparing, $"A Job restores the data onto the volume of {member}{suffix}.");
+
+    private async Task<(RestoreSource?, string?)> FindSourceAsync(
+        RestoreContext context, V1KvSnapshot? snapshot, CancellationToken token)
+    {
+        var finder = new SnapshotFinder(client);
+        if (context.From.Archive is { } moment)
+            return await finder.FindInArchiveAsync(context.Layout, moment, token);
+        if (snapshot is not null &&
+            await new SnapshotPrerequisites(client).FindForReadingAsync(snapshot, token) is var (_, obstacle))
+        {
+            return (null, obstacle);
+        }
+
+        // An image that ignores the new revision must still get past the cluster's.
+        long behind = Math.Max(0, context.KnownRevision - (snapshot?.Status.Revision ?? 0));
+        return await finder.FindAsync(
+            context.Layout, context.From.Snapshot!.Name, behind + SnapshotSource.DefaultBump, token);
+    }
+
+    // The data claim comes first, because the sweep finds the log's claim through it.
+    private async Task CreateVolumeAsync(RestoreContext context, string member, CancellationToken token)
+    {
+        V1PersistentVolumeClaim claim = ClusterExecutor.NewVolume(context.Layout, context.View.Observed, member);
+        claim.SetLabel(Names.Retained, "true");
+        claim.SetAnnotation(Names.Fenced, "0");
+        claim.SetAnnotation(Names.PreparedFor, context.Restore.Uid());
+        V1PersistentVolumeClaim found =
+            await client.GetAsync<V1PersistentVolumeClaim>(claim.Name(), context.Layout.Namespace, token) ??
+            await client.CreateAsync(claim, new WriteOptions { FieldManager = Names.FieldManager }, token);
+        if (found.GetAnnotation(Names.PreparedFor) != context.Restore.Uid() || found.DeletionTimestamp() is not null)
+        {
+            throw new ObstacleException(
+                Obstacle.ForeignObject,
+                $"The PersistentVolumeClaim {found.Name()} is being deleted, or does not belong to this KvRestore.");
+        }
+
+        await _logs.CreateAsync(context.Layout, member, token);
+    }
+
+    private async Task<RestoreStep> InspectAsync(RestoreContext context, CancellationToken token)
+    {
+        ObservedVolume[] old =
+        [
+            .. context.View.Observed.Volumes.Where(volume => volume is
+            { IsOurs: true, IsTerminating: false, IsLost: false, FencedBy: > 0, Origin: VolumeOrigin.Here }),
+        ];
+        int? recovery = context.From.OldVolumes!.Recovery ?? old.Max(volume => volume.FencedBy);
+        List<(string, VolumeContents)> usable = [];
+        (string problems, string? delay) = ("", null);
+        foreach (string member in old.Where(volume => volume.FencedBy == recovery).Select(volume => volume.Member))
+        {
+            JobState? state = await _jobs.FindAsync(context, member, token);
+            if (state is null)
+                await _jobs.StartAsync(RestoreJobs.Inspect(context, member), context.Layout, token);
+            VolumeContents? contents =
+                state is JobState.Done done ? InspectionPod.Parse(done.Output, context.Layout, member) : null;
+            if (state is null or JobState.Running)
+                delay += (state as JobState.Running)?.Suffix ?? "";
+            else if (contents is { Problem: null })
+                usable.Add((member, contents));
+            else
+                problems += $" {member}: {contents?.Problem ?? (state as JobState.Failed)?.Cause ?? "no result"}.";
+        }
+
+        return delay is not null ? new RestoreStep(RestorePhase.Preparing, $"Jobs read the old volumes{delay}.")
+            : usable.Count > 0 ? RestorePlans.OfOldVolumes(context, recovery!.Value, usable)
+            : problems.Length > 0 ? RestoreStep.Fail($"No old volume has usable data.{problems}")
+            : RestoreStep.Refuse("The cluster has no such old volumes. Its status.oldVolumes lists those that it has.");
+    }
+
+    /// <summary>If the API server rejects members' pods, the old ones could not come back either. Stopping them frees
+    /// their share of a quota, which is enough unless the new pod differs from them.</summary>
+    private async Task TryPodAsync(RestoreContext context, string member, CancellationToken token)
+    {
+        V1Pod trial = MemberPod.Build(context.Layout, member, PodStart.Succeed, "", isServing: false);
+        (trial.Metadata.Name, trial.Metadata.GenerateName) = (null, member + "-");
+        trial = await new DefaultMemory(client).AddAsync(trial, context.Layout, context.View.Observed.Volumes, token);
+        try
+        {
+            await client.CreateAsync(
+                trial, new WriteOptions { DryRun = true, FieldManager = Names.FieldManager }, token);
+        }
+        catch (KubernetesException full) when (full.IsOverQuota && !context.View.Members.Any(each => each.IsOutdated))
+        {
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using k8s.Models;
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>Builds every Job of the operator. Its pod runs the kv-node image on a node that could run a member, meets
+/// the restricted Pod Security Standard, and reports its result in the termination message.</summary>
+internal static class BackupJob
+{
+    public const string Container = "snapshot";
+    public const string MessageFile = "/dev/termination-log";
+    public const string ScratchFolder = "/tmp";
+
+    // 4 MiB, in hexadecimal as the .NET runtime expects. By default generation 0 can grow to the size of the largest
+    // CPU cache, which wastes memory on the Job's short-lived allocations.
+    private const string YoungGenerationMaxBytes = "400000";
+
+    /// <param name="serviceAccount">Null for that of the cluster's snapshots.</param>
+    /// <returns>A Job with one attempt, and without a command.</returns>
+    public static V1Job Build(
+        ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> owner, string name, string? serviceAccount)
+    {
+        var labels = new Dictionary<string, string>
+        {
+            [Names.AppName] = IngressRules.SnapshotAppName,
+            [Names.ManagedBy] = Names.FieldManager,
+            [SnapshotNames.JobLabel] = name,
+            ["velero.io/exclude-from-backup"] = "true", // A restored Job would run again.
+        };
+        return new V1Job
+        {
+            Metadata = new V1ObjectMeta
+            {
+                Name = name,
+                NamespaceProperty = owner.Namespace(),
+                Labels = labels,
+                OwnerReferences = [owner.MakeOwnerReference()],
+            },
+            Spec = new V1JobSpec
+            {
+                BackoffLimit = 0,
+                Template = new V1PodTemplateSpec
+                {
+                    Metadata = new V1ObjectMeta
+                    {
+                        Labels = labels.UnionBy(UserLabels(layout), each => each.Key).ToDictionary(),
+                        Annotations = layout.Spec.PodMetadata?.Annotations,
+                    },
+                    Spec = Pod(layout, serviceAccount),
+                },
+            },
+        };
+    }
+
+    // The labels that identify members are left out, so that the Job's pod is never taken for one.
+    private static IEnumerable<KeyValuePair<string, string>> UserLabels(ClusterLayout layout) =>
+        layout.Spec.PodMetadata?.Labels?.Where(each => !layout.Labels().ContainsKey(each.Key)) ?? [];
+
+    private static V1PodSpec Pod(ClusterLayout layout, string? serviceAccount) => new()
+    {
+        RestartPolicy = "Never",
+        AutomountServiceAccountToken = false,
+        EnableServiceLinks = false,
+        ImagePullSecrets = layout.Spec.ImagePullSecrets,
+        NodeSelector = layout.Spec.Scheduling?.NodeSelector,
+        Tolerations = layout.Spec.Scheduling?.Tolerations,
+        PriorityClassName = layout.Spec.Scheduling?.PriorityClassName,
+        ServiceAccountName = serviceAccount ?? layout.Spec.Snapshots?.ServiceAccountName ??
+            layout.Spec.Scheduling?.ServiceAccountName,
+
+        // The members' anti-affinity would keep the Job off every node that runs a member.
+        Affinity = Spread.Affinity(layout)?.NodeAffinity is { } nodes ? new V1Affinity { NodeAffinity = nodes } : null,
+        SecurityContext = RestrictedProfile.OfPod(layout.Spec),
+        Containers =
+        [
+            new V1Container
+            {
+                Name = Container,
+                Image = layout.Images.ForJobs,
+                ImagePullPolicy = layout.Spec.ImagePullPolicy.ToString(),
+                Env =
+                [
+                    new V1EnvVar { Name = "DOTNET_EnableDiagnostics", Value = "0" },
+                    new V1EnvVar { Name = "DOTNET_GCGen0MaxBudget", Value = YoungGenerationMaxBytes },
+                ],
+                SecurityContext = RestrictedProfile.OfContainer(),
+                TerminationMessagePath = MessageFile,
+                TerminationMessagePolicy = "FallbackToLogsOnError",
+                VolumeMounts = [new V1VolumeMount { Name = "tmp", MountPath = ScratchFolder }],
+            },
+        ],
+        Volumes = [new V1Volume { Name = "tmp", EmptyDir = new V1EmptyDirVolumeSource() }],
+    };
+}

@@ -1,0 +1,62 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>Creates a KvRestore, shows its plan, and confirms it if the user does.</summary>
+internal static class RestoreInPlace
+{
+    private const string Awaiting = "AwaitingConfirmation";
+
+    /// <param name="from">The value of <c>spec.from</c>. The API server drops nulls.</param>
+    public static async Task<int> RunAsync(Invocation run, JsonObject from)
+    {
+        JsonNode created = await run.Kubectl.CreateAsync(new JsonObject
+        {
+            ["apiVersion"] = "kvoperator.io/v1",
+            ["kind"] = "KvRestore",
+            ["metadata"] = JsonPaths.Nest("generateName", $"{run.Name}-"),
+            ["spec"] = new JsonObject { ["cluster"] = run.Name, ["from"] = from },
+        });
+        string entity = $"{ClusterView.Restores}/{created.Name()}";
+        string plan = await AskAsync(run, entity);
+        await run.Kubectl.RunAsync(
+            "patch", entity, "--type=merge", $"--patch={JsonPaths.Nest("spec.confirm", plan).ToJsonString()}");
+        run.Screen.Line($"Until the restored cluster serves, kubectl delete kvr {created.Name()} withdraws it.");
+        JsonNode restore = await run.Change.FollowAsync(entity, HasEnded, "status.message");
+        if (restore.Text("status.phase") != "Done")
+            throw new PluginException(restore.Text("status.message"));
+        run.Screen.Line(restore.Text("status.message"), Tone.Strong);
+        ClusterView cluster = await run.Change.FollowAsync(each => each.Says("Ready") || each.IsAsleep);
+        new StatusScreen(run.Screen, cluster, DateTimeOffset.UtcNow).WriteOldVolumes();
+        run.Screen.Line($"{run.Name} is {(cluster.IsAsleep ? "restored, and hibernates" : "ready")}.", Tone.Good);
+        return 0;
+    }
+
+    private static bool HasEnded(JsonNode restore) => restore.At("status.endedAt") is not null;
+
+    /// <summary>A KvRestore that the user gives up is deleted, because it holds a volume and delays the next one. One
+    /// that only takes long is left to go on.</summary>
+    /// <returns>The ID of the plan that the user has confirmed.</returns>
+    private static async Task<string> AskAsync(Invocation run, string entity)
+    {
+        JsonNode? restore = null;
+        try
+        {
+            restore = await run.Change.FollowAsync(
+                entity, each => HasEnded(each) || each.Text("status.phase") == Awaiting, "status.message");
+            if (HasEnded(restore))
+                throw new PluginException(restore.Text("status.message"));
+            run.Screen.Line(restore.Text("status.plan.summary"), Tone.Bad);
+            await run.Change.ConfirmAsync();
+            return restore.Text("status.plan.id");
+        }
+        catch (Exception) when (restore is not null || run.Interrupted.IsCancellationRequested)
+        {
+            await (run.Kubectl with { Interrupted = default }).RunAsync("delete", entity, "--ignore-not-found");
+            throw;
+        }
+    }
+}

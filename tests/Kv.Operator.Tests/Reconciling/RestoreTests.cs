@@ -1,0 +1,317 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Planning;
+using static System.StringComparison;
+using static Kv.Operator.Api.RestorePhase;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>A restore happens once, when it was meant, and can be taken back. <see cref="SimulatedMembers"/> checks
+/// throughout that no revision goes back.</summary>
+public sealed class RestoreTests
+{
+    [Fact]
+    public async Task A_plan_shows_the_loss_and_nothing_stops_before_it_is_confirmed()
+    {
+        using Harness world = await StartAsync();
+        for (int write = 0; write < 99; write++)
+            world.Members.Write();
+
+        await PlanAsync(world);
+        world.Api.Change<V1KvRestore>("one", restore => restore.Spec.Confirm = "plan-other");
+        await world.RunAsync(minutes: 2);
+
+        Assert.Equal(100, world.Restores["one"].Status.Plan!.ClusterRevision);
+        Assert.Contains("names another plan", world.Restores["one"].Status.Message, Ordinal);
+        Assert.Equal((0, "Running"), (world.CallFaultInjector.CountOf("delete V1Pod"), world.Cluster!.Status.Phase));
+
+        world.Restores.Confirm("one");
+        await world.SettleAsync();
+
+        Assert.Equal((Done, 1), (world.Restores["one"].Status.Phase, world.Members.Discards));
+        Assert.Equal(
+            ["data-demo-0 1073741824", "data-demo-1 1073741824", "data-demo-2 1073741824"],
+            world.Restores["one"].Status.OldVolumes!.Select(each => $"{each.Name} {each.Size}"));
+        Assert.True(world.Cluster.Status.LastRecovery!.Restored);
+        Assert.Empty(world.Api.All<V1Job>());
+    }
+
+    [Theory]
+    [InlineData(31)]
+    [InlineData(-600)]
+    public async Task A_plan_expires_with_its_volume_also_if_the_clock_goes_back(int minutes)
+    {
+        using Harness world = await StartAsync();
+        await PlanAsync(world);
+
+        world.Api.Change<V1KvRestore>("one", each => each.Status.Plan!.ExpiresAt -= TimeSpan.FromMinutes(minutes));
+        world.Restores.Confirm("one");
+        await world.SettleAsync();
+
+        AssertUntouched(world, Expired);
+    }
+
+    [Theory]
+    [InlineData("manifest")]
+    [InlineData("status")]
+    [InlineData("velero")]
+    public async Task A_KvRestore_that_comes_back_does_nothing(string how)
+    {
+        using Harness world = await StartAsync();
+        await PlanAsync(world);
+        V1KvRestore copy = world.Api.CopyOf(world.Restores["one"]);
+        (copy.Metadata.Uid, copy.Spec.Confirm) = (null, how == "velero" ? null : copy.Status.Plan!.Id);
+        copy.Status = how == "status" ? copy.Status : new KvRestoreStatus();
+        copy.SetLabel(Names.VeleroRestore, how == "velero" ? "drill" : null);
+
+        world.Api.Remove<V1KvRestore>("one");
+        world.Api.Add(copy);
+        await world.SettleAsync();
+
+        AssertUntouched(world, Refused);
+    }
+
+    [Theory]
+    [InlineData("quota", "exceeded quota")]
+    [InlineData("admission", "violates PodSecurity")]
+    [InlineData("bucket", "the connection was reset")]
+    public async Task A_restore_that_cannot_be_prepared_never_stops_the_cluster(string obstacle, string cause)
+    {
+        using Harness world = await StartAsync();
+        world.Restores.Confirms = true;
+        world.Restores.Failure = obstacle == "bucket" ? cause : null;
+        world.Api.Forbids = made => (obstacle, made) is ("quota", V1PersistentVolumeClaim) or ("admission", V1Pod)
+            ? cause
+            : null;
+
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.Restores.UntilAsync("one", Failed);
+        (world.Restores.Failure, world.Api.Forbids) = (null, _ => null);
+        await world.RunAsync(minutes: 6);
+
+        Assert.Contains(cause, world.Restores["one"].Status.Message, Ordinal);
+        AssertUntouched(world, Failed);
+    }
+
+    [Theory]
+    [InlineData(RecoveryStep.Fencing, true)]
+    [InlineData(RecoveryStep.Seeding, true)]
+    [InlineData(RecoveryStep.Seeding, false)]
+    public async Task The_old_cluster_comes_back_if_the_new_one_is_withdrawn_or_does_not_start(
+        RecoveryStep step, bool withdraws)
+    {
+        using Harness world = await StartAsync();
+        string? id = world.Cluster!.Status.ClusterId;
+        await PlanAsync(world);
+        world.Kubelet.Troubles["demo-3"] = PodProblem.Crashing;
+        world.Restores.Confirm("one");
+        await world.StepUntilAsync(() => world.Cluster.Status.Recovery?.Step == step.ToString());
+        await world.StepAsync();
+
+        if (withdraws)
+            world.Api.Change<V1KvRestore>("one", restore => restore.Spec.Confirm = null);
+        await world.SettleAsync();
+        world.Restores.Confirm("one");
+        await world.RunAsync(minutes: 1);
+
+        Assert.Equal(withdraws ? Withdrawn : Failed, world.Restores["one"].Status.Phase);
+        Assert.Equal(["demo-0", "demo-1", "demo-2"], world.Cluster.Status.Members!.Select(line => line.Name));
+        Assert.Equal((id, 0, "Running"), (world.Cluster.Status.ClusterId, world.Members.Discards, world.Cluster.Status.Phase));
+        Assert.Equal(step == RecoveryStep.Seeding, world.ClaimOf("demo-3") is not null);
+    }
+
+    [Fact]
+    public async Task One_request_returns_to_the_most_recent_old_volume()
+    {
+        using Harness world = await StartAsync();
+        world.Restores.Confirms = true;
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.SettleAsync();
+        (world.Kubelet.LastEntries["demo-0"], world.Kubelet.LastEntries["demo-1"]) = ((2, 90), (3, 80));
+
+        world.Restores.Ask("back", new RestoreOrigin { OldVolumes = new() });
+        await world.SettleAsync();
+
+        Assert.Equal(["demo-1", "demo-6", "demo-7"], world.Cluster!.Status.Members!.Select(line => line.Name));
+        Assert.Equal([2, 2, 2, 1, 1], world.Cluster.Status.OldVolumes!.Select(each => each.Recovery ?? 0));
+    }
+
+    [Fact]
+    public async Task A_minority_on_a_dead_node_does_not_hold_up_a_restore()
+    {
+        using Harness world = await StartAsync();
+        world.Kubelet.LoseNodeOf("demo-2");
+        world.Restores.Confirms = true;
+
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.Restores.UntilAsync("one", Done);
+
+        Assert.NotNull(world.ClaimOf("demo-2")!.GetAnnotation(Names.Fenced));
+    }
+
+    [Fact]
+    public async Task The_survivor_has_the_best_last_term_and_index_and_a_quorum_that_returns_voids_the_plan()
+    {
+        using var world = new Harness(5);
+        await world.SettleAsync();
+        (world.Members.LastEntries["demo-0"], world.Members.LastEntries["demo-1"]) = ((2, 90), (3, 80));
+        await StopAsync(world, "demo-2", "demo-3", "demo-4");
+
+        world.Restores.Ask("one", new RestoreOrigin { Survivor = new() });
+        await world.Restores.UntilAsync("one", AwaitingConfirmation);
+        Assert.Contains("rebuilt from demo-1", world.Restores["one"].Status.Message, Ordinal);
+        world.Kubelet.Troubles.Clear();
+        await world.StepUntilAsync(() => world.Cluster!.Status.QuorumLostSince is null);
+        world.Restores.Confirm("one");
+        await StopAsync(world, "demo-2", "demo-3", "demo-4");
+
+        Assert.Equal((Expired, 0), (world.Restores["one"].Status.Phase, world.Members.Discards));
+    }
+
+    [Fact]
+    public async Task An_annotation_that_stays_in_Git_runs_once_even_if_its_KvRestore_is_deleted()
+    {
+        using Harness world = await StartAsync();
+        await StopAsync(world, "demo-1", "demo-2");
+        Disasters.Ask(world, "snapshot=daily");
+        await world.SettleAsync();
+        world.Api.Remove<V1KvRestore>(world.Api.All<V1KvRestore>().Single().Name());
+        world.Change(cluster => cluster.Status.LastRecovery = null);
+
+        Disasters.Ask(world, "snapshot=daily");
+        await world.SettleAsync();
+        await StopAsync(world, "demo-4", "demo-5");
+
+        Assert.Contains("handled before", world.Cluster!.Status.Message, Ordinal);
+        Assert.Equal(1, world.Members.Discards);
+        Disasters.Ask(world, "snapshot=daily,attempt=2");
+        await world.SettleAsync();
+        Assert.Equal(2, world.Members.Discards);
+    }
+
+    [Fact]
+    public async Task A_refused_annotation_does_not_run_later_and_a_failed_dry_run_can_be_repeated()
+    {
+        using Harness world = await StartAsync(hasArchive: true);
+        string request = $"archive=7,confirm={world.Cluster!.Status.ClusterId}";
+        world.Restores.Failure = "no timeline has the target";
+        await AnnotateAsync(world, request);
+        Assert.Contains(("Degraded", "True", "RecoveryRefused"), world.Reasons);
+        await AnnotateAsync(world, "archive=7");
+        Assert.True(world.Cluster.Status.Archive!.DryRun!.Failed);
+
+        world.Restores.Failure = null;
+        await AnnotateAsync(world, request);
+        Assert.Contains("no timeline has the target", world.Cluster.Status.Message, Ordinal);
+        await AnnotateAsync(world, "archive=7");
+
+        Assert.Contains("revision 41 of timeline 1", world.Cluster.Status.Archive.DryRun.Message, Ordinal);
+        Assert.Equal((0, "Running"), (world.Members.Discards, world.Cluster.Status.Phase));
+    }
+
+    [Fact]
+    public async Task A_stale_annotation_neither_replaces_nor_withdraws_the_running_restore()
+    {
+        using Harness world = await StartAsync(hasArchive: true);
+        string old = $"archive=2,confirm={world.Cluster!.Status.ClusterId}";
+        await AnnotateAsync(world, old);
+        await world.SettleAsync();
+        string request = $"archive=latest,confirm={world.Cluster.Status.ClusterId}";
+        world.Change(cluster => cluster.SetAnnotation(Names.Recover, request));
+        await world.StepUntilAsync(() => world.Cluster.Status.Recovery?.Step == nameof(RecoveryStep.Seeding));
+
+        world.Change(cluster => cluster.SetAnnotation(Names.Recover, old));
+        await world.SettleAsync();
+
+        Assert.Equal((request, 2), (world.Cluster.Status.LastRecovery!.Request, world.Members.Discards));
+    }
+
+    [Fact]
+    public async Task Only_the_Job_with_the_identity_of_the_archive_reads_it_and_a_key_is_never_expanded()
+    {
+        using Harness world = await StartAsync(hasArchive: true);
+        world.Change(cluster => cluster.Spec.Archive!.ServiceAccountName = "archive");
+
+        await AnnotateAsync(world, $"before-deletion-of=$(AGE_IDENTITY)%2C,confirm={world.Cluster!.Status.ClusterId}");
+        await world.SettleAsync();
+
+        V1PodSpec job = Assert.Single(world.Restores.Ran).Spec.Template.Spec!;
+        Assert.Equal("archive", job.ServiceAccountName);
+        Assert.Contains("--before-deletion-of=$$(AGE_IDENTITY),", job.Containers![0].Args!);
+        Assert.All(world.Api.All<V1Pod>(), pod => Assert.Null(pod.Spec.InitContainers));
+    }
+
+    [Theory]
+    [InlineData("Fencing", "snapshot=daily")]
+    [InlineData("Fencing", "survivor=demo-0")]
+    [InlineData("Clearing", "snapshot=daily")]
+    public async Task A_recovery_that_an_earlier_operator_began_is_finished_and_not_repeated(string step, string what)
+    {
+        using Harness world = await StartAsync();
+        await StopAsync(world, "demo-1", "demo-2");
+        Disasters.Ask(world, what);
+        world.Change(cluster => cluster.Status.Recovery = new KvRecoveryStatus
+        {
+            Request = cluster.GetAnnotation(Names.Recover),
+            Number = 1,
+            Step = step,
+            Snapshot = what == "snapshot=daily" ? "daily" : null,
+            Survivor = what == "snapshot=daily" ? null : "demo-0",
+            FirstMember = 3,
+        });
+
+        await world.SettleAsync();
+        Disasters.Ask(world, what);
+        await world.SettleAsync();
+
+        Assert.Equal((1, true), (world.Cluster!.Status.LastRecovery!.Number, world.Cluster.Status.LastRecovery.Restored));
+        Assert.Empty(world.Api.All<V1KvRestore>());
+    }
+
+    [Fact]
+    public void The_new_revision_follows_the_clock_unless_that_is_behind_the_record()
+    {
+        var now = new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        long floor = RevisionFloor.At(now);
+
+        Assert.Equal(floor + 1_000_000, RevisionFloor.At(now.AddSeconds(1), known: floor + 5));
+        Assert.Equal(floor + SnapshotSource.DefaultBump, RevisionFloor.At(now.AddDays(-1), known: floor));
+        Assert.Equal(0, RevisionFloor.At(DateTimeOffset.UnixEpoch));
+    }
+
+    private static async Task<Harness> StartAsync(bool hasArchive = false)
+    {
+        Harness world = await Scenario.Named("replace").PrepareAsync();
+        Disasters.AddSnapshot(world);
+        world.Archive = hasArchive ? new SimulatedArchive(world) : null;
+        await world.SettleAsync();
+        return world;
+    }
+
+    private static Task PlanAsync(Harness world)
+    {
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        return world.Restores.UntilAsync("one", AwaitingConfirmation);
+    }
+
+    private static Task AnnotateAsync(Harness world, string request)
+    {
+        world.Change(cluster => cluster.SetAnnotation(Names.Recover, request));
+        return world.RunAsync(minutes: 3);
+    }
+
+    /// <summary>Keeps members from running for two minutes, with intact volumes.</summary>
+    private static Task StopAsync(Harness world, params string[] members)
+    {
+        foreach (string member in members)
+            world.Kubelet.Troubles[member] = PodProblem.NotStarting;
+        return world.RunAsync(minutes: 2);
+    }
+
+    private static void AssertUntouched(Harness world, RestorePhase phase)
+    {
+        Assert.Equal(phase, world.Restores["one"].Status.Phase);
+        Assert.Equal((0, "Running"), (world.CallFaultInjector.CountOf("delete V1Pod"), world.Cluster!.Status.Phase));
+        Assert.Null(world.ClaimOf("demo-3"));
+    }
+}
