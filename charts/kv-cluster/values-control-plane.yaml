@@ -1,4 +1,4 @@
-# Recommended values for a new cluster, such as the store of a control plane. TLS cannot be added later.
+# Recommended values for a new cluster, such as the store of a control plane.
 spec:
   replicas: 3
   storage:
@@ -11,6 +11,8 @@ spec:
       operatorUser: kv-operator
       snapshotUser: kv-snapshot
     peer: {}
+  # Refuses an upgrade that drops TLS, for example one that lacks this file.
+  tlsProtection: true
   # Closes the peer port to other pods. To restrict the client port too, add clientsFrom.
   networkPolicy:
     enabled: true

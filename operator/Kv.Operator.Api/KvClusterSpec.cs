@@ -9,8 +9,20 @@ namespace Kv.Operator.Api;
     "!(has(self.image) && has(self.version))",
     "spec.image and spec.version cannot both be set: the image already determines the version")]
 [ValidationRule(
-    "has(self.bootstrap) == has(oldSelf.bootstrap)",
-    "spec.bootstrap cannot be added to or removed from an existing cluster")]
+    "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || has(self.tlsProtection)",
+    "spec.tlsProtection cannot be removed while it is true: check that the manifest is complete, or set it to false")]
+[ValidationRule(
+    "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.peer) || " +
+    "(has(self.tls) && has(self.tls.peer))",
+    "spec.tls.peer cannot be removed: first set spec.tlsProtection to false, in a change of its own")]
+[ValidationRule(
+    "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.client) || " +
+    "(has(self.tls) && has(self.tls.client) && " +
+    "(self.tls.client.requireClientCertificate || !oldSelf.tls.client.requireClientCertificate) && " +
+    "(!has(self.tls.client.allowPlainText) || !self.tls.client.allowPlainText || " +
+    "(has(oldSelf.tls.client.allowPlainText) && oldSelf.tls.client.allowPlainText)))",
+    "spec.tls.client cannot be removed, allow plain text or stop requiring certificates: first set " +
+    "spec.tlsProtection to false, in a change of its own")]
 public sealed class KvClusterSpec : ApiModel
 {
     [Default]
@@ -46,7 +58,8 @@ public sealed class KvClusterSpec : ApiModel
 
     [Description(
         "Source of the cluster's initial data: a snapshot or a running etcd cluster. If unset, the cluster starts " +
-        "empty. Cannot be added or removed later.")]
+        "empty. It can be removed once the cluster has formed and an adoption has finished. Adding it again then " +
+        "has no effect.")]
     public BootstrapSpec? Bootstrap { get; set; }
 
     [Description("Tuning options for kv-node. Changing an option restarts the members one at a time.")]
@@ -71,6 +84,11 @@ public sealed class KvClusterSpec : ApiModel
         "TLS for client and peer connections. If unset, traffic is not encrypted. It can be turned on, turned off " +
         "and changed while the cluster serves.")]
     public TlsSpec? Tls { get; set; }
+
+    [Description(
+        "If true, the API server refuses a change that turns off TLS on a port, allows plain text, stops requiring " +
+        "client certificates, or removes this field. To make such a change, first set it to false.")]
+    public bool? TlsProtection { get; set; }
 
     [Description("Whether clients must log in, and the logins of the operator and of snapshot Jobs.")]
     public AuthSpec? Auth { get; set; }

@@ -109,6 +109,10 @@ public sealed class KvClusterStatus : ApiModel
     [Description("The most recent finished recovery from quorum loss.")]
     public KvPastRecoveryStatus? LastRecovery { get; set; }
 
+    [PreserveUnknownFields]
+    [Description("The spec.bootstrap.fromSnapshot that the cluster formed with. It stays if that field is removed.")]
+    public SnapshotSource? RestoredFrom { get; set; }
+
     [Description("Earliest expiry time of the cluster's certificates.")]
     public DateTime? CertificatesExpireAt { get; set; }
 

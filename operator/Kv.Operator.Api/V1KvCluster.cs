@@ -39,6 +39,16 @@ namespace Kv.Operator.Api;
     "!has(self.spec) || !has(self.spec.bootstrap) || !has(self.spec.bootstrap.fromSnapshot) || " +
     "self.spec.bootstrap.fromSnapshot == oldSelf.spec.bootstrap.fromSnapshot",
     "spec.bootstrap.fromSnapshot cannot be changed: the cluster has already formed")]
+[ValidationRule(
+    "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromSnapshot)) == " +
+    "(has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromSnapshot)) || " +
+    "(has(oldSelf.status) && has(oldSelf.status.restoredFrom))",
+    "spec.bootstrap cannot be added to or removed from a cluster unless it has formed from a snapshot")]
+[ValidationRule(
+    "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromEtcd)) == " +
+    "(has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromEtcd)) || " +
+    "(has(oldSelf.status) && has(oldSelf.status.adoption) && has(oldSelf.status.adoption.adoptedAt))",
+    "spec.bootstrap cannot be added to or removed from a cluster unless it has finished adopting etcd")]
 // Only a new object has no status. StorageSpec checks changes, so a stored byte count stays valid.
 [ValidationRule(
     "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || " +

@@ -8,6 +8,7 @@ spec:
   version: "3.7.1"
   storage: { size: 20Gi, quota: 8Gi, retention: { whenDeleted: Delete } }
   tls: { client: { requireClientCertificate: true }, peer: {} }
+  tlsProtection: true
   env:
     - { name: OTEL_EXPORTER_OTLP_ENDPOINT, value: "http://$(HOST_IP):4317" }
     - { name: OTEL_EXPORTER_OTLP_HEADERS, valueFrom: { secretKeyRef: { name: collector, key: headers } } }

@@ -58,6 +58,10 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public bool IsAdopting => Spec.Bootstrap?.FromEtcd is not null && cluster.Status?.Adoption?.AdoptedAt is null;
 
+    /// <summary>The source of the cluster's first data. Once the cluster has formed, the spec may lack it, or name
+    /// another that was never used.</summary>
+    public SnapshotSource? RestoredFrom => cluster.Status?.RestoredFrom ?? Spec.Bootstrap?.FromSnapshot;
+
     /// <summary>Whether the members are stopped on purpose, or are stopping or starting.</summary>
     public bool IsAsleep => cluster.Status?.Hibernation is { Step: not nameof(HibernationStep.TakingSnapshot) };
 
@@ -93,7 +97,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     public string ArchiveIdentitySecret => Spec.Archive?.IdentitySecret ?? IdentitySecret;
 
     /// <summary>The Secret with the private key for a restore.</summary>
-    public string IdentitySecret => Spec.Bootstrap?.FromSnapshot?.IdentitySecret ?? $"{Name}-backup-identity";
+    public string IdentitySecret => RestoredFrom?.IdentitySecret ?? $"{Name}-backup-identity";
 
     /// <summary>The destination of the pre-upgrade snapshot; null if none is configured.</summary>
     public SnapshotDestination? UpgradeDestination => Spec.Upgrade?.Destination ?? Spec.Snapshots?.Destination;

@@ -71,6 +71,9 @@ public sealed record DesiredTls(TlsPort Port, TlsMode Mode)
     /// <summary>Whether the operator would have no login in that mode.</summary>
     public bool LeavesNoLogin { get; init; }
 
+    /// <summary>Whether KvUsers would need certificates that the operator cannot get from the new issuer.</summary>
+    public bool LocksOutUsers { get; init; }
+
     /// <summary>The field in the spec.</summary>
     public string Field => Port == TlsPort.Client ? "spec.tls.client" : "spec.tls.peer";
 }

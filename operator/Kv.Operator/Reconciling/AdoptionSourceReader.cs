@@ -56,7 +56,11 @@ internal sealed class AdoptionSourceReader(IKubernetesClient client, IMemberClie
         ];
         string? advice = all.Any(each => each.Fault is { IsDenied: true }) ? access.OnDeniedBySource(layout) : null;
         List<(Obstacle, string)> found =
-            [.. Judge(id, record.ClusterId, named, good, advice), .. JudgePeers(layout, others ?? [])];
+        [
+            .. await AdoptionOwners.FindAsync(client, others ?? [], cancellationToken),
+            .. Judge(id, record.ClusterId, named, good, advice),
+            .. JudgePeers(layout, others ?? []),
+        ];
         if (record.ClusterId == 0)
             found.AddRange(await PreflightAsync(layout, others ?? [], good, cancellationToken));
         return new SourceObservation(

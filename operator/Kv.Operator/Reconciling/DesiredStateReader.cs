@@ -40,7 +40,7 @@ public static class DesiredStateReader
             Version = layout.Images.ExpectedVersion,
             VersionRefusal = layout.Images.Refusal,
             Upgrade = layout.Images.Upgrade,
-            Adopts = spec.Bootstrap?.FromEtcd is not null,
+            Adopts = layout.IsAdopting || layout.Cluster.Status?.Adoption?.AdoptedAt is not null,
             IsAdoptionFinal = spec.Bootstrap?.FromEtcd?.Finalize == true,
             Problem = problem,
             StorageClass = spec.Storage.StorageClassName,
@@ -77,6 +77,10 @@ public static class DesiredStateReader
                 IsForced = layout.Cluster.GetAnnotation(Names.RefuseClients) == (client.UsesTls ? "plain" : "tls"),
                 LeavesNoLogin =
                     !client.HasCertificates && !layout.IsAuthManaged && layout.Spec.Auth?.SecretName is null,
+                LocksOutUsers = layout.Cluster.Status?.Auth?.Users > 0 &&
+                    layout.Tls?.Client is { Issuer: CertificateIssuer.Operator } &&
+                    layout.Spec.Tls?.Client is
+                    { Issuer: not CertificateIssuer.Operator, RequireClientCertificate: true },
             },
             new(TlsPort.Peer, peer.Mode) { HasNewIssuer = TlsInForce.HasNewIssuer(layout.Cluster, TlsPort.Peer) },
         ];

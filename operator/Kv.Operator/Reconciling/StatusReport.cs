@@ -29,6 +29,7 @@ public static class StatusReport
         status.ObservedAt ??= observation.Observed.Now.UtcDateTime;
         if (observation.Observed.Volumes.Any(volume => volume.IsChosenCopy))
             status.CopiedAt ??= observation.Observed.Now.UtcDateTime;
+        status.RestoredFrom ??= context.HasFormed ? layout.RestoredFrom : null;
         status.Replicas = context.StayingCount;
         status.ReadyReplicas = context.Members.Count(
             member => (member.IsHealthy || step.IsLockedOut) && member.Pod?.ReadySince is not null);

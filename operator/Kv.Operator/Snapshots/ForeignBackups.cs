@@ -37,7 +37,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
 
         return status is { Snapshots: null or { LastSuccess: null }, LastRecovery: null } &&
             (status.CopiedAt is not null ||
-                (layout.Spec.Bootstrap is null && SnapshotLineage.WasFormedBy(layout, layout.Uid)));
+                (layout.RestoredFrom is null && SnapshotLineage.WasFormedBy(layout, layout.Uid)));
     }
 
     public async Task<DestinationCheck> CheckAsync(ClusterLayout layout, CancellationToken cancellationToken)

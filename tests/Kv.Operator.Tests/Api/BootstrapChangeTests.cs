@@ -12,6 +12,10 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
 {
     private const string Named = """{"fromSnapshot":{"name":"daily"}}""";
 
+    private const string Etcd = """{"fromEtcd":{"endpoints":["http://etcd:2379"]}}""";
+    private const string Restored = """{"clusterId":"c1","restoredFrom":{"name":"daily"}}""";
+    private const string Adopted = """{"clusterId":"c1","adoption":{"adoptedAt":"2026-01-01T00:00:00Z"}}""";
+
     private const string InVolume =
         """{"fromSnapshot":{"location":{"persistentVolumeClaim":{"claimName":"backups","path":"a/b.db"}}}}""";
 
@@ -52,6 +56,8 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
     [InlineData(Named, """{"fromSnapshot":{"bumpRevision":7}}""", "cannot be changed")]
     [InlineData(Named, "null", "spec.bootstrap cannot be added to or removed from")]
     [InlineData("null", Named, "spec.bootstrap cannot be added to or removed from")]
+    [InlineData(Etcd, "null", "unless it has finished adopting etcd")]
+    [InlineData("null", Etcd, "unless it has finished adopting etcd")]
     public async Task The_bootstrap_spec_is_immutable(string bootstrap, string patch, string message)
     {
         string path = await CreateAsync(bootstrap);
@@ -61,6 +67,21 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
             path, JsonFields.ParseObject($$"""{ "spec": { "bootstrap": {{patch}} } }""")));
 
         Assert.Contains(message, refused.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(Named, Restored, Etcd)]
+    [InlineData(Etcd, Adopted, Named)]
+    public async Task A_finished_bootstrap_can_be_removed_and_added_again(string bootstrap, string status, string other)
+    {
+        string path = await CreateAsync(bootstrap);
+        await server.Client.MergeAsync($"{path}/status", JsonFields.ParseObject($$"""{ "status": {{status}} }"""));
+        Task<JsonObject> SetAsync(string value) =>
+            server.Client.MergeAsync(path, JsonFields.ParseObject($$"""{ "spec": { "bootstrap": {{value}} } }"""));
+
+        Assert.Null((await SetAsync("null"))["spec"]!["bootstrap"]);
+        await Assert.ThrowsAsync<ApiFaultException>(() => SetAsync(other));
+        Assert.NotNull((await SetAsync(bootstrap))["spec"]!["bootstrap"]);
     }
 
     [Fact]

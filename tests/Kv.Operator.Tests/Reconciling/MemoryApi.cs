@@ -32,6 +32,9 @@ public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IK
     /// <summary>A kind whose CRD is not installed.</summary>
     public Type? Unknown { get; set; }
 
+    /// <summary>A namespace in which the operator may get no object.</summary>
+    public string? UnreadableNamespace { get; set; }
+
     /// <summary>Copies the stored objects for another operator.</summary>
     public MemoryApi Copy(CallFaultInjector itsFate, TimeProvider itsClock) => new(itsFate, itsClock)
     {
@@ -80,7 +83,9 @@ public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IK
 
     public Task<TEntity?> GetAsync<TEntity>(string name, string? @namespace, CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
-        Answer(() => faults.Read(Call<TEntity>("get"), () => Find<TEntity>(@namespace, name)));
+        Answer(() => @namespace is not null && @namespace == UnreadableNamespace
+            ? throw Refusal(HttpStatusCode.Forbidden, StatusReason.Forbidden, $"{name} is forbidden")
+            : faults.Read(Call<TEntity>("get"), () => Find<TEntity>(@namespace, name)));
 
     public Task<KubernetesList<TEntity>> ListPageAsync<TEntity>(
         ListOptions options, CancellationToken cancellationToken)

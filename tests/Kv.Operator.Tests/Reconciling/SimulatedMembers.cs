@@ -54,6 +54,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     /// <summary>The peer URL scheme of the external etcd.</summary>
     public string EtcdPeerScheme { get; set; } = "http";
 
+    /// <summary>Follows the member's name in the peer URLs of the external etcd.</summary>
+    public string EtcdDomain { get; set; } = "etcd";
+
     public ulong EtcdClusterId { get; set; } = FirstClusterId;
 
     /// <summary>Members that run but do not respond.</summary>
@@ -144,7 +147,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
         {
             string name = $"etcd-{number}";
             _etcds.Add(name);
-            _members.Add(new MemberListItem(_nextId++, name, $"{EtcdPeerScheme}://{name}.etcd:2380", IsLearner: false)
+            string peerUrl = $"{EtcdPeerScheme}://{name}.{EtcdDomain}:2380";
+            _members.Add(new MemberListItem(_nextId++, name, peerUrl, IsLearner: false)
             {
                 ClientUrls = [$"http://{name}.etcd:2379"],
             });

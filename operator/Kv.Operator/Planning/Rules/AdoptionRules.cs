@@ -20,7 +20,8 @@ public static class AdoptionRules
 
         // Original members that are about to be removed need not respond.
         bool isLeaving = IsComplete(context) && context.Desired.IsAdoptionFinal;
-        bool isWrong = context.Observed.Source?.Obstacle is Obstacle.EtcdIsAnother or Obstacle.EtcdUnsupported;
+        bool isWrong = context.Observed.Source?.Obstacle
+            is Obstacle.EtcdIsAnother or Obstacle.EtcdUnsupported or Obstacle.EtcdMismatch;
         if (isWrong || !isLeaving)
             return TroubleOf(context) ?? SilentOther(context, isLeaving);
         return null;

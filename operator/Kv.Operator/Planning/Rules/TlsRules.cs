@@ -18,8 +18,10 @@ public static class TlsRules
             ? context.Wait("the status to show how the members use TLS")
             : Steps(context).FirstOrDefault(step => !step.IsPassive);
 
-    public static ClusterAction? Await(PlanContext context) =>
-        Steps(context).OrderBy(step => step is not ClusterAction.Blocked).FirstOrDefault();
+    /// <summary>A cluster that only waits for its rollout window stays ready, as with any other setting.</summary>
+    public static ClusterAction? Await(PlanContext context) => Steps(context)
+        .Where(step => step != AwaitWindow(context)).OrderBy(step => step is not ClusterAction.Blocked)
+        .FirstOrDefault();
 
     public static ClusterAction? UpdatePeerUrl(PlanContext context)
     {
@@ -146,6 +148,14 @@ public static class TlsRules
 
     private static ClusterAction ChangeIssuer(PlanContext context, DesiredTls desired, TlsState state)
     {
+        if (desired.LocksOutUsers && state.Step is None or Copying)
+        {
+            return Refuse(
+                desired,
+                "only the operator's CA issues the certificates of KvUsers. Move their clients to " +
+                "spec.tls.client.users, and delete the KvUsers");
+        }
+
         (ClusterAction? obstacle, IssuerStep next, string what) = state.Step switch
         {
             None => (UnlessRefused(context, desired, AwaitBridge(context, desired, TimeSpan.Zero)), Copying,
@@ -178,10 +188,13 @@ public static class TlsRules
     {
         if (context.Members.All(member => member is { IsUpdated: true, IsHealthy: true }))
             return null;
-        return context.IsRolloutDeferred
-            ? new ClusterAction.Wait($"the rollout window at {context.Desired.NextWindow:u}", Recheck)
-            : context.Wait("all members to be healthy with the new TLS settings");
+        return AwaitWindow(context) ?? context.Wait("all members to be healthy with the new TLS settings");
     }
+
+    private static ClusterAction.Wait? AwaitWindow(PlanContext context) =>
+        context.IsRolloutDeferred && context.Ready.Any(member => member.IsOutdated)
+            ? new ClusterAction.Wait($"the rollout window at {context.Desired.NextWindow:u}", Recheck)
+            : null;
 
     private static ClusterAction? UnlessRefused(PlanContext context, DesiredTls desired, ClusterAction? next) =>
         context.IsAdopting || context.Others.Any()
