@@ -50,10 +50,13 @@ internal static class GeneratedLogins
     }
 
     /// <returns>The Secret, which may have existed before.</returns>
+    /// <exception cref="ObstacleException">A KvUser's Secret has the name.</exception>
     public static async Task<V1Secret> CreateAsync(
         IKubernetesClient client, ClusterLayout layout, string name, string user, CancellationToken cancellationToken)
     {
-        if (await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken) is { } existing)
+        V1Secret? existing = await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken);
+        UserSecretGuard.Refuse(existing);
+        if (existing is not null)
             return existing;
         var data = new Dictionary<string, byte[]>
         {

@@ -40,6 +40,8 @@ internal sealed record LoginSecret(string Name)
         string wanted = User is null ? $"the keys {UserKey} and {PasswordKey}" : $"the key {PasswordKey}";
         if (secret is null)
             return $"The Secret {Name} does not exist. Create it with {wanted}.";
+        if (UserSecretGuard.FaultOf(secret) is { } fault)
+            return fault;
         string[] found = [.. (secret.Data?.Keys ?? []).Order(StringComparer.Ordinal)];
         string[] unusable = [.. keys.Where(key => Text(secret, key) == "")];
         if (unusable.Length == 0)

@@ -5,6 +5,7 @@ using System.Text;
 using k8s.Models;
 using Kv.Grpc.Tls;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -15,6 +16,9 @@ namespace Kv.Operator.Trust;
 /// Secrets like user-provided ones. cert-manager handles renewal.</summary>
 internal sealed class CertManagerIssuer(IKubernetesClient client)
 {
+    /// <summary>On a Secret: the issuer with which cert-manager has written it.</summary>
+    public const string IssuerName = "cert-manager.io/issuer-name";
+
     private static readonly string[] Usages = ["digital signature", "server auth", "client auth"];
 
     /// <summary>Creates or updates a Certificate.</summary>
@@ -38,6 +42,8 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
                 "Delete it, or give the KvCluster another name.");
         }
 
+        if (there is null)
+            UserSecretGuard.Refuse(await client.GetAsync<V1Secret>(secret, layout.Namespace, cancellationToken));
         string name = await ChooseNameAsync(layout, secret, subject, there, cancellationToken);
         try
         {
@@ -51,6 +57,39 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         }
     }
 
+    /// <summary>Deletes the Certificates of the ports that have left cert-manager, which would otherwise overwrite the
+    /// new issuer's Secrets. They can be left only from a change of issuer, or from before TLS was turned off.
+    /// </summary>
+    /// <param name="holdsUsers">Whether clients must keep their certificates for now.</param>
+    public async Task ReleaseAsync(ClusterLayout layout, bool holdsUsers, CancellationToken cancellationToken)
+    {
+        static bool IsChanging(TlsState state) => state.Step != IssuerStep.None || !state.UsesTls;
+
+        List<(string Name, CertificateIssuer Issuer)> left = [];
+        if (layout.Tls?.Peer is { Issuer: not CertificateIssuer.CertManager } peer && IsChanging(layout.TlsState.Peer))
+            left.Add(($"{layout.Name}-peer-tls", peer.Issuer));
+        if (layout.Tls?.Client is { Issuer: not CertificateIssuer.CertManager } tls &&
+            IsChanging(layout.TlsState.Client))
+        {
+            string[] ofUsers = holdsUsers ? [] : [layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf)];
+            left.AddRange(ofUsers.Prepend($"{layout.Name}-client-tls").Select(name => (name, tls.Issuer)));
+        }
+
+        foreach ((string name, CertificateIssuer issuer) in left)
+        {
+            // If the spec names the Secret itself, nothing else may renew it.
+            bool isNamed = issuer == CertificateIssuer.Secret &&
+                (name == layout.ClientTlsSecret || name == layout.PeerTlsSecret);
+            if (isNamed || await FindOwnAsync(layout, name, cancellationToken) is not { } certificate)
+                continue;
+
+            // The Secret comes first, because only the Certificate shows that it is this cluster's.
+            await client.ModifyAsync<V1Secret>(
+                name, layout.Namespace, secret => TakeOver(layout, secret), cancellationToken);
+            await client.DeleteAsync(certificate, cancellationToken);
+        }
+    }
+
     /// <summary>cert-manager's explanation of why the Secret does not exist yet.</summary>
     public async Task<string> WhyNotAsync(ClusterLayout layout, string secret, CancellationToken cancellationToken)
     {
@@ -58,6 +97,32 @@ internal sealed class CertManagerIssuer(IKubernetesClient client)
         string? said = asked?.Status.Conditions?.FirstOrDefault(
             each => each is { Type: "Ready", Status: "False" })?.Message;
         return string.IsNullOrEmpty(said) ? "" : $" ({said.TrimEnd('.')})";
+    }
+
+    private async Task<V1Certificate?> FindOwnAsync(
+        ClusterLayout layout, string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            V1Certificate? there = await client.GetAsync<V1Certificate>(name, layout.Namespace, cancellationToken);
+            return there?.GetAnnotation(Names.ClusterUid) == layout.Uid ? there : null;
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden)
+        {
+            return null; // An operator without these permissions has created no Certificate.
+        }
+    }
+
+    private static bool TakeOver(ClusterLayout layout, V1Secret secret)
+    {
+        if (UserSecretGuard.FaultOf(secret) is not null)
+            return false;
+        foreach ((string key, string value) in layout.Labels())
+            secret.SetLabel(key, value);
+        secret.SetAnnotation(Names.ClusterUid, layout.Uid);
+        secret.Metadata.Annotations!.Remove(IssuerName);
+        secret.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference()];
+        return true;
     }
 
     /// <summary>Changes to the host name only if the issuer has refused the usual name and never issued it, because a

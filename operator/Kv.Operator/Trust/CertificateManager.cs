@@ -232,6 +232,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
     private async Task AskCertManagerAsync(ClusterLayout layout, TlsSpec tls, CancellationToken cancellationToken)
     {
+        await _certManager.ReleaseAsync(layout, HoldsUsers(layout), cancellationToken);
         if (tls.Peer is { Issuer: CertificateIssuer.CertManager, IssuerRef: { } ofPeers })
         {
             await _certManager.AskAsync(
@@ -299,7 +300,8 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
 
         AuthorityState state = AuthorityLoss.Replace(bundles, made, clock.GetUtcNow());
         V1Secret secret = Write(layout, state, asked);
-        if (!state.IsSteady || layout.Cluster.Status?.CertificatesExpireAt is not null)
+        bool isFirst = layout.TlsState is { Client.Step: IssuerStep.Trusting } or { Peer.Step: IssuerStep.Trusting };
+        if (!state.IsSteady || (layout.Cluster.Status?.CertificatesExpireAt is not null && !isFirst))
             AuthorityLoss.Mark(secret, clock.GetUtcNow());
         return await client.CreateAsync(secret, cancellationToken);
     }
@@ -385,6 +387,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     {
         if (secret is null)
             throw new ObstacleException(Obstacle.ForeignObject, $"The Secret {name} does not exist.");
+        UserSecretGuard.Refuse(secret);
         string[] keys = [CertificateKey, PrivateKey, AuthorityKey];
         string[] missing = [.. keys.Where(key => secret.Text(key).Length == 0)];
         return missing.Length == 0

@@ -71,7 +71,7 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
         (CertificateIssuer kind, IssuerReference? wanted) = port == TlsPort.Client
             ? (layout.Tls!.Client!.Issuer, layout.Tls.Client.IssuerRef)
             : (layout.Tls!.Peer!.Issuer, layout.Tls.Peer.IssuerRef);
-        string? issuer = issued.GetAnnotation("cert-manager.io/issuer-name");
+        string? issuer = issued.GetAnnotation(CertManagerIssuer.IssuerName);
         if (kind == CertificateIssuer.CertManager && issuer != wanted!.Name)
             throw new CertificatePendingException($"cert-manager to issue {issued.Name()} with {wanted.Name}");
     }

@@ -125,6 +125,9 @@ public sealed class AuthReconciler(
     private async Task<UserIssuer> IssuerOfAsync(
         ClusterLayout layout, MemberEndpoint member, IReadOnlyList<V1KvUser> users, CancellationToken cancellationToken)
     {
+        // Clients without certificates must trust both CAs before the members present a new certificate.
+        if (layout.TlsState.Client.MountsBridge && layout.Tls?.Client is { RequireClientCertificate: false })
+            return new UserIssuer(null, member.Trust?.Authorities);
         if (users.Count > 0 && layout.TlsState.Client.Step == IssuerStep.Trusting)
             throw new UserProblemException(UserStatus.Pending, $"The cluster {layout.Name} is changing its issuer.");
         if (users.Count == 0 || layout.Tls?.Client is not { Issuer: CertificateIssuer.Operator })
@@ -151,6 +154,7 @@ public sealed class AuthReconciler(
         foreach (V1KvUser user in users.Where(each => each.Status.ObservedGeneration != each.Generation() ||
             (each.Status.Phase == UserStatus.Pending && each.Status.Message != why)).Take(ReportedMax))
         {
+            await UserSecret.EmptyCopyAsync(client, user, cancellationToken);
             await _statuses.WriteAsync(user, UserStatus.Pending, why, add: null, cancellationToken);
         }
     }

@@ -7,6 +7,7 @@ using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Trust;
 
@@ -23,6 +24,10 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
 
     /// <summary>Finds the password again after its key was renamed.</summary>
     private const string PasswordKey = "kvoperator.io/password-key";
+
+    /// <summary>The namespace that the Secret was written in. It tells a backup tool's copy from a Secret that a KvUser
+    /// of another namespace has delivered.</summary>
+    private const string WrittenIn = "kvoperator.io/written-in";
 
     private static readonly string[] UsualKeys =
         ["endpoints", "hosts", "username", Password, "ca.crt", Certificate, PrivateKey];
@@ -44,6 +49,22 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
 
     public static bool BelongsTo(V1Secret secret, V1KvUser user) => secret.GetAnnotation(Names.User) == IdOf(user);
 
+    /// <summary>A copied Secret leads to the original cluster, so it cannot wait until its own cluster serves.
+    /// </summary>
+    public static async Task EmptyCopyAsync(
+        IKubernetesClient client, V1KvUser user, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (NamespaceOf(user) == user.Namespace())
+                await ReadAsync(client, user, cancellationToken);
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal)
+        {
+            // The KvUser reports this once its cluster serves.
+        }
+    }
+
     /// <returns>The password, if any; whether the Secret had one before; and when the credentials were made.</returns>
     /// <exception cref="UserProblemException">The Secret cannot be written as the spec asks.</exception>
     public async Task<(string? Password, bool HadPassword, DateTimeOffset IssuedAt)> KeepAsync(
@@ -51,7 +72,15 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     {
         CheckSpec();
         await CheckNamespaceAsync(cancellationToken);
-        V1Secret? found = await client.GetAsync<V1Secret>(NameOf(user), NamespaceOf(user), cancellationToken);
+        V1Secret? found = await ReadAsync(client, user, cancellationToken);
+        if (found is null && IsReserved())
+        {
+            throw new UserProblemException(
+                "InvalidSpec",
+                $"The Secret name {NameOf(user)} is reserved for the cluster {layout.Name}. " +
+                "Create the KvUser with another spec.secret.name.");
+        }
+
         if (found is not null && !BelongsTo(found, user))
         {
             throw new UserProblemException(
@@ -86,6 +115,36 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     }
 
     private static string IdOf(V1KvUser user) => $"{user.Namespace()}/{user.Name()}";
+
+    /// <summary>Reads the Secret. A copy from another namespace is taken over, and loses the original's credentials.
+    /// </summary>
+    private static Task<V1Secret?> ReadAsync(
+        IKubernetesClient client, V1KvUser user, CancellationToken cancellationToken) =>
+        client.ModifyAsync<V1Secret>(
+            NameOf(user), NamespaceOf(user), secret => TryTakeCopy(secret, user), cancellationToken);
+
+    private static bool TryTakeCopy(V1Secret secret, V1KvUser user)
+    {
+        bool isCopy = secret.GetAnnotation(WrittenIn) is { } home
+            ? home != secret.Namespace()
+            : secret.GetLabel(Names.VeleroRestore) is not null;
+        if (!isCopy || BelongsTo(secret, user) || secret.GetAnnotation(Names.User)?.Split('/')[^1] != user.Name())
+            return false;
+        secret.Data = null;
+        secret.SetAnnotation(Names.User, IdOf(user));
+        return true;
+    }
+
+    private bool IsReserved()
+    {
+        string[] names =
+        [
+            .. GeneratedLogins.Secrets(layout), layout.AuthoritySecret, layout.ClientTlsSecret, layout.PeerTlsSecret,
+            layout.UserTlsSecret, .. layout.Users.Select(layout.TlsSecretOf), layout.IdentitySecret,
+            layout.BridgeSecretOf(TlsPort.Client), layout.BridgeSecretOf(TlsPort.Peer),
+        ];
+        return NamespaceOf(user) == layout.Namespace && names.Contains(NameOf(user));
+    }
 
     private string KeyOf(string usual) =>
         user.Spec.Secret.Keys is { } keys && keys.TryGetValue(usual, out string? other) ? other : usual;
@@ -123,6 +182,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         }
 
         secret.SetAnnotation(Names.User, IdOf(user));
+        secret.SetAnnotation(WrittenIn, NamespaceOf(user));
         secret.SetAnnotation(IssuedAt, issuedAt.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z");
         foreach (string request in Requests.Where(each => user.GetAnnotation(each) is not null))
             secret.SetAnnotation(request, user.GetAnnotation(request));

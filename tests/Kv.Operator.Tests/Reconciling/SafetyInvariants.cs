@@ -4,6 +4,7 @@ using Kv.Operator.Archives;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Planning;
+using Kv.Operator.Trust;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -77,7 +78,11 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
             old.GetAnnotation(Names.Removed) is null && old.GetAnnotation(Names.Fenced) is null;
         bool isHandedOver = call is { Before: V1Service service, After: not null } &&
             service.GetAnnotation(Names.HandOverTo) == "demo";
-        Demand(!isForeign || isResumed || isHandedOver || IsRestored(call), $"{call.What} of what is not ours");
+        bool wasIssued = call is { Before: V1Secret secret, After: not null } &&
+            api.All<V1Certificate>().Any(asked => asked.Spec.SecretName == secret.Name() && IsOurs(asked));
+        Demand(
+            !isForeign || isResumed || isHandedOver || wasIssued || IsRestored(call),
+            $"{call.What} of what is not ours");
     }
 
     /// <summary>Jobs and the archiver's pod have only an owner reference.</summary>

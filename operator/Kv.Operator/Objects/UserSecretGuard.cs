@@ -1,0 +1,23 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Objects;
+
+/// <summary>Keeps a KvUser's Secret from becoming one of a cluster's own, which would give its holder the rights of
+/// root or of a member. The Secret may be older than the cluster, or come from a KvUser of another one.</summary>
+internal static class UserSecretGuard
+{
+    /// <returns>Null unless the Secret is a KvUser's.</returns>
+    public static string? FaultOf(V1Secret? secret) => secret?.GetAnnotation(Names.User) is { } user
+        ? $"The Secret {secret.Name()} belongs to the KvUser {user}, but the cluster needs that name. " +
+            "Delete the KvUser, and create it with another spec.secret.name."
+        : null;
+
+    /// <exception cref="ObstacleException">The Secret is a KvUser's.</exception>
+    public static void Refuse(V1Secret? secret)
+    {
+        if (FaultOf(secret) is { } fault)
+            throw new ObstacleException(Obstacle.ForeignObject, fault);
+    }
+}
