@@ -10,6 +10,9 @@ namespace Kv.Operator.Archives;
 /// because they cannot harm the archive.</summary>
 internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider clock)
 {
+    /// <summary>On the pod: a short hash of the bucket's credentials, which it reads only when it starts.</summary>
+    private const string BucketKey = "kvoperator.io/credentials-hash";
+
     /// <summary>The pod has no probe, so a running container in an unready pod means that the node is silent.</summary>
     private static readonly TimeSpan SilentNodeLimit = TimeSpan.FromSeconds(30);
 
@@ -32,7 +35,9 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         if (layout.Spec.Paused == true || (isWanted && layout.Cluster.Status?.ClusterId is null))
             return (pods.FirstOrDefault(), null);
         V1Pod? wanted = isWanted ? ArchiverPod.Build(layout) : null;
-        V1Pod? kept = pods.FirstOrDefault(pod =>
+        string? key = isWanted ? await FingerprintOfKeyAsync(layout, cancellationToken) : null;
+        bool HasOldKey(V1Pod pod) => key is not null && pod.GetAnnotation(BucketKey) is { } held && held != key;
+        V1Pod? kept = pods.FirstOrDefault(pod => !HasOldKey(pod) &&
             pod.GetAnnotation(Names.TemplateHash) == wanted?.GetAnnotation(Names.TemplateHash) && !IsDead(pod));
         foreach (V1Pod pod in pods.Where(pod => pod != kept))
             await client.DeleteAsync(pod, cancellationToken);
@@ -41,6 +46,8 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
 
         if (await _obstacles.FindForReadingAsync(ArchiverPod.FolderOf(layout), cancellationToken) is { } obstacle)
             return (null, obstacle);
+        if (key is not null)
+            wanted.SetAnnotation(BucketKey, key);
         try
         {
             var options = new WriteOptions { FieldManager = Names.FieldManager };
@@ -50,6 +57,19 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         {
             return (null, ("NotAllowed", $"The API server rejected the archiver's pod: {refused.Status.Message}"));
         }
+    }
+
+    /// <returns>Null without usable credentials, so that a deleted Secret does not stop a working archiver.</returns>
+    private async Task<string?> FingerprintOfKeyAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        var access = StoreAccess.Of(layout.Spec.Archive!.Destination);
+        V1Secret? secret = access.Secret is { } name
+            ? await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken)
+            : null;
+        if (secret?.Data is not { } data || access.MissingKeys(secret).Count > 0)
+            return null;
+        return FolderJobs.HashOf(layout.Uid + string.Join(
+            '\n', data.Keys.Order(StringComparer.Ordinal).Select(key => $"{key}={secret.Text(key)}")));
     }
 
     // The archiver first gets the time to store what it has read.

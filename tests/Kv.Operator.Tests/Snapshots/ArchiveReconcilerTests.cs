@@ -68,6 +68,23 @@ public sealed class ArchiveReconcilerTests
     }
 
     [Fact]
+    public async Task A_new_bucket_key_replaces_the_pod_and_a_deleted_one_does_not()
+    {
+        using var site = new Site(new SnapshotHarness());
+        await site.StepAsync();
+        string first = site.Archivers[0].Name();
+
+        site.World.Api.Change<V1Secret>("access", secret => secret.Data!["secretAccessKey"] = [3]);
+        await site.StepAsync();
+        string second = Assert.Single(site.Archivers).Name();
+        site.World.Api.Remove<V1Secret>("access");
+        await site.StepAsync();
+
+        Assert.NotEqual(first, second);
+        Assert.Equal(second, Assert.Single(site.Archivers).Name());
+    }
+
+    [Fact]
     public async Task A_pod_on_a_silent_node_is_replaced()
     {
         using var site = new Site(new SnapshotHarness());
