@@ -97,6 +97,12 @@ public sealed class KvScheduleStatus : ApiModel
     [Description("Time when the last successful snapshot completed.")]
     public DateTime? LastSuccess { get; set; }
 
+    [Description("Time when the last restore ended. Earlier snapshots do not count for BackupReady.")]
+    public DateTime? RestoredAt { get; set; }
+
+    [Description("Number of the last recovery for which an extra snapshot was started.")]
+    public int? LastRestoreRun { get; set; }
+
     [Description("Time when the next snapshot is due.")]
     public DateTime? NextRun { get; set; }
 

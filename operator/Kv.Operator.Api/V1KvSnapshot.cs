@@ -87,6 +87,11 @@ public sealed class KvSnapshotStatus : ApiModel
     [Description("True if this KvSnapshot was restored or copied, and refers to a file that an earlier one wrote.")]
     public bool? Restored { get; set; }
 
+    [Description(
+        "For a restored KvSnapshot, true if a Job has verified the file since. Otherwise it does not count for " +
+        "retention or BackupReady.")]
+    public bool? Reverified { get; set; }
+
     [Description("For a restored KvSnapshot, the UID of the KvSnapshot that wrote the file.")]
     public string? Owner { get; set; }
 

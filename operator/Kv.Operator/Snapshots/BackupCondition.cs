@@ -4,41 +4,48 @@ using Kv.Operator.Api;
 namespace Kv.Operator.Snapshots;
 
 /// <summary>Computes the BackupReady condition: whether a recent, verified, scheduled snapshot exists. Deleted
-/// snapshots do not count.</summary>
+/// and unproven snapshots do not count, nor do those of the data that a restore has replaced.</summary>
 /// <param name="cluster">A cluster with a snapshot schedule.</param>
 /// <param name="now">The current time.</param>
 internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
 {
     /// <param name="snapshots">All snapshots of the schedule.</param>
-    /// <param name="lastSuccess">When a snapshot last succeeded.</param>
     /// <param name="staleAt">When the newest verified snapshot becomes too old.</param>
     public V1Condition Judge(
-        IReadOnlyList<V1KvSnapshot> snapshots, DateTime? lastSuccess, DateTimeOffset? staleAt)
+        IReadOnlyList<V1KvSnapshot> snapshots, KvScheduleStatus schedule, DateTimeOffset? staleAt)
     {
         if (cluster.Spec.Snapshots!.Suspend == true)
             return Say("Unknown", "Suspended", "The schedule is suspended.");
         if (SchedulePlan.IsHibernated(cluster))
             return Say("Unknown", "Suspended", "The schedule is suspended while the cluster is hibernated.");
         string cause = CauseOf(snapshots);
-        DateTime? newest = NewestOf(snapshots);
-        if (newest is null && lastSuccess is { } gone)
-            return Say("False", "NoneLeft", $"The last successful snapshot, from {gone:u}, no longer exists.{cause}");
+        DateTime? newest = NewestOf(snapshots, schedule.RestoredAt);
+        if (newest is null && schedule.LastSuccess is { } gone && !(gone <= schedule.RestoredAt))
+        {
+            bool isUnproven = snapshots.Any(each => each.Status?.Restored == true && Retention.TimeOf(each) == gone);
+            string fate = isUnproven ? "was restored without verifying its file" : "no longer exists";
+            return Say("False", "NoneLeft", $"The last successful snapshot, from {gone:u}, {fate}.{cause}");
+        }
+
+        string? since = schedule.RestoredAt is { } restored ? $" since the restore at {restored:u}" : null;
         string last = newest is { } time
             ? $"The last successful snapshot is from {time:u}"
-            : "No snapshot has succeeded";
+            : $"No snapshot has succeeded{since}";
         if (staleAt <= now)
             return Say("False", "TooOld", $"{last}. At least two scheduled runs have passed.{cause}");
         return newest is null
-            ? Say("False", "NoneYet", $"No scheduled snapshot has succeeded yet.{cause}")
+            ? Say("False", "NoneYet", $"No scheduled snapshot has succeeded{since ?? " yet"}.{cause}")
             : Say("True", "Recent", "The last successful snapshot is less than two schedule intervals old.");
     }
 
     public V1Condition Refuse(string message) => Say("False", "InvalidSchedule", message);
 
-    /// <summary>The completion time of the newest verified snapshot that is not being deleted; null if there is none.
+    /// <summary>The completion time of the newest proven snapshot that is not being deleted; null if there is none.
     /// </summary>
-    public static DateTime? NewestOf(IEnumerable<V1KvSnapshot> snapshots) => snapshots
-        .Where(each => SnapshotReport.IsGood(each) && each.DeletionTimestamp() is null)
+    /// <param name="since">Snapshots that began before this time are ignored.</param>
+    public static DateTime? NewestOf(IEnumerable<V1KvSnapshot> snapshots, DateTime? since = null) => snapshots
+        .Where(each => SnapshotReport.IsProven(each) && each.DeletionTimestamp() is null)
+        .Where(each => since is null || each.Status.StartedAt >= since)
         .Select(each => (DateTime?)Retention.TimeOf(each)).Max();
 
     /// <summary>The newest snapshot's message if it is pending or failed, formatted as a message suffix.</summary>

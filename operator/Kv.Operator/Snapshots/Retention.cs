@@ -5,7 +5,7 @@ namespace Kv.Operator.Snapshots;
 
 /// <summary>Selects the scheduled snapshots to delete. A verified snapshot expires when no retention rule keeps it. The
 /// newest verified snapshot, locked ones and all unfinished ones are always kept. The last three failed snapshots are
-/// kept for diagnosis.</summary>
+/// kept for diagnosis. Only a proven snapshot of a regular run pushes older ones out.</summary>
 public static class Retention
 {
     private const int FailedMax = 3;
@@ -23,14 +23,16 @@ public static class Retention
             return [.. failed];
 
         DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
-        IEnumerable<V1KvSnapshot> good = over.Where(SnapshotReport.IsGood)
-            .Skip(Math.Max(1, retention.KeepLast ?? 1))
+        V1KvSnapshot? lastKept = over.Where(each => SnapshotReport.IsProven(each) && !SchedulePlan.IsExtraRun(each))
+            .ElementAtOrDefault(Math.Max(1, retention.KeepLast ?? 1) - 1);
+        IEnumerable<V1KvSnapshot> good = over.SkipWhile(each => each != lastKept).Skip(1).Where(SnapshotReport.IsGood)
             .Where(each => (oldest is null || TimeOf(each) < oldest) && !(each.Status.LockedUntil >= now.UtcDateTime));
         return [.. failed, .. good];
     }
 
     /// <summary>The snapshot's completion time, or else its creation time. That says nothing about the age of a
-    /// restored snapshot.</summary>
-    public static DateTime TimeOf(V1KvSnapshot snapshot) => snapshot.Status?.CompletedAt ??
-        (snapshot.Status?.Restored == true ? null : snapshot.CreationTimestamp()) ?? DateTime.UnixEpoch;
+    /// restored snapshot, except that its file is older.</summary>
+    public static DateTime TimeOf(V1KvSnapshot snapshot) => snapshot.Status?.Restored == true
+        ? new[] { snapshot.Status.CompletedAt ?? DateTime.UnixEpoch, snapshot.CreationTimestamp() }.Min()!.Value
+        : snapshot.Status?.CompletedAt ?? snapshot.CreationTimestamp() ?? DateTime.UnixEpoch;
 }

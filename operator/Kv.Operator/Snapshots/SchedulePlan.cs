@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
@@ -11,7 +12,7 @@ namespace Kv.Operator.Snapshots;
 /// later runs.</param>
 /// <param name="Expired">Snapshots to delete, unless a restore is using them.</param>
 /// <param name="Recheck">When the next step may be due.</param>
-internal sealed record SchedulePlan(
+internal sealed partial record SchedulePlan(
     KvScheduleStatus Status,
     V1Condition Condition,
     IReadOnlyList<V1KvSnapshot> Misplaced,
@@ -53,18 +54,17 @@ internal sealed record SchedulePlan(
             LastRun = before.LastRun,
             Current = CurrentOf(before, snapshots, spec.Destination),
             LastSuccess = new[] { before.LastSuccess, BackupCondition.NewestOf(snapshots) }.Max(),
+            RestoredAt = before.RestoredAt,
+            LastRestoreRun = before.LastRestoreRun,
         };
         bool isBusy = status.Current is not null || snapshots.Any(each => !SnapshotReport.IsOver(each));
         bool isHibernated = IsHibernated(cluster);
-        if (!isBusy && !isHibernated && DueAt(spec, cron, status, now) is { } due)
-        {
-            status.LastRun = due.UtcDateTime;
-            status.Current = NameOf(cluster, due);
-        }
+        Start(cluster, cron, status, mayStart: !isBusy && !isHibernated && spec.Suspend != true, now);
 
         DateTimeOffset? next = spec.Suspend == true || isHibernated ? null : cron.Next(now);
         status.NextRun = next?.UtcDateTime;
-        DateTimeOffset? staleAt = StaleAt(cron, BackupCondition.NewestOf(snapshots) ?? status.Since!.Value);
+        DateTime? newest = BackupCondition.NewestOf(snapshots, status.RestoredAt);
+        DateTimeOffset? staleAt = StaleAt(cron, newest ?? new[] { status.Since, status.RestoredAt }.Max()!.Value);
         TimeSpan recheck = new[] { next, staleAt }.Where(each => each > now).Min() is { } soonest
             ? soonest - now
             : RecheckMax;
@@ -72,7 +72,7 @@ internal sealed record SchedulePlan(
             Retention.Expired(snapshots, spec.Retention, now).Concat(Retention.Expired(upgrades, spec.Retention, now));
         return new SchedulePlan(
             status,
-            condition.Judge(snapshots, status.LastSuccess, staleAt),
+            condition.Judge(snapshots, status, staleAt),
             [
                 .. snapshots.Where(each =>
                     each.DeletionTimestamp() is null && SnapshotReport.HasOutdatedDestination(each, spec.Destination)),
@@ -83,6 +83,28 @@ internal sealed record SchedulePlan(
 
     public static bool IsHibernated(V1KvCluster cluster) =>
         cluster.Spec.Hibernated == true || cluster.Status?.Hibernation is not null;
+
+    /// <summary>Whether this is the snapshot that follows a restore, or its copy. The restore may have been a mistake,
+    /// so it takes the place of no earlier backup.</summary>
+    public static bool IsExtraRun(V1KvSnapshot snapshot) => ExtraRunName().IsMatch(snapshot.Name());
+
+    /// <summary>Records the run that is due, if any. The extra run after a restore comes first.</summary>
+    private static void Start(
+        V1KvCluster cluster, CronSchedule cron, KvScheduleStatus status, bool mayStart, DateTimeOffset now)
+    {
+        if (cluster.Status?.LastRecovery is { Restored: true, Number: { } number } restore &&
+            number != status.LastRestoreRun)
+        {
+            DateTime ended = restore.EndedAt ?? now.UtcDateTime;
+            status.RestoredAt = ended;
+            if (mayStart)
+                (status.LastRestoreRun, status.Current) = (number, $"{NameOf(cluster, Utc(ended))}-r{number}");
+        }
+        else if (mayStart && DueAt(cluster.Spec.Snapshots!, cron, status, now) is { } due)
+        {
+            (status.LastRun, status.Current) = (due.UtcDateTime, NameOf(cluster, due));
+        }
+    }
 
     /// <summary>The name of the current run's snapshot; null once it has finished. A missing snapshot has yet to be
     /// created, and one with an outdated destination is recreated after its deletion.</summary>
@@ -99,8 +121,6 @@ internal sealed record SchedulePlan(
     private static DateTimeOffset? DueAt(
         SnapshotScheduleSpec spec, CronSchedule cron, KvScheduleStatus status, DateTimeOffset now)
     {
-        if (spec.Suspend == true)
-            return null;
         if (spec.Immediate == true && status.LastRun is null)
             return now;
         return cron.LastWithin(Utc(status.LastRun ?? status.Since!.Value), now);
@@ -127,4 +147,7 @@ internal sealed record SchedulePlan(
     }
 
     private static DateTimeOffset Utc(DateTime time) => new(DateTime.SpecifyKind(time, DateTimeKind.Utc));
+
+    [GeneratedRegex(@"-[0-9a-f]{4}-r[0-9]+(-copy)?\z")]
+    private static partial Regex ExtraRunName();
 }

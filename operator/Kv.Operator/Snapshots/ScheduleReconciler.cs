@@ -84,7 +84,8 @@ public sealed class ScheduleReconciler(
         [
             .. plan.Expired.Concat(copies.Expired)
                 .Where(each => !SnapshotReport.IsGood(each) || SnapshotLineage.FindDoubt(each, layout) is null)
-                .Where(each => !copies.Originals.Contains(each.Name())),
+                .Where(each => !copies.Originals.Contains(each.Name()))
+                .Where(each => each.Name() != cluster.Status?.Hibernation?.Snapshot),
         ];
         foreach (V1KvSnapshot expired in await UnreadAsync(cluster, due, cancellationToken))
         {
@@ -131,6 +132,7 @@ public sealed class ScheduleReconciler(
     private async Task MakeAsync(V1KvCluster cluster, KvScheduleStatus status, CancellationToken cancellationToken)
     {
         SnapshotScheduleSpec spec = cluster.Spec.Snapshots!;
+        DateTime? run = new[] { status.LastRun, status.RestoredAt }.Max();
         var snapshot = new V1KvSnapshot
         {
             Metadata = new V1ObjectMeta
@@ -145,7 +147,7 @@ public sealed class ScheduleReconciler(
                 Annotations = new Dictionary<string, string>
                 {
                     [Names.ClusterUid] = cluster.Uid(),
-                    [SnapshotNames.ScheduledAt] = status.LastRun is { } run ? TimeConverter.ToText(run) : "",
+                    [SnapshotNames.ScheduledAt] = run is null ? "" : TimeConverter.ToText(run.Value),
                 },
             },
             Spec = new KvSnapshotSpec

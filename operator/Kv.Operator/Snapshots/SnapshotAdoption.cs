@@ -58,15 +58,15 @@ internal sealed partial class SnapshotAdoption(IKubernetesClient client, Snapsho
             Location = snapshot.Status?.Location,
             StartedAt = RequestTimeOf(snapshot),
         };
-        bool isRestored = record is null || record.Uid != snapshot.Uid() || status.Restored == true;
-        status.Restored = isRestored ? true : null;
+
+        // Users can write a record, even one with this object's UID. It proves neither a file nor a permission.
+        (status.Restored, status.Reverified) = (true, null);
         (string phase, string reason, string message) = status.Phase switch
         {
             SnapshotReport.Done => (SnapshotReport.Done, "Verified",
                 $"The snapshot of revision {status.Revision} was stored and verified. Its status was restored."),
             SnapshotReport.Failed => (SnapshotReport.Failed, record!.Reason ?? "JobFailed", status.Message ?? ""),
-            _ when isRestored => (SnapshotReport.Verifying, "Verifying", "Looking for the existing file."),
-            _ => (SnapshotReport.Running, "Running", "Looking for the snapshot's Job."),
+            _ => (SnapshotReport.Verifying, "Verifying", "Looking for the existing file."),
         };
         await writer.ReplaceAsync(snapshot, status, phase, reason, message, cancellationToken);
         return AtOnce;

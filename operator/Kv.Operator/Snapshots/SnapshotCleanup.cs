@@ -86,7 +86,8 @@ public sealed class SnapshotCleanup(
         V1KvCluster? cluster = await ClusterOfAsync(snapshot, cancellationToken);
         reasonToKeep ??= SnapshotRemoval.FindOtherDeleter(snapshot, cluster) ??
             SnapshotLineage.FindDoubt(snapshot, new ClusterLayout(cluster ?? new V1KvCluster(), defaults)) ??
-            await FindSuccessorAsync(snapshot, cancellationToken);
+            await FindSuccessorAsync(snapshot, cancellationToken) ??
+            await _obstacles.FindReasonToKeepAsync(snapshot, cancellationToken);
         if (reasonToKeep is not null)
         {
             events.Publish(snapshot, isWarning: false, "SnapshotRetained",

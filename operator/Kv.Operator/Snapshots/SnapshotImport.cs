@@ -89,7 +89,8 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         // An object with an invalid record would take a new snapshot.
         if (SnapshotRecord.Read(snapshot) is null)
             return null;
-        bool wasScheduled = Regex.IsMatch(name, $@"\A{layout.Name}-[0-9]{{8}}-[0-9]{{4}}-[0-9a-f]{{4}}(-copy)?\z");
+        bool wasScheduled =
+            Regex.IsMatch(name, $@"\A{layout.Name}-[0-9]{{8}}-[0-9]{{4}}-[0-9a-f]{{4}}(-r[0-9]+)?(-copy)?\z");
         if (wasScheduled && entry.Owner is not null && IsInherited(layout, snapshot))
         {
             snapshot.SetLabel(SnapshotNames.ScheduleLabel, layout.Name);
@@ -110,11 +111,13 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         bool IsIn(StoreAccess access, string folder) => access.IsSameStore(site.Access) &&
             SnapshotStorage.LocationOf(access, folder) == FolderOf(site.Location);
         bool isOwn = snapshot.Status.ClusterId == layout.Cluster.Status.ClusterId;
-        return isOwn || layout.Spec.Bootstrap?.FromSnapshot switch
+        return isOwn || layout.RestoredFrom switch
         {
             { Newest.ClusterId: { } id } => snapshot.Status.ClusterId == id,
             { Newest: { } newest } =>
                 IsIn(StoreAccess.Of(newest.Destination), SnapshotStorage.FolderKeyOf(newest, layout)),
+            { Archive: { } moment } =>
+                IsIn(StoreAccess.Of(moment.Destination), SnapshotStorage.FolderKeyOf(moment, layout)),
             { Location: { } location } => IsIn(StoreAccess.Of(location), FolderOf(StoreAccess.KeyOf(location))),
             _ => false,
         };

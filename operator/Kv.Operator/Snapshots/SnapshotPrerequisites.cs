@@ -53,12 +53,20 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
             return ("InvalidSpec", problem);
+        if (!await MayContactAsync(snapshot, cancellationToken))
+            return ("DestinationNotAllowed", NotAllowed(snapshot));
         return await FindMemberVolumeAsync(snapshot, cancellationToken) is { } forbidden
             ? ("DestinationNotAllowed", forbidden)
             : await FindAtDestinationAsync(snapshot, cancellationToken);
     }
 
-    /// <summary>Checks only the destination, which is all that a deletion needs.</summary>
+    /// <returns>Why no Job may delete the snapshot's file; null if one may.</returns>
+    public async Task<string?> FindReasonToKeepAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
+        await MayContactAsync(snapshot, cancellationToken)
+            ? null
+            : $"the KvCluster {snapshot.Spec.Cluster} does not allow that destination";
+
+    /// <summary>Checks only that the destination's claim or Secret exists.</summary>
     public async Task<(string Reason, string Message)?> FindAtDestinationAsync(
         V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
@@ -121,19 +129,45 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
-    private async Task<string?> FindForbiddenAsync(
-        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
+    private static string NotAllowed(V1KvSnapshot snapshot) =>
+        $"The KvCluster {snapshot.Spec.Cluster} does not allow snapshots to " +
+        $"{AllowedDestinations.Describe(snapshot.Spec.Destination)}. Add it to spec.allowedSnapshotDestinations.";
+
+    /// <summary>Whether a Job may use the bucket of an existing file. Every request carries credentials, which the
+    /// creator of a KvSnapshot may not be allowed to read, so a KvCluster must vouch for the bucket.</summary>
+    private async Task<bool> MayContactAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
     {
         SnapshotDestination destination = snapshot.Spec.Destination;
-        if (!AllowedDestinations.Contain(layout.Spec, destination)
-            && !await IsInUseAsync(destination, layout, cancellationToken))
+        if (StoreAccess.Of(destination).Root is null)
+            return true;
+        V1KvCluster? own =
+            await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
+        bool isFolderOfSpec = own is not null && own.Uid() == snapshot.Uid();
+        bool wasAllowed = snapshot.Status is { StartedAt: not null, Restored: not true };
+        if (isFolderOfSpec || (wasAllowed && own?.Spec.AllowedSnapshotDestinations is null))
+            return true;
+        if (own is not null &&
+            await IsAllowedAsync(destination, new ClusterLayout(own, new OperatorDefaults()), cancellationToken))
         {
-            return $"The KvCluster {layout.Name} does not allow snapshots to " +
-                $"{AllowedDestinations.Describe(destination)}. Add it to spec.allowedSnapshotDestinations.";
+            return true;
         }
 
-        return await FindMemberVolumeAsync(snapshot, cancellationToken);
+        // After a disaster, the successor may have another name, and may name only the KvSnapshot.
+        return (await client.ListAsync<V1KvCluster>(snapshot.Namespace(), cancellationToken: cancellationToken))
+            .Any(each => (own is null && AllowedDestinations.Contain(each.Spec, destination)) ||
+                (each.Status?.ClusterId is null && each.Spec.Bootstrap?.FromSnapshot?.Name == snapshot.Name()));
     }
+
+    private async Task<bool> IsAllowedAsync(
+        SnapshotDestination destination, ClusterLayout layout, CancellationToken cancellationToken) =>
+        AllowedDestinations.Contain(layout.Spec, destination) ||
+        await IsInUseAsync(destination, layout, cancellationToken);
+
+    private async Task<string?> FindForbiddenAsync(
+        V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken) =>
+        await IsAllowedAsync(snapshot.Spec.Destination, layout, cancellationToken)
+            ? await FindMemberVolumeAsync(snapshot, cancellationToken)
+            : NotAllowed(snapshot);
 
     /// <summary>Scripts from before spec.allowedSnapshotDestinations keep their bucket until the list is set.</summary>
     private async Task<bool> IsInUseAsync(

@@ -75,6 +75,7 @@ internal sealed class SnapshotRemoval(
         V1KvSnapshot snapshot, V1KvCluster? cluster, CancellationToken cancellationToken)
     {
         return FindOtherDeleter(snapshot, cluster)
+            ?? await _obstacles.FindReasonToKeepAsync(snapshot, cancellationToken)
             ?? await DeletionProbe.AskAsync(client, snapshot, cancellationToken) switch
             {
                 DeletionScope.Definition => "the KvSnapshot CRD is being deleted",

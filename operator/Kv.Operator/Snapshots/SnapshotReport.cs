@@ -34,6 +34,11 @@ public static class SnapshotReport
     /// <summary>Whether the snapshot is complete and verified.</summary>
     public static bool IsGood(V1KvSnapshot snapshot) => snapshot.Status is { Phase: Done, Verified: true };
 
+    /// <summary>Whether a Job has verified the file for this very object. A restored status may be outdated or made
+    /// up.</summary>
+    public static bool IsProven(V1KvSnapshot snapshot) =>
+        IsGood(snapshot) && snapshot.Status is { Restored: not true } or { Reverified: true };
+
     /// <summary>Whether the snapshot has not started and its destination, which is immutable, differs from the desired
     /// one.</summary>
     public static bool HasOutdatedDestination(V1KvSnapshot snapshot, SnapshotDestination destination) =>

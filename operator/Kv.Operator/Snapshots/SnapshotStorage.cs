@@ -47,6 +47,10 @@ public sealed class SnapshotStorage
     public static string FolderKeyOf(NewestSnapshot newest, ClusterLayout layout) =>
         FolderKeyOf(newest.Destination, newest.Namespace ?? layout.Namespace, newest.Cluster ?? layout.Name);
 
+    /// <summary>The key of the snapshots' folder beside an archive.</summary>
+    public static string FolderKeyOf(ArchiveMoment moment, ClusterLayout layout) =>
+        FolderKeyOf(moment.Destination, moment.Namespace ?? layout.Namespace, moment.Cluster ?? layout.Name);
+
     /// <summary>The key of an archive's folder. It is beside the snapshots' folder, whose listings then stay short.
     /// </summary>
     public static string ArchiveKeyOf(SnapshotDestination destination, string @namespace, string cluster) =>

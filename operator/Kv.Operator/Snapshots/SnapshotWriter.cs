@@ -44,6 +44,7 @@ internal sealed class SnapshotWriter(IKubernetesClient client, ISnapshotEvents e
             status.Sha256 = answer.Sha256;
             status.LockedUntil = answer.LockedUntil;
             status.Verified = answer.IsVerified;
+            status.Reverified = status.Restored;
             status.Location = SnapshotStorage.Of(snapshot).Location;
         });
 

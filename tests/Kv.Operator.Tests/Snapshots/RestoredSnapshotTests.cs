@@ -34,11 +34,13 @@ public sealed class RestoredSnapshotTests : IDisposable
 
         Assert.Equal(before.Select(SnapshotCopies.FactsOf), _harness.Snapshots.Select(SnapshotCopies.FactsOf));
         Assert.Equal(3, _harness.Written.Count);
-        Assert.Equal("Recent", _harness.ConditionOf("BackupReady")!.Reason);
+        Assert.Equal(hasRecord ? "NoneYet" : "Recent", _harness.ConditionOf("BackupReady")!.Reason);
 
+        // A record spares the Job, so its file is not verified, and it pushes out no other snapshot.
         await _harness.HoursAsync(2);
-        Assert.Equal(before[2].Name(), _harness.Snapshots[0].Name());
-        Assert.Equal(_harness.Written[2..], _harness.Kept.Keys.Order());
+        Assert.Equal(_harness.Written[(hasRecord ? 0 : 2)..], _harness.Kept.Keys.Order());
+        await _harness.HoursAsync(1);
+        Assert.Equal(_harness.Written[3..], _harness.Kept.Keys.Order());
     }
 
     [Theory]
