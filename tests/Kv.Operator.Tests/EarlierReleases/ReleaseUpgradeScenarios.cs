@@ -48,7 +48,9 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
         await MustKeepUserAsync(shared, shop, "/upgraded/");
         await ChangeVersionAsync(cluster, load, Releases.Current, ReleaseBuild.Current);
         await ChangeVersionAsync(cluster, load, PreviousTag, previous);
+        await peers.ChangeAsync("""{"tlsProtection":true}""");
         await ReplaceOperatorAsync(previous, load, all);
+        Assert.True((await peers.GetAsync()).Spec.TlsProtection);
         await MustKeepUserAsync(shared, shop, "/rolled-back/");
 
         output.WriteLine(await load.MustHoldAsync());
@@ -114,7 +116,7 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
     {
         string[] before = PodUidsOf(clusters);
 
-        await site.InstallAsync(release);
+        await site.InstallAsync(release, definitions: ReleaseBuild.Current);
         await Task.WhenAll(clusters.Select(each => each.UntilReconciledAgainAsync()));
         await load.MoreAsync(WritesPerStep, ScenarioCluster.WaitTimeout);
 

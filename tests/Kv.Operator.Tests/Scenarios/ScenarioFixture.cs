@@ -154,12 +154,13 @@ public sealed class ScenarioFixture : IAsyncLifetime
             await RealCluster.ReportAsync(Space);
     }
 
-    /// <summary>Replaces the operator, its CRDs and its rights with those of a release, as Helm does in an upgrade or
-    /// a rollback. Other tests must not share this Kubernetes.</summary>
-    internal async Task InstallAsync(ReleaseBuild release)
+    /// <summary>Replaces the operator, its CRDs and its rights with those of a release, as Helm does. Other tests
+    /// must not share this Kubernetes.</summary>
+    /// <param name="definitions">The release whose CRDs a rollback keeps.</param>
+    internal async Task InstallAsync(ReleaseBuild release, ReleaseBuild? definitions = null)
     {
         await Operator.KillAsync();
-        await ApplyDefinitionsAsync(release);
+        await ApplyDefinitionsAsync(definitions ?? release);
         await ApplyRightsAsync(release);
         Operator.Start(release.Operator);
     }
