@@ -556,7 +556,7 @@ spec:
                     maxLength: 253
                     pattern: "^[-._a-zA-Z0-9]+$"
               bootstrap:
-                description: "Source of the cluster's initial data: a snapshot or a running etcd cluster. If unset, the cluster starts empty. Cannot be added or removed later."
+                description: "Source of the cluster's initial data: a snapshot or a running etcd cluster. If unset, the cluster starts empty. It can be removed once the cluster has formed and an adoption has finished. Adding it again then has no effect."
                 type: object
                 properties:
                   fromEtcd:
@@ -2299,6 +2299,9 @@ spec:
                   rule: "!has(self.client) || self.client.issuer != 'CertManager' || has(self.client.issuerRef)"
                 - message: spec.tls.peer.issuerRef is required when spec.tls.peer.issuer is CertManager
                   rule: "!has(self.peer) || self.peer.issuer != 'CertManager' || has(self.peer.issuerRef)"
+              tlsProtection:
+                description: If true, the API server refuses a change that turns off TLS on a port, allows plain text, stops requiring client certificates, or removes this field. To make such a change, first set it to false.
+                type: boolean
               upgrade:
                 description: "Settings of the snapshot that the operator takes before it changes the members' version."
                 type: object
@@ -2507,8 +2510,12 @@ spec:
             x-kubernetes-validations:
             - message: "spec.image and spec.version cannot both be set: the image already determines the version"
               rule: "!(has(self.image) && has(self.version))"
-            - message: spec.bootstrap cannot be added to or removed from an existing cluster
-              rule: has(self.bootstrap) == has(oldSelf.bootstrap)
+            - message: "spec.tlsProtection cannot be removed while it is true: check that the manifest is complete, or set it to false"
+              rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || has(self.tlsProtection)"
+            - message: "spec.tls.peer cannot be removed: first set spec.tlsProtection to false, in a change of its own"
+              rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.peer) || (has(self.tls) && has(self.tls.peer))"
+            - message: "spec.tls.client cannot be removed, allow plain text or stop requiring certificates: first set spec.tlsProtection to false, in a change of its own"
+              rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.client) || (has(self.tls) && has(self.tls.client) && (self.tls.client.requireClientCertificate || !oldSelf.tls.client.requireClientCertificate) && (!has(self.tls.client.allowPlainText) || !self.tls.client.allowPlainText || (has(oldSelf.tls.client.allowPlainText) && oldSelf.tls.client.allowPlainText)))"
           status:
             type: object
             default:
@@ -2732,6 +2739,9 @@ spec:
                   request:
                     description: Value of the kvoperator.io/recover annotation that requested the recovery.
                     type: string
+                  restored:
+                    description: "True if the cluster's data was replaced. Earlier operators did not record it."
+                    type: boolean
                   startedAt:
                     description: Time when the recovery started.
                     type: string
@@ -2924,6 +2934,10 @@ spec:
                 description: Number of members, including those that are joining and excluding those that are being removed.
                 type: integer
                 format: int32
+              restoredFrom:
+                description: The spec.bootstrap.fromSnapshot that the cluster formed with. It stays if that field is removed.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
               selector:
                 description: Label selector for the member pods. Autoscalers read it through the scale subresource.
                 type: string
@@ -2947,6 +2961,10 @@ spec:
                   importedUpTo:
                     description: While existing snapshots are imported, the path of the last file that was handled.
                     type: string
+                  lastRestoreRun:
+                    description: Number of the last recovery for which an extra snapshot was started.
+                    type: integer
+                    format: int32
                   lastRun:
                     description: Scheduled time of the most recently started snapshot.
                     type: string
@@ -2957,6 +2975,10 @@ spec:
                     format: date-time
                   nextRun:
                     description: Time when the next snapshot is due.
+                    type: string
+                    format: date-time
+                  restoredAt:
+                    description: Time when the last restore ended. Earlier snapshots do not count for BackupReady.
                     type: string
                     format: date-time
                   since:
@@ -3040,6 +3062,10 @@ spec:
           rule: "!has(oldSelf.status) || !has(oldSelf.status.clusterId) || !has(oldSelf.spec) || !has(self.spec) || (has(oldSelf.status.adoption) && !has(oldSelf.status.adoption.adoptedAt) && (!has(oldSelf.status.members) || oldSelf.status.members.all(m, has(m.phase) && m.phase != 'Ready'))) || (has(self.spec.storage.storageClassName) == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))"
         - message: "spec.bootstrap.fromSnapshot cannot be changed: the cluster has already formed"
           rule: "!has(oldSelf.status) || !(has(oldSelf.status.clusterId) || has(oldSelf.status.recovery)) || !has(oldSelf.spec) || !has(oldSelf.spec.bootstrap) || !has(oldSelf.spec.bootstrap.fromSnapshot) || !has(self.spec) || !has(self.spec.bootstrap) || !has(self.spec.bootstrap.fromSnapshot) || self.spec.bootstrap.fromSnapshot == oldSelf.spec.bootstrap.fromSnapshot"
+        - message: spec.bootstrap cannot be added to or removed from a cluster unless it has formed from a snapshot
+          rule: "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromSnapshot)) == (has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromSnapshot)) || (has(oldSelf.status) && has(oldSelf.status.restoredFrom))"
+        - message: spec.bootstrap cannot be added to or removed from a cluster unless it has finished adopting etcd
+          rule: "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromEtcd)) == (has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromEtcd)) || (has(oldSelf.status) && has(oldSelf.status.adoption) && has(oldSelf.status.adoption.adoptedAt))"
         - message: spec.storage.size needs a unit, as in 10Gi
           rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || !self.spec.storage.size.matches('[0-9]$')"
         - message: spec.storage.quota needs a unit, as in 2Gi
