@@ -116,6 +116,10 @@ public sealed class KvClusterStatus : ApiModel
     [Description("The volumes that restores have set aside, the newest first. They are kept until you delete them.")]
     public IList<KvOldVolume>? OldVolumes { get; set; }
 
+    [PreserveUnknownFields]
+    [Description("The spec.bootstrap.fromSnapshot that the cluster formed with. It stays if that field is removed.")]
+    public SnapshotSource? RestoredFrom { get; set; }
+
     [Description("Earliest expiry time of the cluster's certificates.")]
     public DateTime? CertificatesExpireAt { get; set; }
 
