@@ -23,6 +23,9 @@ namespace Kv.Operator.Api;
     "(has(oldSelf.tls.client.allowPlainText) && oldSelf.tls.client.allowPlainText)))",
     "spec.tls.client cannot be removed, allow plain text or stop requiring certificates: first set " +
     "spec.tlsProtection to false, in a change of its own")]
+[ValidationRule(
+    "!has(self.archive) || has(self.archive.destination) || has(self.snapshots)",
+    "spec.archive needs a destination, unless spec.snapshots has one")]
 public sealed class KvClusterSpec : ApiModel
 {
     [Default]

@@ -26,9 +26,9 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         if (DurationText.Parse(layout.Spec.Archive!.VerifyEvery) is not { } every)
             return new FolderStep(null);
         DateTime now = clock.GetUtcNow().UtcDateTime;
-        V1Condition? known = FolderJobs.ConditionOf(layout.Cluster, ConditionType);
+        V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, ConditionType);
         FolderStep Say(string truth, string reason, string text) =>
-            new(FolderJobs.Say(layout.Cluster, ConditionType, (truth, reason, text), now));
+            new(StatusWriter.Condition(layout.Cluster, ConditionType, (truth, reason, text), now));
         bool isDue = known?.Status == "False"
             ? !(now - status.TriedAt < new[] { every, RetryAfter }.Min())
             : !(now - status.VerifiedAt < every) || status.VerifiedTimeline != status.Timeline;
@@ -43,14 +43,14 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         V1Job job =
             Build(layout, attempt, ["verify", wait, .. ArchiverPod.ClusterFlags(layout)]);
         SnapshotJob.AddLogin(job.Spec.Template.Spec!, layout);
-        FolderOutcome outcome = await _jobs.RunAsync(layout, ArchiverPod.FolderOf(layout), job, cancellationToken);
+        FolderOutcome outcome = await _jobs.RunAsync(ArchiverPod.FolderOf(layout), job, cancellationToken);
         if (outcome.Failure is var (reason, cause))
         {
             status.TriedAt = now;
             return Say("False", reason, $"The trial restore failed: {cause}") with { Finished = outcome.Job };
         }
 
-        if (FolderJobs.Parse<Moment>(outcome.Output) is not { } reached)
+        if (JobResult.Parse<Moment>(outcome.Output) is not { } reached)
         {
             FolderStep waiting =
                 known is { Status: not "Unknown" } ? new(known) : Say("Unknown", "Checking", "A trial restore runs.");
@@ -65,15 +65,13 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     /// <param name="attempt">Tells this Job from earlier ones with the same settings.</param>
     private static V1Job Build(ClusterLayout layout, string attempt, string[] command)
     {
-        V1KvSnapshot folder = ArchiverPod.FolderOf(layout);
+        BackupFolder folder = ArchiverPod.FolderOf(layout);
         string hash =
-            FolderJobs.HashOf(string.Join('\n', [attempt, KubernetesJson.Serialize(folder.Spec), .. command]));
-        V1Job job = SnapshotJob.Once(
-            folder,
-            layout,
-            SnapshotNames.JobOf(folder, $"verify-{hash}"[..12]),
+            ShortHash.Of(string.Join('\n', [attempt, KubernetesJson.Serialize(folder.Destination), folder.ServiceAccountName, .. command]));
+        V1Job job = folder.Job(
+            $"verify-{hash}"[..12],
             [
-                "archive", .. command, $"--from={SnapshotStorage.ArchiveUrlOf(layout, folder.Spec.Destination)}",
+                "archive", .. command, $"--from={SnapshotStorage.ArchiveUrlOf(layout, folder.Destination)}",
                 $"--scratch={SnapshotJob.ScratchFolder}",
             ]);
         job.Spec.ActiveDeadlineSeconds = DeadlineSeconds;

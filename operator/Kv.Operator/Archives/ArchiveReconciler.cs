@@ -61,11 +61,11 @@ public sealed class ArchiveReconciler(
         bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing" && !layout.IsAsleep &&
             cluster.Status is { Recovery: null, QuorumLostSince: null };
         FolderStep trial = cluster.Spec.Paused == true
-            ? new FolderStep(FolderJobs.ConditionOf(cluster, ArchiveJobs.ConditionType))
+            ? new FolderStep(StatusWriter.ConditionOf(cluster, ArchiveJobs.ConditionType))
             : await _jobs.VerifyAsync(layout, status, isArchiving, cancellationToken);
         finding.Message = finding.Message[..Math.Min(finding.Message.Length, MessageLengthMax)];
         V1Condition? ready =
-            layout.IsAsleep ? null : FolderJobs.Say(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
+            layout.IsAsleep ? null : StatusWriter.Condition(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
         await SaveAsync(cluster, status, [ready, trial.Condition], cancellationToken);
         Announce(cluster, status);
         if (trial.Finished is { } job)
@@ -105,7 +105,7 @@ public sealed class ArchiveReconciler(
         string known = until is null ? "Nothing is archived yet." : $"The archive ends at {until:u}.";
         if (problem is var (reason, message))
             return ("False", reason, $"{known} {message}");
-        if (report is null && isRecent && FolderJobs.ConditionOf(cluster, ConditionType) is { Status: "False" } before)
+        if (report is null && isRecent && StatusWriter.ConditionOf(cluster, ConditionType) is { Status: "False" } before)
             return ("False", before.Reason, before.Message);
         return report switch
         {
@@ -135,7 +135,7 @@ public sealed class ArchiveReconciler(
 
     private Task SaveAsync(
         V1KvCluster cluster, KvArchiveStatus? status, V1Condition?[] own, CancellationToken cancellationToken) =>
-        FolderJobs.SaveAsync(
+        StatusWriter.SaveAsync(
             client,
             cluster,
             whole => whole.Archive = status,

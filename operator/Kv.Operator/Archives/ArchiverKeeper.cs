@@ -44,7 +44,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         if (kept is not null || wanted is null)
             return (kept, kept is not null && TroubleOf(kept) is { } trouble ? ("PodNotRunning", trouble) : null);
 
-        if (await _obstacles.FindForReadingAsync(ArchiverPod.FolderOf(layout), cancellationToken) is { } obstacle)
+        if (await _obstacles.FindAsync(ArchiverPod.FolderOf(layout), cancellationToken) is { } obstacle)
             return (null, obstacle);
         if (key is not null)
             wanted.SetAnnotation(BucketKey, key);
@@ -62,13 +62,13 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
     /// <returns>Null without usable credentials, so that a deleted Secret does not stop a working archiver.</returns>
     private async Task<string?> FingerprintOfKeyAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
-        var access = StoreAccess.Of(layout.Spec.Archive!.Destination);
+        var access = StoreAccess.Of(layout.ArchiveDestination!);
         V1Secret? secret = access.Secret is { } name
             ? await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken)
             : null;
         if (secret?.Data is not { } data || access.MissingKeys(secret).Count > 0)
             return null;
-        return FolderJobs.HashOf(layout.Uid + string.Join(
+        return ShortHash.Of(layout.Uid + string.Join(
             '\n', data.Keys.Order(StringComparer.Ordinal).Select(key => $"{key}={secret.Text(key)}")));
     }
 
@@ -95,7 +95,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             ({ Running: not null }, _) => null,
             (_, { Reason: "OOMKilled" }) => "ran out of memory. Raise the limit in spec.archive.resources",
             (_, not null) => $"exited with code {ended.ExitCode}: " +
-                (FolderJobs.Parse<Failure>(ended.Message)?.Error ?? ContainerError.Of(ended.Message)),
+                (JobResult.Parse<Failure>(ended.Message)?.Error ?? ContainerError.Of(ended.Message)),
             ({ Waiting: { Reason: not ("ContainerCreating" or "PodInitializing") } waiting }, _) =>
                 $"cannot start ({waiting.Reason}): {waiting.Message}",
             _ => pod.Status.Conditions?.FirstOrDefault(each => each is { Type: "PodScheduled", Status: "False" })

@@ -21,7 +21,7 @@ public static class ArchiverPod
     public static V1Pod Build(ClusterLayout layout)
     {
         ArchiveSpec spec = layout.Spec.Archive!;
-        V1PodTemplateSpec template = SnapshotJob.Once(FolderOf(layout), layout, "", Arguments(layout)).Spec.Template;
+        V1PodTemplateSpec template = FolderOf(layout).Job("", Arguments(layout)).Spec.Template;
         SnapshotJob.AddLogin(template.Spec!, layout);
         template.Spec!.RestartPolicy = "Always";
         template.Spec.TerminationGracePeriodSeconds = 5;
@@ -38,7 +38,7 @@ public static class ArchiverPod
         var pod = new V1Pod { Metadata = KubernetesJson.Clone(template.Metadata!), Spec = template.Spec };
         pod.Metadata.Labels!.Remove(SnapshotNames.JobLabel);
         pod.SetLabel(Label, layout.Name);
-        pod.SetAnnotation(Names.TemplateHash, FolderJobs.HashOf(KubernetesJson.Serialize(pod)));
+        pod.SetAnnotation(Names.TemplateHash, ShortHash.Of(KubernetesJson.Serialize(pod)));
 
         // The name is new each time, because the previous pod may be stuck on a dead node.
         pod.Metadata.GenerateName = $"{layout.Name}-archiver-";
@@ -47,13 +47,8 @@ public static class ArchiverPod
         return pod;
     }
 
-    /// <summary>A KvSnapshot that exists only to stand for the archive's destination.</summary>
-    internal static V1KvSnapshot FolderOf(ClusterLayout layout)
-    {
-        V1KvSnapshot folder = FolderJobs.FolderOf(layout, layout.ArchiveDestination!);
-        folder.Spec.ServiceAccountName = layout.Spec.Archive!.ServiceAccountName;
-        return folder;
-    }
+    internal static BackupFolder FolderOf(ClusterLayout layout) =>
+        new(layout, layout.ArchiveDestination!) { ServiceAccountName = layout.Spec.Archive!.ServiceAccountName };
 
     /// <summary>The flags that name the running cluster.</summary>
     internal static string[] ClusterFlags(ClusterLayout layout) =>

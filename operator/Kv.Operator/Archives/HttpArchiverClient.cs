@@ -17,7 +17,7 @@ public sealed class HttpArchiverClient : IArchiverClient, IDisposable
         try
         {
             Uri url = new UriBuilder("http", address, ClusterLayout.MetricsPort, "/status").Uri;
-            return FolderJobs.Parse<ArchiverReport>(await _http.GetStringAsync(url, cancellationToken));
+            return JobResult.Parse<ArchiverReport>(await _http.GetStringAsync(url, cancellationToken));
         }
         catch (Exception fault) when (fault is HttpRequestException or OperationCanceledException)
         {

@@ -5,7 +5,7 @@ using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Observing;
 
 namespace Kv.Operator.Hosting;
 

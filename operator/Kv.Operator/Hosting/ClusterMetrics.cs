@@ -2,7 +2,8 @@ using System.Diagnostics.Metrics;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Archives;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Nodes;
+using Kv.Operator.Reporting;
 using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Hosting;

@@ -4,6 +4,7 @@ using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
+using Kv.Operator.Objects;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Restores;
 using Microsoft.Extensions.Logging;
@@ -78,11 +79,9 @@ public sealed class KvClusterController(
         DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
         if (cluster.Status.ObservedAt is not { } last || now - last < BetweenStamps)
             return;
-        V1KvCluster changed = KubernetesJson.Clone(cluster);
-        changed.Status.ObservedAt = now;
         try
         {
-            await client.PatchStatusAsync(cluster, changed, cancellationToken);
+            await StatusWriter.SaveAsync(client, cluster, next => next.Status.ObservedAt = now, cancellationToken);
         }
         catch (KubernetesException outdated) when (outdated.IsConflict || outdated.IsNotFound)
         {

@@ -12,9 +12,11 @@ using Kv.Operator.Api;
 using Kv.Operator.Archives;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Pages;
 using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
+using Kv.Operator.Reporting;
 using Kv.Operator.Restores;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Trust;
@@ -130,6 +132,7 @@ internal static class OperatorHost
         .AddSingleton<MemberChannels>()
         .AddSingleton<GrpcMemberClient>()
         .AddSingleton<IMemberClient>(services => services.Get<GrpcMemberClient>())
+        .AddSingleton<IMemberCalls>(services => services.Get<GrpcMemberClient>())
         .AddSingleton<DeletionWatch>()
         .AddSingleton<LiveObjects>()
         .AddSingleton(services => new CachedObjects(

@@ -1,7 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Reporting;
 using Kv.Operator.Snapshots;
 using Microsoft.Extensions.Logging;
 

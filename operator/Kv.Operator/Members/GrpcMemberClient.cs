@@ -12,7 +12,7 @@ namespace Kv.Operator.Members;
 /// <summary>Calls members over etcd's gRPC API. Status queries have a short timeout, so that a hung member barely
 /// delays a reconcile. Changes get enough time to reach a quorum. Compaction and defragmentation get enough time for a
 /// large database.</summary>
-public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock) : IMemberClient
+public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock) : IMemberClient, IMemberCalls
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ChangeLimit = TimeSpan.FromSeconds(7);
@@ -330,12 +330,12 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     private static string SeenIn(IReadOnlyList<MemberListItem> members) =>
         string.Join(' ', members.OrderBy(line => line.Id).Select(line => $"{line.Id:x}{(line.IsLearner ? "-" : "+")}"));
 
-    internal Task<T> CallAsync<T>(
+    public Task<T> CallAsync<T>(
         MemberEndpoint member,
         string what,
-        Func<CallInvoker, CallOptions, Task<T>> call,
+        Func<CallInvoker, CallOptions, Task<T>> send,
         CancellationToken cancellationToken) =>
-        CallAsync(member, what, call, ChangeLimit, cancellationToken);
+        CallAsync(member, what, send, ChangeLimit, cancellationToken);
 
     private Task<T> ChangeAsync<T>(
         MemberEndpoint member,

@@ -2,8 +2,9 @@ using k8s.Models;
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Reporting;
 
 namespace Kv.Operator.Pages;
 

@@ -1,7 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Archives;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Reporting;
 using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Pages;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Observing;
 
 namespace Kv.Operator.Pages;
 

@@ -1,6 +1,6 @@
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Observing;
 
 namespace Kv.Operator.Pages;
 

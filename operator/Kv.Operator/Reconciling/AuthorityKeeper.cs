@@ -3,6 +3,7 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 
 namespace Kv.Operator.Reconciling;
 

@@ -3,7 +3,9 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
+using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Reconciling;
 
@@ -45,7 +47,7 @@ internal sealed class ClaimKeeper(IKubernetesClient client)
     {
         if (!layout.IsNamedIn(claim) || !layout.IsMemberClaim(claim.Name()) || claim.DeletionTimestamp() is not null)
             return null;
-        ObservedVolume volume = ClusterObserver.Read(claim, layout);
+        ObservedVolume volume = ObservedStateReader.Read(claim, layout);
         var here = ClaimHome.Of(layout, claim);
         bool needsHome = volume is { IsOurs: true, IsStale: false, MarkedFor: not 0, Origin: VolumeOrigin.Here } &&
             ClaimHome.Read(claim) != here;

@@ -3,8 +3,11 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
+using Kv.Operator.Reporting;
 using Kv.Operator.Snapshots;
+using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Reconciling;
 
@@ -22,7 +25,7 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         // What a backup tool has restored since the deletion has the same annotations, but is wanted.
         bool IsOurs(V1Pod pod) => pod.GetAnnotation(Names.ClusterUid) == layout.Uid && !RestoredState.IsFilling(pod);
         bool IsToRelease(V1PersistentVolumeClaim claim) =>
-            ClusterObserver.Read(claim, layout) is { IsOurs: true, IsRetained: false } &&
+            ObservedStateReader.Read(claim, layout) is { IsOurs: true, IsRetained: false } &&
             (ClaimHome.Read(claim) is not { } home || home.Uid == claim.Uid());
         V1Pod[] pods = [.. (await _live.PodsOfAsync(layout.Namespace, layout.Name, cancellationToken)).Where(IsOurs)];
         foreach (V1Pod pod in pods.Where(pod => pod.DeletionTimestamp() is null))
@@ -42,7 +45,7 @@ internal sealed class ClusterCleanup(IKubernetesClient client, ISnapshotEvents e
         ClusterLayout layout, V1PersistentVolumeClaim claim, string? reasonToKeep, CancellationToken cancellationToken)
     {
         ClusterRecord record = StatusRecord.Read(layout.Cluster.Status ?? new KvClusterStatus());
-        ObservedVolume volume = ClusterObserver.Read(claim, layout);
+        ObservedVolume volume = ObservedStateReader.Read(claim, layout);
         if (volume.HoldsOtherThan(record.ClusterId))
             reasonToKeep ??= "it holds another cluster's data";
         if (reasonToKeep is null)

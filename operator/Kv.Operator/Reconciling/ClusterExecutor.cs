@@ -5,8 +5,10 @@ using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
+using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Reconciling;
 

@@ -1,13 +1,17 @@
 using System.Collections.Concurrent;
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Adoption;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
+using Kv.Operator.Nodes;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Planning.Rules;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Trust;
+using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Reconciling;
 
@@ -97,8 +101,13 @@ public sealed class ClusterObserver(
     private async Task<ObservedCluster> AddRestoresAsync(
         ClusterLayout layout, ObservedCluster observed, MemberEndpoint? successor, CancellationToken cancellationToken)
     {
-        (MemberReport? report, string? denial) =
-            successor is null ? default : await AskAsync(successor, cancellationToken);
+        // A token names a log index, so neither cluster may get the other's.
+        if (successor?.Login is { Credentials: var (user, password), Spares: var spares })
+            successor = successor with { Login = new MemberLogin(user, password) { Spares = spares } };
+        (MemberReport? report, string? denial) = observed.Record.Recovery?.Step == RecoveryStep.Seeding &&
+            successor is not null
+                ? await AskAsync(successor, cancellationToken)
+                : default;
         bool serves = report is { Answer.ServesReads: true, Members: [{ } only] } &&
             layout.MemberAt(only.PeerUrl) == successor!.Member && report.Answer.ClusterId != observed.Record.ClusterId;
         return observed with
@@ -121,7 +130,7 @@ public sealed class ClusterObserver(
         var volumes = new List<ObservedVolume>();
         foreach (V1PersistentVolumeClaim claim in claims)
         {
-            ObservedVolume volume = Read(claim, layout);
+            ObservedVolume volume = ObservedStateReader.Read(claim, layout);
             bool isLost = stranded.Contains(volume.Member) || (volume is not { IsOurs: true, IsRetained: true } &&
                 await new LogClaims(client).IsLostAsync(layout, claim, all, cancellationToken));
             volumes.Add(isLost ? volume with { IsLost = true } : volume);
@@ -129,9 +138,6 @@ public sealed class ClusterObserver(
 
         return [.. volumes];
     }
-
-    internal static ObservedVolume Read(V1PersistentVolumeClaim claim, ClusterLayout layout) =>
-        RestoredState.Add(ObservedStateReader.Read(claim, MemberOf(claim), layout.Uid), claim, layout);
 
     /// <summary>Queries the members and drops responses from other clusters. A deleted pod's IP address may now belong
     /// to another cluster's member, whose member list would make ours appear removed.</summary>
@@ -365,10 +371,4 @@ public sealed class ClusterObserver(
 
     private static string? ClassOf(List<V1PersistentVolumeClaim> claims) =>
         claims.Select(claim => claim.Spec.StorageClassName).FirstOrDefault(each => each is not null);
-
-    internal static string MemberOf(V1PersistentVolumeClaim claim)
-    {
-        const string Prefix = "data-";
-        return claim.Name().StartsWith(Prefix, StringComparison.Ordinal) ? claim.Name()[Prefix.Length..] : claim.Name();
-    }
 }

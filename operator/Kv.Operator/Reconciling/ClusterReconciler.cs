@@ -3,11 +3,15 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Adoption;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
+using Kv.Operator.Nodes;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Planning.Rules;
+using Kv.Operator.Reporting;
 using Kv.Operator.Trust;
 
 namespace Kv.Operator.Reconciling;
@@ -174,12 +178,9 @@ public sealed class ClusterReconciler(
 
     /// <summary>A status that was restored with its object describes the original. It is rebuilt from the claims.
     /// </summary>
-    private Task<V1KvCluster> DiscardStatusAsync(V1KvCluster cluster, CancellationToken cancellationToken)
-    {
-        V1KvCluster changed = KubernetesJson.Clone(cluster);
-        changed.Status = new KvClusterStatus { ObservedUid = cluster.Uid() };
-        return client.PatchStatusAsync(cluster, changed, cancellationToken);
-    }
+    private Task<V1KvCluster> DiscardStatusAsync(V1KvCluster cluster, CancellationToken cancellationToken) =>
+        StatusWriter.SaveAsync(
+            client, cluster, changed => changed.Status = new() { ObservedUid = cluster.Uid() }, cancellationToken);
 
     /// <summary>Saves the intent in the status, then carries out the action.</summary>
     private async Task<ClusterAction> ActAsync(
@@ -369,12 +370,10 @@ public sealed class ClusterReconciler(
         CancellationToken cancellationToken)
     {
         KvClusterStatus status = StatusReport.Make(layout, observation, record, step);
-        if (StatusReport.AreEqual(layout.Cluster.Status, status))
+        V1KvCluster written =
+            await StatusWriter.SaveAsync(client, layout.Cluster, changed => changed.Status = status, cancellationToken);
+        if (written == layout.Cluster)
             return layout;
-
-        V1KvCluster changed = KubernetesJson.Clone(layout.Cluster);
-        changed.Status = status;
-        V1KvCluster written = await client.PatchStatusAsync(layout.Cluster, changed, cancellationToken);
         if (status.AuthorityRotation != layout.Cluster.Status?.AuthorityRotation)
         {
             string text = status.AuthorityRotation ?? "The CA rotation is complete. The old CA is no longer trusted.";

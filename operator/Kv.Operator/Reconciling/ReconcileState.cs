@@ -1,6 +1,9 @@
 using System.Collections.Concurrent;
 using Kv.Operator.Members;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
+using Kv.Operator.Reporting;
+using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Reconciling;
 

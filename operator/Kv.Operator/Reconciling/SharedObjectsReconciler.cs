@@ -4,8 +4,10 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
+using Kv.Operator.Adoption;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Reconciling;
@@ -40,7 +42,7 @@ public sealed class SharedObjectsReconciler(IKubernetesClient client)
     private async Task KeepAliasesAsync(ClusterLayout layout, ReconcileState state, CancellationToken cancellationToken)
     {
         state.AreAliasesKept = false;
-        state.AreAliasesKept = await new ServiceAliases(client).KeepAsync(layout, state, cancellationToken);
+        state.AreAliasesKept = await new ServiceAliases(client).KeepAsync(layout, state.Applied, cancellationToken);
     }
 
     private async Task KeepBudgetAsync(

@@ -3,8 +3,8 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Restores;
@@ -154,12 +154,14 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
     private async Task<bool> SaveAsync(
         ClusterLayout layout, KvRecoverRequestStatus status, KvDryRunStatus? dryRun, CancellationToken token)
     {
-        V1KvCluster changed = KubernetesJson.Clone(layout.Cluster);
-        changed.Status.RecoverRequest = status is { Value: null, Handled: null } ? null : status;
-        changed.Status.Archive?.DryRun = dryRun;
-        if (StatusReport.AreEqual(layout.Cluster.Status, changed.Status))
+        void Change(V1KvCluster changed)
+        {
+            changed.Status.RecoverRequest = status is { Value: null, Handled: null } ? null : status;
+            changed.Status.Archive?.DryRun = dryRun;
+        }
+
+        if (await StatusWriter.SaveAsync(client, layout.Cluster, Change, token) == layout.Cluster)
             return false;
-        await client.PatchStatusAsync(layout.Cluster, changed, token);
         if (dryRun is ({ Failed: true } or { Timeline: not null }) and { Message: { } result } &&
             result != layout.Cluster.Status.Archive?.DryRun?.Message)
         {

@@ -1,8 +1,8 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Planning.Rules;
-using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Restores;
 
@@ -25,7 +25,7 @@ internal static class RestoreAdmission
     {
         if (WhyRefused(context) is { } refusal)
             return RestoreStep.Refuse(refusal);
-        TimeSpan age = context.View.Now - StatusRecord.ToTime(context.Restore.Status.StartedAt) ?? TimeSpan.Zero;
+        TimeSpan age = (context.View.Now - StatusRecord.ToTime(context.Restore.Status.StartedAt)) ?? TimeSpan.Zero;
         string? awaited = Awaited(context, earlier, age);
         return age.Duration() >= PendingMax
             ? new RestoreStep(RestorePhase.Expired, $"It has waited too long for {awaited ?? "the operator"}.")

@@ -79,7 +79,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     }
 
     private static string NameOf(RestoreContext context, string member) =>
-        $"{member}-restore-{FolderJobs.HashOf(context.Restore.Uid())}";
+        $"{member}-restore-{ShortHash.Of(context.Restore.Uid())}";
 
     private static V1Job Build(RestoreContext context, string member, string? serviceAccount, List<string> arguments)
     {

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Planning.Rules;
 using Kv.Operator.Snapshots;
@@ -87,7 +88,7 @@ internal static class RestorePlans
     {
         var plan = new KvRestorePlan
         {
-            Id = $"plan-{FolderJobs.HashOf($"{context.Restore.Uid()} {context.View.Now.UtcTicks}")}",
+            Id = $"plan-{ShortHash.Of($"{context.Restore.Uid()} {context.View.Now.UtcTicks}")}",
             ExpiresAt = (context.View.Now + RestoreChecks.PlanLife).UtcDateTime,
             Summary = summary,
             Revision = revision,

@@ -2,9 +2,11 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
+using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Restores;
 
@@ -49,7 +51,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             if (claim.GetAnnotation(Names.PreparedFor) is not { } uid || isNeeded(uid))
                 continue;
             await _jobs.DeleteAsync(@namespace, uid, cancellationToken);
-            string name = ClusterLayout.LogVolumeNameOf(ClusterObserver.MemberOf(claim));
+            string name = ClusterLayout.LogVolumeNameOf(ObservedStateReader.MemberOf(claim));
             if (claims.FirstOrDefault(each => each.Name() == name) is { } log)
                 await client.DeleteAsync(log, cancellationToken);
             if (claim.DeletionTimestamp() is null)
@@ -73,7 +75,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             case JobState.Done when context.From.Snapshot is not null:
                 return RestorePlans.OfSnapshot(context, snapshot);
             case JobState.Done done:
-                return FolderJobs.Parse<ArchivePoint>(done.Output) is { } point
+                return JobResult.Parse<ArchivePoint>(done.Output) is { } point
                     ? RestorePlans.OfArchive(context, point)
                     : RestoreStep.Fail("The result of the restore's Job was lost");
             case JobState.Running running:

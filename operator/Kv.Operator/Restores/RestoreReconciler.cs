@@ -3,6 +3,7 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Planning.Rules;
 using Kv.Operator.Reconciling;
@@ -176,9 +177,8 @@ public sealed class RestoreReconciler(
         {
             // The restored data holds its member's name, so no other member may get that number.
             int serial = context.View.NextFreeSerial();
-            V1KvCluster changed = KubernetesJson.Clone(context.Layout.Cluster);
-            changed.Status.NextMember = serial + 1;
-            await client.PatchStatusAsync(context.Layout.Cluster, changed, token);
+            await StatusWriter.SaveAsync(
+                client, context.Layout.Cluster, changed => changed.Status.NextMember = serial + 1, token);
             member = context.View.Desired.MemberName(serial);
         }
 

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
@@ -63,7 +64,7 @@ internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
     private V1Condition Say(string status, string reason, string message)
     {
         V1Condition condition =
-            FolderJobs.Say(cluster, SchedulePlan.ConditionType, (status, reason, message), now.UtcDateTime);
+            StatusWriter.Condition(cluster, SchedulePlan.ConditionType, (status, reason, message), now.UtcDateTime);
         condition.ObservedGeneration = cluster.Generation();
         return condition;
     }

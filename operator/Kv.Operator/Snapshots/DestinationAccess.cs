@@ -27,8 +27,8 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         {
             if (destination is null)
                 continue;
-            V1Condition? known = FolderJobs.ConditionOf(layout.Cluster, type);
-            string hash = FolderJobs.HashOf(string.Join(
+            V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, type);
+            string hash = ShortHash.Of(string.Join(
                 '\n',
                 type,
                 KubernetesJson.Serialize(destination),
@@ -53,7 +53,7 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
     {
         string place = FolderJobs.PlaceOf(destination);
         FolderStep Say(string status, string reason, string text) => new(
-            FolderJobs.Say(layout.Cluster, type, (status, reason, place + text), clock.GetUtcNow().UtcDateTime));
+            StatusWriter.Condition(layout.Cluster, type, (status, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
         if (outcome.Failure is var (reason, cause))
         {
@@ -62,10 +62,10 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
                 : Say("False", reason, $"cannot be used: {cause}") with { Recheck = outcome.Recheck };
         }
 
-        if (FolderJobs.Parse<Rights>(outcome.Output) is not { } missing)
+        if (JobResult.Parse<Rights>(outcome.Output) is not { } missing)
         {
             // A known problem stays visible while the test is repeated.
-            V1Condition? known = FolderJobs.ConditionOf(layout.Cluster, type);
+            V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, type);
             bool hasFailed =
                 known is { Status: "False", Message: { } text } && text.StartsWith(place, StringComparison.Ordinal);
             FolderStep waiting = hasFailed ? new FolderStep(known) : Say("Unknown", "Checking", "is being tested.");

@@ -17,92 +17,27 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
     private readonly SnapshotPrerequisites _obstacles = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
-    /// <summary>A KvSnapshot that exists only to stand for the folder.</summary>
-    public static V1KvSnapshot FolderOf(ClusterLayout layout, SnapshotDestination destination) => new()
-    {
-        Metadata = new() { Name = layout.Name, NamespaceProperty = layout.Namespace, Uid = layout.Uid },
-        Spec = new KvSnapshotSpec { Cluster = layout.Name, Destination = destination },
-    };
-
     /// <summary>The start of every message. It records which destination the condition is about.</summary>
     public static string PlaceOf(SnapshotDestination destination) =>
         $"The destination {AllowedDestinations.Describe(destination)} ";
-
-    public static string HashOf(string text) =>
-        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 4);
-
-    public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
-        cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == type);
-
-    public static V1Condition Say(
-        V1KvCluster cluster, string type, (string Status, string Reason, string Message) finding, DateTime now) => new()
-        {
-            Type = type,
-            Status = finding.Status,
-            Reason = finding.Reason,
-            Message = finding.Message,
-            LastTransitionTime = ConditionOf(cluster, type) is { } before && before.Status == finding.Status
-                ? before.LastTransitionTime
-                : now,
-        };
-
-    /// <summary>Saves a controller's part of a cluster's status if it has changed, and preserves the rest.</summary>
-    /// <param name="own">All of the controller's conditions. A null stands for none.</param>
-    public static async Task SaveAsync(
-        IKubernetesClient client,
-        V1KvCluster cluster,
-        Action<KvClusterStatus> change,
-        Func<V1Condition, bool> isOwn,
-        IEnumerable<V1Condition?> own,
-        CancellationToken cancellationToken)
-    {
-        V1KvCluster changed = KubernetesJson.Clone(cluster);
-        changed.Status ??= new KvClusterStatus();
-        change(changed.Status);
-        IList<V1Condition> conditions =
-            ConditionList.Replace(changed.Status.Conditions, isOwn, own.OfType<V1Condition>());
-        if (conditions.Count > 0 || changed.Status.Conditions is not null)
-            changed.Status.Conditions = conditions;
-        bool isSame = KubernetesJson.Serialize(changed.Status) ==
-            KubernetesJson.Serialize(cluster.Status ?? new KvClusterStatus());
-        if (!isSame)
-            await client.PatchStatusAsync(cluster, changed, cancellationToken);
-    }
-
-    public static T? Parse<T>(string? output)
-        where T : class
-    {
-        try
-        {
-            return output is null ? null : JsonSerializer.Deserialize<T>(output, JsonSerializerOptions.Web);
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
 
     /// <summary>Starts the Job, or reads its result.</summary>
     /// <param name="id">Tells this Job apart from others with the same command.</param>
     public Task<FolderOutcome> RunAsync(
         ClusterLayout layout, SnapshotDestination destination, string id, string[] command, CancellationToken token)
     {
-        V1KvSnapshot folder = FolderOf(layout, destination);
-        string name = SnapshotNames.JobOf(folder, $"{command[0]}-{id}"[..12]);
-        return RunAsync(layout, folder, SnapshotJob.InFolder(folder, layout, name, command[0], command[1..]), token);
+        var folder = new BackupFolder(layout, destination);
+        return RunAsync(folder, folder.SnapshotCommand($"{command[0]}-{id}"[..12], command), token);
     }
 
     /// <summary>Starts a Job that was built for the folder, or reads the result of the one with its name.</summary>
-    public async Task<FolderOutcome> RunAsync(
-        ClusterLayout layout, V1KvSnapshot folder, V1Job job, CancellationToken token)
+    public async Task<FolderOutcome> RunAsync(BackupFolder folder, V1Job job, CancellationToken token)
     {
-        if (await client.GetAsync<V1Job>(job.Name(), layout.Namespace, token) is { } running)
+        if (await client.GetAsync<V1Job>(job.Name(), job.Namespace(), token) is { } running)
             return await ReadAsync(running, token);
-        if (await _obstacles.FindForReadingAsync(folder, token) is { } obstacle)
+        if (await _obstacles.FindAsync(folder, token) is { } obstacle)
             return new FolderOutcome { Failure = obstacle };
-
-        job.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference()];
-        return await _jobs.TryStartAsync(job, folder, layout, token) is { } refusal
+        return await JobRunner.RefusalOfAsync(_jobs.StartAsync(job, folder.Layout, token)) is { } refusal
             ? new FolderOutcome { Failure = ("NotAllowed", refusal) }
             : new FolderOutcome();
     }

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
@@ -49,33 +50,33 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         if (!isStale && !IsUndecided(layout))
             return new DestinationCheck(known, checkedAt);
 
-        V1KvSnapshot folder = FolderJobs.FolderOf(layout, layout.Spec.Snapshots!.Destination);
+        var folder = new BackupFolder(layout, layout.Spec.Snapshots!.Destination);
         var waiting = new DestinationCheck(known, checkedAt) { Recheck = ForJob };
         if (await client.GetAsync<V1Job>(
-            SnapshotNames.ListJobOf(folder), layout.Namespace, cancellationToken) is { } running)
+            folder.JobName("list"), layout.Namespace, cancellationToken) is { } running)
         {
             return await ReadAsync(cluster, folder, running, cancellationToken) ?? waiting;
         }
 
         if (await FindObjectsAsync(cluster, folder, cancellationToken) is { } found)
             return Found(cluster, found);
-        if (await _obstacles.FindForReadingAsync(folder, cancellationToken) is not null)
+        if (await _obstacles.FindAsync(folder, cancellationToken) is not null)
             return waiting with { Recheck = ForPrerequisites }; // The first snapshot reports the same problem.
 
-        V1Job job = SnapshotJob.Latest(folder, layout);
-        job.Metadata.OwnerReferences = [cluster.MakeOwnerReference()];
-        return await _jobs.TryStartAsync(job, folder, layout, cancellationToken) is { } refusal
+        string before = TimeConverter.ToText(cluster.CreationTimestamp() ?? DateTime.UnixEpoch);
+        V1Job job = folder.SnapshotCommand("list", "latest", $"--before={before}");
+        return await JobRunner.RefusalOfAsync(_jobs.StartAsync(job, layout, cancellationToken)) is { } refusal
             ? Failed(cluster, refusal)
             : waiting;
     }
 
     private async Task<DestinationCheck?> ReadAsync(
-        V1KvCluster cluster, V1KvSnapshot folder, V1Job job, CancellationToken cancellationToken)
+        V1KvCluster cluster, BackupFolder folder, V1Job job, CancellationToken cancellationToken)
     {
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
-        if (FolderJobs.Parse<Listing>(answer.Output) is { } listing)
+        if (JobResult.Parse<Listing>(answer.Output) is { } listing)
         {
-            string url = SnapshotStorage.FolderUrlOf(folder);
+            string url = folder.Url;
             DestinationCheck check = listing.Count > 0
                 ? Found(cluster, listing with { Location = SnapshotStorage.LocationOf(listing.Location ?? url) })
                 : Say(cluster, "False", "NoneFound", "holds no snapshots of an earlier cluster.");
@@ -93,9 +94,9 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     }
 
     private async Task<Listing?> FindObjectsAsync(
-        V1KvCluster cluster, V1KvSnapshot folder, CancellationToken cancellationToken)
+        V1KvCluster cluster, BackupFolder folder, CancellationToken cancellationToken)
     {
-        string place = AllowedDestinations.Describe(folder.Spec.Destination);
+        string place = AllowedDestinations.Describe(folder.Destination);
         V1KvSnapshot[] earlier =
         [
             .. (await client.ListAsync<V1KvSnapshot>(cluster.Namespace(), cancellationToken: cancellationToken))
@@ -135,7 +136,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
         V1Condition condition =
-            FolderJobs.Say(cluster, ConditionType, (status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
+            StatusWriter.Condition(cluster, ConditionType, (status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
         return new DestinationCheck(condition, now);
     }
 

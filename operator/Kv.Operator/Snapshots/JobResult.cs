@@ -56,6 +56,20 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         };
     }
 
+    /// <summary>Reads the JSON that a kv-node command has printed; null if it is something else.</summary>
+    public static T? Parse<T>(string? output)
+        where T : class
+    {
+        try
+        {
+            return output is null ? null : JsonSerializer.Deserialize<T>(output, JsonSerializerOptions.Web);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
     private static V1ContainerState? StateOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == SnapshotJob.Container)?.State;
 

@@ -56,12 +56,16 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     }
 
     /// <returns>Why the API server rejected the Job; null if it exists now.</returns>
-    public async Task<string?> TryStartAsync(
-        V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
+    public Task<string?> TryStartAsync(
+        V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken) =>
+        RefusalOfAsync(StartAsync(job, snapshot, layout, cancellationToken));
+
+    /// <inheritdoc cref="TryStartAsync"/>
+    public static async Task<string?> RefusalOfAsync(Task starting)
     {
         try
         {
-            await StartAsync(job, snapshot, layout, cancellationToken);
+            await starting;
             return null;
         }
         catch (KubernetesException refused) when (

@@ -103,7 +103,12 @@ public sealed class ScheduleReconciler(
             return [];
         IList<V1KvCluster> clusters =
             await client.ListAsync<V1KvCluster>(cluster.Namespace(), cancellationToken: cancellationToken);
-        return [.. snapshots.Where(each => !clusters.Any(reader => SnapshotUsage.IsReadBy(reader, each)))];
+        string?[] restoring = [.. await SnapshotUsage.OfRestoresAsync(client, cluster.Namespace(), cancellationToken)];
+        return
+        [
+            .. snapshots.Where(each => !restoring.Contains(each.Name()))
+                .Where(each => !clusters.Any(reader => SnapshotUsage.IsReadBy(reader, each))),
+        ];
     }
 
     private async Task DeleteAsync(
@@ -178,5 +183,5 @@ public sealed class ScheduleReconciler(
 
     private Task WriteAsync(
         V1KvCluster cluster, KvScheduleStatus? status, V1Condition?[] own, CancellationToken cancellationToken) =>
-        FolderJobs.SaveAsync(client, cluster, whole => whole.Snapshots = status, Writes, own, cancellationToken);
+        StatusWriter.SaveAsync(client, cluster, whole => whole.Snapshots = status, Writes, own, cancellationToken);
 }

@@ -40,7 +40,7 @@ internal sealed record ScheduledCopies(
         };
         return plan with
         {
-            Condition = FolderJobs.Say(layout.Cluster, ConditionType, finding, now.UtcDateTime),
+            Condition = StatusWriter.Condition(layout.Cluster, ConditionType, finding, now.UtcDateTime),
             Missing = copy is null && unfinished.Length == 0 ? Build(layout, newest, destination) : null,
             Misplaced = [.. unfinished.Where(each =>
                 each.DeletionTimestamp() is null && SnapshotReport.HasOutdatedDestination(each, destination))],

@@ -24,7 +24,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
     {
         SnapshotDestination destination = layout.Spec.Snapshots!.Destination;
         string place = FolderJobs.PlaceOf(destination);
-        V1Condition? known = FolderJobs.ConditionOf(layout.Cluster, ConditionType);
+        V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, ConditionType);
         bool hasBegun = known?.Message?.StartsWith(place, StringComparison.Ordinal) == true;
         status.ImportedUpTo = null;
         if (layout.Spec.Snapshots.ImportExisting != true || layout.Cluster.Status?.ClusterId is null)
@@ -32,7 +32,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         if (hasBegun && known!.Status == "True")
             return new FolderStep(known);
 
-        FolderStep Say(string value, string reason, string text) => new(FolderJobs.Say(
+        FolderStep Say(string value, string reason, string text) => new(StatusWriter.Condition(
             layout.Cluster, ConditionType, (value, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
         string? after = status.ImportedUpTo = hasBegun ? layout.Cluster.Status.Snapshots?.ImportedUpTo : null;
@@ -41,11 +41,11 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         string[] command =
             after is null ? ["list"] : ["list", $"--after={after.Replace("$", "$$", StringComparison.Ordinal)}"];
         FolderOutcome outcome =
-            await _jobs.RunAsync(layout, destination, FolderJobs.HashOf(place + after), command, cancellationToken);
+            await _jobs.RunAsync(layout, destination, ShortHash.Of(place + after), command, cancellationToken);
         if (outcome.Failure is var (why, cause))
             return Say("False", why, $"could not be listed: {cause}") with { Recheck = outcome.Recheck };
         FolderStep running = Say("False", "Importing", "is being listed.") with { Recheck = outcome.Recheck };
-        if (FolderJobs.Parse<Page>(outcome.Output) is not { Entries: { } entries } page)
+        if (JobResult.Parse<Page>(outcome.Output) is not { Entries: { } entries } page)
             return running;
 
         foreach (V1KvSnapshot snapshot in entries.Select(entry => Build(layout, entry)).OfType<V1KvSnapshot>())
@@ -66,8 +66,11 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
             return null;
         SnapshotDestination destination = KubernetesJson.Clone(layout.Spec.Snapshots!.Destination);
         (destination.Compression, destination.Encryption) = (null, null);
-        V1KvSnapshot snapshot = FolderJobs.FolderOf(layout, destination);
-        snapshot.Metadata.Name = name;
+        var snapshot = new V1KvSnapshot
+        {
+            Metadata = new() { Name = name, NamespaceProperty = layout.Namespace, Uid = layout.Uid },
+            Spec = new KvSnapshotSpec { Cluster = layout.Name, Destination = destination },
+        };
         snapshot.Status = new KvSnapshotStatus
         {
             Phase = SnapshotReport.Done,

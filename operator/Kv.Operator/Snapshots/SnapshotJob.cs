@@ -28,9 +28,6 @@ public static class SnapshotJob
     /// <summary>A failed delete Job is recreated after it expires, so this is also the retry delay.</summary>
     private const int DeletedTtlSeconds = 300;
 
-    /// <summary>Short, because a new cluster's first scheduled snapshot waits for the listing.</summary>
-    private const int ListingDeadlineSeconds = 180;
-
     public static V1Job Take(V1KvSnapshot snapshot, ClusterLayout layout)
     {
         var site = SnapshotStorage.Of(snapshot);
@@ -118,32 +115,6 @@ public static class SnapshotJob
             "snapshot", "take", "--endpoints=,", $"--to={site.Url}", $"--scratch={ScratchFolder}",
             .. Told(snapshot, site),
         ];
-        return job;
-    }
-
-    /// <summary>Finds the newest file in the snapshot's folder that is older than the KvCluster.</summary>
-    public static V1Job Latest(V1KvSnapshot snapshot, ClusterLayout layout) => InFolder(
-        snapshot,
-        layout,
-        SnapshotNames.ListJobOf(snapshot),
-        "latest",
-        $"--before={TimeConverter.ToText(layout.Cluster.CreationTimestamp() ?? DateTime.UnixEpoch)}");
-
-    /// <summary>Runs a command on the snapshot's folder, once.</summary>
-    public static V1Job InFolder(
-        V1KvSnapshot snapshot, ClusterLayout layout, string name, string command, params string[] flags) =>
-        Once(snapshot, layout, name, ["snapshot", command, $"--in={SnapshotStorage.FolderUrlOf(snapshot)}", .. flags]);
-
-    /// <summary>Runs any command that uses the snapshot's destination, once.</summary>
-    internal static V1Job Once(V1KvSnapshot snapshot, ClusterLayout layout, string name, string[] arguments)
-    {
-        var site = SnapshotStorage.Of(snapshot);
-        V1Job job = Make(snapshot, layout, site, name);
-        job.Spec.BackoffLimit = 0;
-        job.Spec.ActiveDeadlineSeconds = ListingDeadlineSeconds;
-        job.Spec.TtlSecondsAfterFinished = DeletedTtlSeconds;
-        job.Spec.Template.Spec!.Containers![0].Args =
-            [.. arguments, $"--message-file={MessageFile}", .. site.Access.Flags()];
         return job;
     }
 

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
@@ -49,15 +50,11 @@ public static class SnapshotNames
     public static string CheckJobOf(V1KvSnapshot snapshot) =>
         JobOf(snapshot, snapshot.Status?.Owner is null ? "find" : "verify");
 
-    public static string ListJobOf(V1KvSnapshot snapshot) => JobOf(snapshot, "list");
-
     /// <summary>Includes a hash of the UID, so that a KvSnapshot recreated under the same name gets different Jobs.
     /// </summary>
-    internal static string JobOf(V1KvSnapshot snapshot, string what)
+    internal static string JobOf(k8s.IKubernetesObject<V1ObjectMeta> owner, string what)
     {
-        string name = snapshot.Name().Replace('.', '-');
-        byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(snapshot.Uid()));
-        return $"{(name.Length > NameMax ? name[..NameMax].TrimEnd('-') : name)}-" +
-            $"{Convert.ToHexStringLower(hash.AsSpan(0, 4))}-{what}";
+        string name = owner.Name().Replace('.', '-');
+        return $"{(name.Length > NameMax ? name[..NameMax].TrimEnd('-') : name)}-{ShortHash.Of(owner.Uid())}-{what}";
     }
 }

@@ -39,7 +39,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no ready member yet.");
 
         if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
-            await MissingAsync(snapshot, tls, MissingTlsKeys, cancellationToken) is { } noTls)
+            await MissingAsync(layout.Namespace, tls, MissingTlsKeys, cancellationToken) is { } noTls)
         {
             return noTls;
         }
@@ -55,10 +55,15 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return ("InvalidSpec", problem);
         if (!await MayContactAsync(snapshot, cancellationToken))
             return ("DestinationNotAllowed", NotAllowed(snapshot));
-        return await FindMemberVolumeAsync(snapshot, cancellationToken) is { } forbidden
-            ? ("DestinationNotAllowed", forbidden)
-            : await FindAtDestinationAsync(snapshot, cancellationToken);
+        return await FindInAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
     }
+
+    /// <summary>Checks what a Job in a cluster's own folder needs.</summary>
+    internal async Task<(string Reason, string Message)?> FindAsync(
+        BackupFolder folder, CancellationToken cancellationToken) =>
+        ProblemOf(folder.Destination) is { } problem
+            ? ("InvalidSpec", problem)
+            : await FindInAsync(folder.Layout.Namespace, folder.Destination, cancellationToken);
 
     /// <returns>Why no Job may delete the snapshot's file; null if one may.</returns>
     public async Task<string?> FindReasonToKeepAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
@@ -67,21 +72,31 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : $"the KvCluster {snapshot.Spec.Cluster} does not allow that destination";
 
     /// <summary>Checks only that the destination's claim or Secret exists.</summary>
-    public async Task<(string Reason, string Message)?> FindAtDestinationAsync(
-        V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    public Task<(string Reason, string Message)?> FindAtDestinationAsync(
+        V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
+        FindAtAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
+
+    private async Task<(string Reason, string Message)?> FindInAsync(
+        string? space, SnapshotDestination destination, CancellationToken cancellationToken) =>
+        await FindMemberVolumeAsync(space, destination, cancellationToken) is { } forbidden
+            ? ("DestinationNotAllowed", forbidden)
+            : await FindAtAsync(space, destination, cancellationToken);
+
+    private async Task<(string Reason, string Message)?> FindAtAsync(
+        string? space, SnapshotDestination destination, CancellationToken cancellationToken)
     {
-        var site = StoreAccess.Of(snapshot.Spec.Destination);
+        var site = StoreAccess.Of(destination);
         if (site.Claim is { } claim)
         {
             V1PersistentVolumeClaim? found =
-                await client.GetAsync<V1PersistentVolumeClaim>(claim, snapshot.Namespace(), cancellationToken);
+                await client.GetAsync<V1PersistentVolumeClaim>(claim, space, cancellationToken);
             return found is null || found.DeletionTimestamp() is not null
                 ? ("ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
                 : null;
         }
 
         return site.Secret is { } secret
-            ? await MissingAsync(snapshot, secret, site.MissingKeys, cancellationToken)
+            ? await MissingAsync(space, secret, site.MissingKeys, cancellationToken)
             : null;
     }
 
@@ -116,16 +131,22 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     /// </summary>
     private static string? ProblemOf(KvSnapshotSpec spec)
     {
-        SnapshotDestination destination = spec.Destination;
+        if (ProblemOf(spec.Destination) is { } problem)
+            return problem;
+        if (spec.CopyOf is not null && spec.Destination is not { Compression: null, Encryption: null })
+            return "A copy has the same bytes as its original, so it cannot set compression or encryption.";
+        return spec.Deadline is not null && DurationText.Parse(spec.Deadline) is null
+            ? $"spec.deadline is '{spec.Deadline}', but must be a duration such as 90m or 2h."
+            : null;
+    }
+
+    private static string? ProblemOf(SnapshotDestination destination)
+    {
         object?[] stores = [destination.PersistentVolumeClaim, destination.S3, destination.Gcs, destination.Azure];
         if (stores.Count(each => each is not null) != 1)
             return "Set exactly one of spec.destination.persistentVolumeClaim and spec.destination.s3, gcs or azure.";
-        if (spec.CopyOf is not null && destination is not { Compression: null, Encryption: null })
-            return "A copy has the same bytes as its original, so it cannot set compression or encryption.";
-        if (Regex.IsMatch(AllowedDestinations.FolderOf(destination), Patterns.MisleadingPath))
-            return $"The path or prefix in spec.destination {Patterns.MisleadingPathText}.";
-        return spec.Deadline is not null && DurationText.Parse(spec.Deadline) is null
-            ? $"spec.deadline is '{spec.Deadline}', but must be a duration such as 90m or 2h."
+        return Regex.IsMatch(AllowedDestinations.FolderOf(destination), Patterns.MisleadingPath)
+            ? $"The path or prefix in spec.destination {Patterns.MisleadingPathText}."
             : null;
     }
 
@@ -142,9 +163,8 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return true;
         V1KvCluster? own =
             await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), cancellationToken);
-        bool isFolderOfSpec = own is not null && own.Uid() == snapshot.Uid();
         bool wasAllowed = snapshot.Status is { StartedAt: not null, Restored: not true };
-        if (isFolderOfSpec || (wasAllowed && own?.Spec.AllowedSnapshotDestinations is null))
+        if (wasAllowed && own?.Spec.AllowedSnapshotDestinations is null)
             return true;
         if (own is not null &&
             await IsAllowedAsync(destination, new ClusterLayout(own, new OperatorDefaults()), cancellationToken))
@@ -166,7 +186,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     private async Task<string?> FindForbiddenAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken) =>
         await IsAllowedAsync(snapshot.Spec.Destination, layout, cancellationToken)
-            ? await FindMemberVolumeAsync(snapshot, cancellationToken)
+            ? await FindMemberVolumeAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken)
             : NotAllowed(snapshot);
 
     /// <summary>Scripts from before spec.allowedSnapshotDestinations keep their bucket until the list is set.</summary>
@@ -176,24 +196,25 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
         (await client.ListAsync<V1KvSnapshot>(layout.Namespace, cancellationToken: cancellationToken))
             .Any(each => AllowedDestinations.IsProvenBy(each, layout, destination));
 
-    private async Task<string?> FindMemberVolumeAsync(V1KvSnapshot snapshot, CancellationToken cancellationToken)
+    private async Task<string?> FindMemberVolumeAsync(
+        string? space, SnapshotDestination destination, CancellationToken cancellationToken)
     {
-        if (snapshot.Spec.Destination.PersistentVolumeClaim?.ClaimName is not { } name)
+        if (destination.PersistentVolumeClaim?.ClaimName is not { } name)
             return null;
         V1PersistentVolumeClaim? claim =
-            await client.GetAsync<V1PersistentVolumeClaim>(name, snapshot.Namespace(), cancellationToken);
+            await client.GetAsync<V1PersistentVolumeClaim>(name, space, cancellationToken);
         return claim?.GetLabel(Names.Member) is { } member
             ? $"The claim {name} is the data volume of the member {member}. Use a separate claim for snapshots."
             : null;
     }
 
     private async Task<(string Reason, string Message)?> MissingAsync(
-        V1KvSnapshot snapshot,
+        string? space,
         string name,
         Func<V1Secret, IReadOnlyList<string>> missingIn,
         CancellationToken cancellationToken)
     {
-        V1Secret? secret = await client.GetAsync<V1Secret>(name, snapshot.Namespace(), cancellationToken);
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, space, cancellationToken);
         if (secret is null)
             return ("SecretMissing", $"The Secret {name} does not exist in this namespace.");
         IReadOnlyList<string> missing = missingIn(secret);

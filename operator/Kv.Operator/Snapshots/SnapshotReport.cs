@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
@@ -60,16 +61,8 @@ public static class SnapshotReport
         if (phase is Done or Failed)
             status.CompletedAt ??= isRestored ? status.StartedAt : now.UtcDateTime;
 
-        V1Condition Say(string type, string value) => new()
-        {
-            Type = type,
-            Status = value,
-            Reason = reason,
-            Message = message,
-            ObservedGeneration = snapshot.Generation(),
-            LastTransitionTime = status.Conditions?.FirstOrDefault(each => each.Type == type && each.Status == value)
-                ?.LastTransitionTime ?? now.UtcDateTime,
-        };
+        V1Condition Say(string type, string value) => StatusWriter.Condition(
+            status.Conditions, type, (value, reason, message), now.UtcDateTime, snapshot.Generation());
 
         // Without Stalled, Helm and Flux would wait for a failed snapshot until their timeout.
         V1Condition ready = Say("Ready", phase == Done ? "True" : "False");

@@ -39,9 +39,12 @@ public sealed class SnapshotStorage
         return new SnapshotStorage(StoreAccess.Of(snapshot.Spec.Destination), location);
     }
 
-    /// <summary>The URL of the folder that holds the snapshots of this snapshot's cluster.</summary>
-    public static string FolderUrlOf(V1KvSnapshot snapshot) =>
-        new SnapshotStorage(StoreAccess.Of(snapshot.Spec.Destination), LocationIn(snapshot, "")).Url;
+    /// <summary>The folder that holds a cluster's snapshots.</summary>
+    public static SnapshotStorage OfFolder(ClusterLayout layout, SnapshotDestination destination)
+    {
+        var access = StoreAccess.Of(destination);
+        return new SnapshotStorage(access, LocationOf(access, FolderKeyOf(destination, layout.Namespace, layout.Name)));
+    }
 
     /// <summary>The key of the folder in which to look for the newest snapshot.</summary>
     public static string FolderKeyOf(NewestSnapshot newest, ClusterLayout layout) =>

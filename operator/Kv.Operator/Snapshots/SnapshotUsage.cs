@@ -1,4 +1,5 @@
 using k8s.Models;
+using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
@@ -18,6 +19,12 @@ internal static class SnapshotUsage
         SnapshotSource? source = isToForm ? cluster.Spec.Bootstrap?.FromSnapshot : null;
         return isRecovered || source?.Name == name || IsAt(source?.Location, snapshot);
     }
+
+    /// <summary>The names of the snapshots that unfinished KvRestores name.</summary>
+    public static async Task<IEnumerable<string?>> OfRestoresAsync(
+        IKubernetesClient client, string? @namespace, CancellationToken cancellationToken) =>
+        (await RestoreList.ListAsync(client, @namespace, cancellationToken))
+            .Where(each => each.Status.EndedAt is null).Select(each => each.Spec.From.Snapshot?.Name);
 
     /// <summary>Whether an explicit location refers to this KvSnapshot's file.</summary>
     private static bool IsAt(SnapshotLocation? location, V1KvSnapshot snapshot) =>

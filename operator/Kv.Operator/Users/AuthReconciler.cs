@@ -18,7 +18,7 @@ namespace Kv.Operator.Users;
 public sealed class AuthReconciler(
     IKubernetesClient client,
     ClusterReconciler clusters,
-    GrpcMemberClient calls,
+    IMemberCalls calls,
     ISnapshotEvents events,
     OperatorDefaults defaults,
     TimeProvider clock)
@@ -160,5 +160,5 @@ public sealed class AuthReconciler(
     }
 
     private Task SaveAsync(V1KvCluster cluster, KvAuthStatus status, CancellationToken cancellationToken) =>
-        FolderJobs.SaveAsync(client, cluster, whole => whole.Auth = status, _ => false, [], cancellationToken);
+        StatusWriter.SaveAsync(client, cluster, whole => whole.Auth = status, _ => false, [], cancellationToken);
 }

@@ -9,7 +9,7 @@ namespace Kv.Operator.Users;
 
 /// <summary>Reads and changes the users and roles of one cluster. Every failure throws
 /// <see cref="MemberCallException"/>. Thread-safe.</summary>
-internal sealed class AuthStoreClient(GrpcMemberClient calls, MemberEndpoint member, CancellationToken cancellation)
+internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member, CancellationToken cancellation)
 {
     /// <summary>A generated password has 192 random bits, so a slow hash would add nothing.</summary>
     private const int LowestCost = 4;

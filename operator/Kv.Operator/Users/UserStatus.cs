@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Users;
@@ -33,15 +34,7 @@ public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events,
         if (phase is not (Ready or Pending))
             events.Publish(user, isWarning: true, phase, message);
 
-        V1Condition Say(string type, string value) => new()
-        {
-            Type = type,
-            Status = value,
-            Reason = phase,
-            Message = message,
-            ObservedGeneration = user.Generation(),
-            LastTransitionTime = user.Status.Conditions?.FirstOrDefault(
-                each => each.Type == type && each.Status == value)?.LastTransitionTime ?? clock.GetUtcNow().UtcDateTime,
-        };
+        V1Condition Say(string type, string value) => StatusWriter.Condition(
+            user.Status.Conditions, type, (value, phase, message), clock.GetUtcNow().UtcDateTime, user.Generation());
     }
 }

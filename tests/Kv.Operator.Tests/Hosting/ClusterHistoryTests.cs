@@ -1,5 +1,5 @@
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Tests.Hosting;
 

@@ -1,12 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
 using k8s.Models;
+using Kv.Operator.Adoption;
 using Kv.Operator.Api;
 using Kv.Operator.Hosting;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
 using Kv.Operator.Tests.Reconciling;
 
 namespace Kv.Operator.Tests.Members;

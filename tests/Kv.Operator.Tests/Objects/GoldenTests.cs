@@ -5,8 +5,8 @@ using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Observing;
 using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
 
 namespace Kv.Operator.Tests.Objects;
 

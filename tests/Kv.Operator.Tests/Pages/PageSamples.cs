@@ -1,8 +1,9 @@
 using k8s.Models;
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
+using Kv.Operator.Observing;
 using Kv.Operator.Pages;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Reporting;
 
 namespace Kv.Operator.Tests.Pages;
 

@@ -321,7 +321,7 @@ public sealed class SimulatedCluster(Random random)
                     _clustersFormed++ == 0 || Record.Recovery is { Step: RecoveryStep.Seeding }, "a second cluster");
                 _config.Clear();
                 _config.Add(new MemberEntry(_nextId, pod.Member, $"http://{pod.Member}:2380") { HasStarted = true });
-                volume.Store = new SimulatedStore(_nextId++, ClusterId);
+                volume.Store = new SimulatedStore(_nextId++, ClusterId) { ConfigVersion = _configVersion };
                 return null;
             case PodStart.JoinCluster:
                 MemberEntry? entry = _config.FirstOrDefault(entry => entry.Member == pod.Member);

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Kv.Operator.Planning;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Reporting;
 
 namespace Kv.Operator.Tests.Reconciling;
 

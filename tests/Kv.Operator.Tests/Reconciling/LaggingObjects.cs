@@ -1,6 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Reconciling;
+using Kv.Operator.Observing;
 
 namespace Kv.Operator.Tests.Reconciling;
 

@@ -1,0 +1,15 @@
+using Grpc.Core;
+
+namespace Kv.Operator.Members;
+
+/// <summary>Makes any call to a member, with the operator's login.</summary>
+public interface IMemberCalls
+{
+    /// <param name="what">Completes "could not" in the error.</param>
+    /// <exception cref="MemberCallException">The call failed.</exception>
+    Task<T> CallAsync<T>(
+        MemberEndpoint member,
+        string what,
+        Func<CallInvoker, CallOptions, Task<T>> send,
+        CancellationToken cancellationToken);
+}

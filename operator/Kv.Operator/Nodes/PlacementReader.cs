@@ -1,0 +1,47 @@
+using k8s.Models;
+using Kv.Operator.Objects;
+using Kv.Operator.Observing;
+using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
+
+namespace Kv.Operator.Nodes;
+
+/// <summary>Adds what the placement rules need to an observation. Nodes are listed only for a crowded cluster.
+/// </summary>
+internal static class PlacementReader
+{
+    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Stale = TimeSpan.FromMinutes(10);
+
+    public static async Task<ObservedCluster> AddAsync(
+        ClusterLayout layout,
+        PlanContext context,
+        IEnumerable<V1Pod> pods,
+        SchedulableNodes nodes,
+        CancellationToken cancellationToken)
+    {
+        ObservedCluster observed = context.Observed;
+        bool isInQuestion = context.Desired is { SpreadsOverNodes: true } or { SpreadsOverZones: true } &&
+            FaultTolerance.Of(context, layout.Cluster.Status) is { IsCrowded: true };
+
+        // A running pod also has the selectors and tolerations that admission adds.
+        V1Pod? sample = pods.FirstOrDefault(pod =>
+            context.Ready.Any(member => member.Name == pod.Name() && member.IsUpdated));
+        if (!isInQuestion || sample is null)
+            return observed;
+
+        V1Condition? reported = FaultTolerance.ConditionOf(layout.Cluster.Status);
+        TimeSpan ageMax = context.Desired.Times.MoveAfter < Stale ? context.Desired.Times.MoveAfter + Fresh : Stale;
+        observed = observed with
+        {
+            AtRiskSince = reported?.Status == "False" ? ObservedStateReader.TimeOf(reported.LastTransitionTime) : null,
+            UsableNodes = await nodes.ForAsync(sample.Spec, ageMax, cancellationToken),
+        };
+
+        // An old list is good enough to do nothing, but a move that fails is not retried for hours.
+        (_, ClusterAction next) = ClusterPlan.Explain(context.Desired, observed);
+        return next is ClusterAction.EnterPhase { Cause: ReplacementCause.Placement }
+            ? observed with { UsableNodes = await nodes.ForAsync(sample.Spec, Fresh, cancellationToken) }
+            : observed;
+    }
+}

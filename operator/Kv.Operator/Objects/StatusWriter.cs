@@ -1,0 +1,70 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+
+namespace Kv.Operator.Objects;
+
+/// <summary>The only writer of a cluster's status, and the builder of all conditions. Several controllers share that
+/// status. Each changes its own part of the version that it has read, so a concurrent write is a conflict.</summary>
+internal static class StatusWriter
+{
+    /// <summary>Saves a change of the status, and preserves the rest.</summary>
+    /// <returns>The new version; the given object if nothing has changed.</returns>
+    public static async Task<V1KvCluster> SaveAsync(
+        IKubernetesClient client, V1KvCluster cluster, Action<V1KvCluster> change, CancellationToken cancellationToken)
+    {
+        V1KvCluster changed = KubernetesJson.Clone(cluster);
+        changed.Status ??= new KvClusterStatus();
+        change(changed);
+        bool isSame = KubernetesJson.Serialize(changed.Status) ==
+            KubernetesJson.Serialize(cluster.Status ?? new KvClusterStatus());
+        return isSame ? cluster : await client.PatchStatusAsync(cluster, changed, cancellationToken);
+    }
+
+    /// <param name="own">All of the controller's conditions. A null stands for none.</param>
+    public static Task SaveAsync(
+        IKubernetesClient client,
+        V1KvCluster cluster,
+        Action<KvClusterStatus> change,
+        Func<V1Condition, bool> isOwn,
+        IEnumerable<V1Condition?> own,
+        CancellationToken cancellationToken)
+    {
+        return SaveAsync(client, cluster, Change, cancellationToken);
+
+        void Change(V1KvCluster changed)
+        {
+            change(changed.Status);
+            IList<V1Condition> conditions =
+                ConditionList.Replace(changed.Status.Conditions, isOwn, own.OfType<V1Condition>());
+            if (conditions.Count > 0 || changed.Status.Conditions is not null)
+                changed.Status.Conditions = conditions;
+        }
+    }
+
+    public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
+        cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == type);
+
+    public static V1Condition Condition(
+        V1KvCluster cluster, string type, (string Status, string Reason, string Message) finding, DateTime now) =>
+        Condition(cluster.Status?.Conditions, type, finding, now, generation: null);
+
+    /// <param name="before">The stored conditions. One that keeps its status also keeps its time.</param>
+    public static V1Condition Condition(
+        IEnumerable<V1Condition>? before,
+        string type,
+        (string Status, string Reason, string Message) finding,
+        DateTime now,
+        long? generation) => new()
+        {
+            Type = type,
+            Status = finding.Status,
+            Reason = finding.Reason,
+            Message = finding.Message,
+            ObservedGeneration = generation,
+            LastTransitionTime =
+                before?.FirstOrDefault(each => each.Type == type && each.Status == finding.Status)?.LastTransitionTime ??
+                now,
+        };
+}

@@ -1,0 +1,189 @@
+using System.Globalization;
+using k8s.Models;
+using Kv.Kubernetes.Entities;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Observing;
+
+/// <summary>Converts pods and claims to the planner's model.</summary>
+public static class ObservedStateReader
+{
+    /// <summary>Errors that say nothing about the state of a member's data.</summary>
+    private static readonly string[] ExternalErrors =
+    [
+        "no space left", "disk quota exceeded", "out of memory", "OutOfMemory", "cannot allocate memory",
+        "invalid configuration", "configuration is wrong", "wrong in the configuration", "permission denied",
+        "is denied", "exec format error", "too many open files",
+    ];
+
+    /// <summary>Errors with which kv-node says that its data is damaged or missing.</summary>
+    private static readonly string[] DataErrors =
+        ["checksum", "is corrupt", "damaged", "data is missing", "remove this member"];
+
+    public static ObservedPod Read(V1Pod pod, string member, string clusterUid)
+    {
+        (PodProblem problem, string text) = TroubleOf(pod);
+        return new ObservedPod(member, pod.Uid(), pod.ResourceVersion() ?? "")
+        {
+            IsOurs = pod.GetAnnotation(Names.ClusterUid) == clusterUid,
+            Template = pod.GetAnnotation(Names.TemplateHash) ?? "",
+            CreatedAt = TimeOf(pod.CreationTimestamp()),
+            IsTerminating = pod.DeletionTimestamp() is not null,
+            IsFinished = pod.Status.Phase is "Failed" or "Succeeded",
+            ReadySince = ReadySince(pod),
+            InitialCluster = pod.GetAnnotation(Names.InitialCluster) ?? "",
+            Recovery = int.TryParse(
+                pod.GetAnnotation(Names.Recovery), CultureInfo.InvariantCulture, out int number) ? number : 0,
+            IsOpenToClients = pod.GetLabel(Names.Serving) == "true",
+            Crashes = NodeOf(pod)?.RestartCount ?? 0,
+            HasExternalFault = ReadySince(pod) is null &&
+                (problem is PodProblem.InitFailing or PodProblem.ImageMissing || HasExternalFault(pod)),
+            AwaitsStart = ReadySince(pod) is null && AwaitsStart(NodeOf(pod)),
+            StartedAt = NodeOf(pod) is { RestartCount: 0, State.Running.StartedAt: { } at } ? TimeOf(at) : null,
+            ReportsBadData = ReportsBadData(NodeOf(pod)),
+            Trouble = problem,
+            ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),
+            PeerPort = MemberPod.ModeOf(pod, TlsPort.Peer),
+            ProblemText = text,
+        };
+    }
+
+    public static ObservedVolume Read(V1PersistentVolumeClaim claim, ClusterLayout layout) =>
+        RestoredState.Add(Read(claim, MemberOf(claim), layout.Uid), claim, layout);
+
+    internal static string MemberOf(V1PersistentVolumeClaim claim)
+    {
+        const string Prefix = "data-";
+        return claim.Name().StartsWith(Prefix, StringComparison.Ordinal) ? claim.Name()[Prefix.Length..] : claim.Name();
+    }
+
+    public static ObservedVolume Read(V1PersistentVolumeClaim claim, string member, string clusterUid)
+    {
+        V1PersistentVolumeClaimCondition? resizing = claim.Status.Conditions?.FirstOrDefault(condition =>
+            condition is { Type: "FileSystemResizePending", Status: "True" });
+        V1PersistentVolumeClaimCondition? failing = claim.Status.Conditions?.FirstOrDefault(condition =>
+            condition is { Type: "ControllerResizeError" or "NodeResizeError", Status: "True" });
+        return new ObservedVolume(member, claim.Uid(), claim.ResourceVersion() ?? "")
+        {
+            IsOurs = claim.GetAnnotation(Names.ClusterUid) == clusterUid,
+            IsTerminating = claim.DeletionTimestamp() is not null,
+            IsLost = claim.Status.Phase == "Lost",
+            IsRetained = claim.GetLabel(Names.Retained) == "true",
+            MarkedFor = StatusRecord.ParseId(claim.GetAnnotation(Names.InitializedFor)),
+            RequestedBytes = BytesOf(claim.Spec.Resources?.Requests),
+            CapacityBytes = BytesOf(claim.Status.Capacity),
+            AwaitsRestart = resizing is not null,
+            ResizePendingSince = resizing?.LastTransitionTime is { } since ? TimeOf(since) : null,
+            IsLeftOver = claim.GetAnnotation(Names.ClusterUid) is { } owner && owner != clusterUid,
+            IsResumed = claim.GetAnnotation(Names.Resumed) is not null,
+            IsStale = (claim.GetAnnotation(Names.Removed) ?? claim.GetAnnotation(Names.Fenced)) is not null,
+            FencedBy = int.TryParse(claim.GetAnnotation(Names.Fenced), CultureInfo.InvariantCulture, out int number)
+                ? number
+                : null,
+            PreparedFor = claim.GetAnnotation(Names.PreparedFor),
+            Voters = claim.GetAnnotation(Names.Voters)?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [],
+            StorageClass = claim.Spec.StorageClassName,
+            HasDefaultMemory = claim.GetAnnotation(Names.DefaultMemory) == "true",
+            RequestedClass = claim.GetAnnotation(Names.RequestedClass),
+            ProblemText = failing?.Message ?? "",
+        };
+    }
+
+    /// <summary>Whether an init container keeps running beside the main containers.</summary>
+    internal static bool IsNativeSidecar(V1Pod pod, V1ContainerStatus step) =>
+        pod.Spec.InitContainers?.Any(each => each.Name == step.Name && each.RestartPolicy == "Always") == true;
+
+    /// <summary>Also true after a reboot of the node, when the container has a past but cannot be started again.
+    /// </summary>
+    private static bool AwaitsStart(V1ContainerStatus? node) =>
+        node is null or { State: null } or { State.Waiting.Reason: "ContainerCreating" or "PodInitializing" };
+
+    private static bool ReportsBadData(V1ContainerStatus? node)
+    {
+        string error = ContainerError.Of(node is null ? null : EndOf(node)?.Message);
+        return DataErrors.Any(each => error.Contains(each, StringComparison.OrdinalIgnoreCase));
+    }
+
+    private static V1ContainerStatus? NodeOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(container => container.Name == MemberPod.Container);
+
+    private static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false })
+        ?? pod.Status.InitContainerStatuses?.FirstOrDefault(each => !each.Ready && IsNativeSidecar(pod, each));
+
+    private static bool HasExternalFault(V1Pod pod)
+    {
+        V1ContainerStateTerminated? ended = NodeOf(pod) is { } node ? EndOf(node) : null;
+        return UnreadySidecarOf(pod) is not null ||
+            ended?.Reason is "OOMKilled" or "StartError" or "ContainerCannotRun" ||
+            ExternalErrors.Any(error => ended?.Message?.Contains(error, StringComparison.OrdinalIgnoreCase) == true);
+    }
+
+    private static DateTimeOffset? ReadySince(V1Pod pod)
+    {
+        V1PodCondition? ready = pod.Status.Conditions?.FirstOrDefault(condition => condition.Type == "Ready");
+        return ready?.Status == "True" ? TimeOf(ready.LastTransitionTime ?? pod.CreationTimestamp()) : null;
+    }
+
+    private static (PodProblem Trouble, string Text) TroubleOf(V1Pod pod)
+    {
+        V1PodCondition? scheduled =
+            pod.Status.Conditions?.FirstOrDefault(condition => condition is { Type: "PodScheduled", Status: "False" });
+        if (scheduled is not null)
+            return (PodProblem.Unschedulable, $"it cannot be scheduled: {scheduled.Message}");
+
+        if (pod.Status.InitContainerStatuses?.FirstOrDefault(step => !step.Ready && HasFailed(step)) is { } step)
+            return (PodProblem.InitFailing, InitText(step));
+
+        V1ContainerStatus? container = NodeOf(pod);
+        V1ContainerStateTerminated? ended = container?.State?.Terminated ?? container?.LastState?.Terminated;
+        switch (container?.State?.Waiting?.Reason)
+        {
+            case "ErrImagePull" or "ImagePullBackOff" or "InvalidImageName" or "ErrImageNeverPull":
+                string detail = container.State.Waiting.Message ?? container.State.Waiting.Reason;
+                return (PodProblem.ImageMissing, $"its image {container.Image} cannot be pulled: {detail}");
+            case "CreateContainerConfigError" or "CreateContainerError":
+                return (PodProblem.ImageMissing, $"its container cannot be created: {container.State.Waiting.Message}");
+            case "CrashLoopBackOff" or null when ended?.Reason == "OOMKilled" && container?.State?.Running is null:
+                return (PodProblem.OutOfMemory, "it ran out of memory; check the memory limit in spec.resources");
+            case "CrashLoopBackOff":
+                return (PodProblem.Crashing, CrashText("it", ended));
+        }
+
+        return container is { Ready: false, State.Running: null } && !AwaitsStart(container) &&
+            ended is { ExitCode: not 0 }
+            ? (PodProblem.Crashing, CrashText("it", ended))
+            : (PodProblem.None, UnreadySidecarOf(pod) is { } sidecar ? $"its sidecar {sidecar.Name} is not ready" : "");
+    }
+
+    /// <summary>Whether an init container cannot be created, or has failed and not yet succeeded. It still counts as
+    /// failed during a retry, so that the status does not flap.</summary>
+    private static bool HasFailed(V1ContainerStatus step) =>
+        step.State?.Waiting?.Reason is "CreateContainerConfigError" or "CreateContainerError" or "CrashLoopBackOff" ||
+        EndOf(step) is { ExitCode: not 0 };
+
+    private static string InitText(V1ContainerStatus step) =>
+        step.State?.Waiting is { Reason: "CreateContainerConfigError" or "CreateContainerError" } waiting
+            ? $"its init container {step.Name} cannot be created: {waiting.Message}"
+            : CrashText($"its init container {step.Name}", EndOf(step));
+
+    private static V1ContainerStateTerminated? EndOf(V1ContainerStatus step) =>
+        step.State?.Terminated ?? step.LastState?.Terminated;
+
+    private static string CrashText(string subject, V1ContainerStateTerminated? ended)
+    {
+        string code = (ended?.ExitCode ?? 0).ToString(CultureInfo.InvariantCulture);
+        string error = ContainerError.Of(ended?.Message);
+        return $"{subject} exited with code {code}" + (error.Length == 0 ? "; see its log" : $": {error}");
+    }
+
+    internal static long BytesOf(IDictionary<string, ResourceQuantity>? amounts) =>
+        amounts is not null && amounts.TryGetValue("storage", out ResourceQuantity? amount) ? amount.RoundUp() : 0;
+
+    internal static DateTimeOffset TimeOf(DateTime? time) =>
+        time is { } given
+            ? new DateTimeOffset(DateTime.SpecifyKind(given, DateTimeKind.Utc))
+            : DateTimeOffset.UnixEpoch;
+}

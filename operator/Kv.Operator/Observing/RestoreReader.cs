@@ -1,0 +1,83 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Observing;
+
+/// <summary>Converts KvRestores and the recover annotation to the planner's model.</summary>
+internal static class RestoreReader
+{
+    public static bool IsOver(V1KvRestore restore) => restore.Status.Phase >= RestorePhase.Done;
+
+    public static bool IsConfirmed(V1KvRestore restore) =>
+        restore.Status is { Plan.Id: { } id } && restore.Spec.Confirm == id &&
+        restore.Status.ObservedUid == restore.Uid();
+
+    /// <summary>The annotation for which the operator has created it; null if a person has.</summary>
+    public static RecoveryRequest? RequestOf(V1KvRestore restore) =>
+        RecoveryRequest.Read(restore.GetAnnotation(Names.Recover));
+
+    /// <summary>An annotation withdraws its KvRestore when it is removed or changed. A value that was handled before
+    /// comes from an old manifest, and has no such effect.</summary>
+    public static bool IsAsked(V1KvRestore restore, ClusterLayout layout) =>
+        restore.DeletionTimestamp() is null &&
+        (RequestOf(restore) is not { } own || (layout.RecoveryRequest is { } request && (request.Text == own.Text ||
+            (layout.Cluster.Status.RecoverRequest?.RestoreUid == restore.Uid() && WasHandled(request, layout)))));
+
+    public static bool WasHandled(RecoveryRequest request, ClusterLayout layout) =>
+        layout.Cluster.Status is { } status && (status.RecoverRequest?.Handled?.Contains(request.Hash) == true ||
+            status.Recovery?.Request == request.Text || status.LastRecovery?.Request == request.Text);
+
+    public static RecoverySource SourceOf(V1KvRestore restore) => restore.Spec.From switch
+    {
+        { Survivor: not null } => RecoverySource.Survivor,
+        { Snapshot: not null } => RecoverySource.Snapshot,
+        { Archive: not null } => RecoverySource.Archive,
+        _ => RecoverySource.OldVolumes,
+    };
+
+    /// <summary>An annotation that names a snapshot is confirmed without a look at its plan.</summary>
+    public static bool NeedsQuorumLoss(V1KvRestore restore) =>
+        restore.Spec.From.Survivor is not null || RequestOf(restore)?.From.Snapshot is not null;
+
+    public static ObservedRestore[] Confirmed(IEnumerable<V1KvRestore> restores, ClusterLayout layout) =>
+    [
+        .. restores.Where(each => each.Status.Basis is not null && !IsOver(each) && IsConfirmed(each))
+            .Where(each => IsAsked(each, layout)).Select(Read),
+    ];
+
+    /// <param name="restore">It must have a basis.</param>
+    public static ObservedRestore Read(V1KvRestore restore)
+    {
+        KvRestoreBasis basis = restore.Status.Basis!;
+        var recovery = new RecoveryRecord(RequestOf(restore)?.Text ?? $"kvr/{restore.Name()}", basis.Recovery ?? 0)
+        {
+            Source = SourceOf(restore),
+            Member = basis.Member ?? "",
+            Snapshot = restore.Spec.From.Snapshot?.Name ?? "",
+            RestoreUid = restore.Uid(),
+            NewRevision = basis.NewRevision ?? 0,
+        };
+        return new ObservedRestore(recovery, StatusRecord.ParseId(basis.ClusterId))
+        {
+            QuorumLostSince = StatusRecord.ToTime(basis.QuorumLostSince),
+            NeedsQuorumLoss = NeedsQuorumLoss(restore),
+            WantsBestSurvivor = restore.Spec.From.Survivor is { Member: null },
+            ExpiresAt = StatusRecord.ToTime(restore.Status.Plan?.ExpiresAt),
+        };
+    }
+
+    public static AnnotatedRequest? RequestOf(ClusterLayout layout)
+    {
+        if (layout.RecoveryRequest is not { } request)
+            return null;
+        KvRecoverRequestStatus? status = layout.Cluster.Status?.RecoverRequest;
+        bool isJudged = status?.Value == request.Text;
+        return new AnnotatedRequest(request.Text)
+        {
+            Problem = isJudged ? status!.Problem : null,
+            IsHarmless = request.IsDryRun || (isJudged ? status!.Ignored == true : WasHandled(request, layout)),
+        };
+    }
+}

@@ -1,0 +1,166 @@
+using k8s.Models;
+using Kv.Operator.Adoption;
+using Kv.Operator.Api;
+using Kv.Operator.Nodes;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+using Kv.Operator.Planning.Rules;
+
+namespace Kv.Operator.Reporting;
+
+/// <summary>Builds a cluster's conditions. Their types and reasons are documented in docs/troubleshooting.md. Users
+/// alert on them; do not change them.</summary>
+public static class Conditions
+{
+    public const string Hibernated = nameof(Hibernated);
+
+    private const string AllAsWanted = nameof(ProgressReason.AllAsWanted);
+
+    private static readonly string[] OwnTypes =
+    [
+        "SpecValid", "Paused", "Available", "Ready", "Progressing", "Degraded", "MembersUpdated", "StorageReady",
+        "Adopted", "Stalled", FaultTolerance.ConditionType, Exposure.ConditionType, Hibernated,
+        DeletionProtection.ConditionType,
+    ];
+
+    public static void Write(
+        ClusterLayout layout, PlanContext context, Step step, Exposure exposure, KvClusterStatus status)
+    {
+        var writer = new Writer(layout.Cluster.Generation() ?? 0, context.Now, status.Conditions ?? []);
+        var blocked = step.Action as ClusterAction.Blocked;
+        bool isDone = step.Action is ClusterAction.Nothing && !context.Desired.IsPaused;
+
+        writer.Set(
+            "SpecValid", context.Desired.Problem is null, context.Desired.Problem is null ? "Valid" : "InvalidSpec",
+            context.Desired.Problem ?? "");
+        writer.Set("Paused", context.Desired.IsPaused, context.Desired.IsPaused ? "Paused" : "NotPaused", "");
+        Available(writer, context, step);
+        string reason = blocked?.Obstacle.ToString() ?? step.Reason.ToString();
+
+        // A sleeping cluster is not ready, but Helm and Flux must not wait for it.
+        if (step is not { Reason: ProgressReason.Hibernated, Action: ClusterAction.Nothing })
+            writer.Set("Ready", isDone, isDone ? AllAsWanted : reason, isDone ? "" : step.Message);
+        bool isMoving = !isDone && blocked is null && !context.Desired.IsPaused;
+        writer.Set("Progressing", isMoving, reason, step.Message);
+        Degraded(writer, context, blocked ?? step.Beside, step.AdoptionDelay);
+        Updated(writer, context);
+        Storage(writer, context);
+        Adoption(writer, context);
+        Sleep(writer, context);
+        Protection(writer, step.IsProtected);
+        if (FaultTolerance.Of(context, status) is { } tolerance)
+            writer.Set(FaultTolerance.ConditionType, tolerance.IsTolerant, tolerance.Reason, tolerance.Message);
+        writer.Set(Exposure.ConditionType, exposure.IsOpen, exposure.Reason, exposure.Message);
+        status.Conditions = ConditionList.Replace(
+            status.Conditions,
+            condition => OwnTypes.Contains(condition.Type),
+            DeploymentTools.Adapt(writer.Written, step, status.Conditions, context.Now));
+    }
+
+    private static void Available(Writer writer, PlanContext context, Step step)
+    {
+        Quorum quorum = context.Quorum;
+        if (quorum.Holds || (step.IsLockedOut && context.HasFormed))
+        {
+            // The message has no counts, so that membership changes do not rewrite a condition that stays true.
+            writer.Set("Available", true, "QuorumServes", "A quorum of voters is healthy.");
+            return;
+        }
+
+        // A cluster being recovered from a snapshot was available before, so report an outage rather than Forming.
+        string reason = !context.HasFormed && context.Observed.Record.Recovery is null
+            ? "Forming"
+            : step.Action is ClusterAction.Blocked { Obstacle: Obstacle.DataLost } ? "DataLost"
+            : StatusReport.SleepOf(context) is not null ? Hibernated : "QuorumLost";
+        writer.Set("Available", false, reason, step.Message);
+    }
+
+    private static void Sleep(Writer writer, PlanContext context)
+    {
+        if (context.Observed.Record.Hibernation is { } sleep)
+            writer.Set(Hibernated, sleep.Step == HibernationStep.Asleep, sleep.Step.ToString(), "");
+    }
+
+    private static void Protection(Writer writer, bool? isEnforced)
+    {
+        const string Missing =
+            "The API server would delete this cluster. It needs Kubernetes 1.30 or later, and the admission " +
+            "policies of the operator's chart.";
+        if (isEnforced is { } on)
+            writer.Set(DeletionProtection.ConditionType, on, on ? "Enforced" : "PolicyMissing", on ? "" : Missing);
+    }
+
+    private static void Degraded(
+        Writer writer, PlanContext context, ClusterAction.Blocked? blocked, string? adoptionDelay)
+    {
+        if (blocked is not null && blocked.Obstacle != Obstacle.InvalidSpec)
+        {
+            writer.Set("Degraded", true, blocked.Obstacle.ToString(), blocked.Why);
+            return;
+        }
+
+        MemberContext? troubled =
+            context.Members.FirstOrDefault(member => member.Pod is { Trouble: not PodProblem.None });
+        MemberContext? silent =
+            context.Ready.FirstOrDefault(member => !member.IsHealthy && StatusReport.SleepOf(context) is null);
+        if (troubled is not null)
+            writer.Set("Degraded", true, $"Pod{troubled.Pod!.Trouble}", NotRunning(troubled.Pod));
+        else if (silent is not null)
+            writer.Set("Degraded", true, "MemberDown", $"{silent.Name} is unhealthy. Check its pod and its log.");
+        else if (context.IsReplacing)
+            writer.Set("Degraded", true, "MemberReplacing", "A member has failed. Its replacement does not vote yet.");
+        else if (adoptionDelay is not null)
+            writer.Set("Degraded", true, "AdoptionDelayed", adoptionDelay);
+        else
+            writer.Set("Degraded", false, "AllMembersServe", "");
+    }
+
+    private static string NotRunning(ObservedPod pod) => $"Pod {pod.Member} is not running: {pod.ProblemText}";
+
+    private static void Updated(Writer writer, PlanContext context)
+    {
+        string[] outdated = [.. context.Members.Where(member => member.IsOutdated).Select(member => member.Name)];
+        writer.Set("MembersUpdated", outdated.Length == 0, outdated.Length == 0 ? "AllUpdated" : "Outdated",
+            outdated.Length == 0 ? "" : $"These members still have outdated settings: {string.Join(", ", outdated)}.");
+    }
+
+    private static void Storage(Writer writer, PlanContext context)
+    {
+        MemberContext? small = context.Ready.FirstOrDefault(member =>
+            member.Volume is { } volume && volume.RequestedBytes < context.Desired.VolumeBytes);
+        MemberContext? growing = context.Ready.FirstOrDefault(member =>
+            member.Volume is { } volume && VolumeRules.IsGrowing(context, volume));
+        string? oversized = VolumeRules.DescribeOversized(context);
+        MemberContext? lost = context.Ready.FirstOrDefault(member => !member.HasData);
+        if (lost is not null)
+            writer.Set("StorageReady", false, "VolumeLost", $"The volume of {lost.Name} is lost or being deleted.");
+        else if (small is not null && !context.Observed.CanVolumesGrow)
+            writer.Set("StorageReady", false, "CannotGrow", "The storage class does not allow volume expansion.");
+        else if (small is not null || growing is not null)
+            writer.Set("StorageReady", false, "Growing", (growing?.Volume!.ProblemText ?? "").Trim());
+        else if (oversized is not null && context.Desired.Problem is null)
+            writer.Set("StorageReady", false, "CannotShrink", oversized);
+        else
+            writer.Set("StorageReady", true, "AllBound", "");
+    }
+
+    private static void Adoption(Writer writer, PlanContext context)
+    {
+        if (!context.Desired.Adopts)
+            return;
+        string phase = AdoptionReport.PhaseOf(context);
+        string text = phase == "AwaitingFinalize"
+            ? "All new members have joined. " +
+                "To remove the original etcd members, set spec.bootstrap.fromEtcd.finalize to true."
+            : "";
+        writer.Set("Adopted", !context.IsAdopting, phase, text);
+    }
+
+    private sealed class Writer(long generation, DateTimeOffset now, IList<V1Condition> before)
+    {
+        public List<V1Condition> Written { get; } = [];
+
+        public void Set(string type, bool isTrue, string reason, string message) => Written.Add(StatusWriter.Condition(
+            before, type, (isTrue ? "True" : "False", reason, message), now.UtcDateTime, generation));
+    }
+}

@@ -1,0 +1,40 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+
+namespace Kv.Operator.Snapshots;
+
+/// <summary>A cluster's place in a destination that its own spec names. Its Jobs belong to the cluster.</summary>
+internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination Destination)
+{
+    /// <summary>Short, because a new cluster's first scheduled snapshot waits for a listing.</summary>
+    private const int DeadlineSeconds = 180;
+
+    private const int TtlSeconds = 300;
+
+    /// <summary>Null for that of the cluster's snapshots.</summary>
+    public string? ServiceAccountName { get; init; }
+
+    /// <summary>The URL of the folder with the cluster's snapshots.</summary>
+    public string Url => Storage.Url;
+
+    private SnapshotStorage Storage => SnapshotStorage.OfFolder(Layout, Destination);
+
+    public string JobName(string what) => SnapshotNames.JobOf(Layout.Cluster, what);
+
+    /// <summary>Runs a subcommand of <c>snapshot</c> on the folder.</summary>
+    public V1Job SnapshotCommand(string what, params string[] command) =>
+        Job(what, ["snapshot", command[0], $"--in={Url}", .. command[1..]]);
+
+    /// <summary>Runs any command that uses the destination, once.</summary>
+    /// <param name="what">The end of the Job's name.</param>
+    public V1Job Job(string what, string[] arguments)
+    {
+        V1Job job = BackupJob.Build(Layout, Layout.Cluster, JobName(what), ServiceAccountName);
+        (job.Spec.ActiveDeadlineSeconds, job.Spec.TtlSecondsAfterFinished) = (DeadlineSeconds, TtlSeconds);
+        Storage.AddTo(job.Spec.Template);
+        job.Spec.Template.Spec!.Containers![0].Args =
+            [.. arguments, $"--message-file={BackupJob.MessageFile}", .. Storage.Access.Flags()];
+        return job;
+    }
+}
