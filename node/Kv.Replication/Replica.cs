@@ -44,6 +44,7 @@ public sealed class Replica
         _reads = new PendingReads(ids, options.RequestTicksMax, options.ReadRetryTicks);
         _sends = new SnapshotTransferTracker((long)(options.SnapshotKept / options.TickInterval));
         _disk = new DiskMonitor(options);
+        View.OnLastEntry(raft.LastEntry);
     }
 
     /// <summary>The part of this member's state that any thread may read.</summary>

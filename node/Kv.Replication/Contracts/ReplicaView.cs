@@ -14,6 +14,7 @@ public sealed record TermView(ulong Term, NodeId Leader, RaftRole Role)
 public sealed class ReplicaView
 {
     private volatile TermView _now = new(0, NodeId.None, RaftRole.Follower);
+    private volatile LogTip _tip = new(term: 0);
     private ulong _committed;
     private ulong _applied;
     private ulong _settledTerm;
@@ -35,6 +36,9 @@ public sealed class ReplicaView
     public ulong Committed => Volatile.Read(ref _committed);
 
     public ulong Applied => Volatile.Read(ref _applied);
+
+    /// <summary>The last entry in the log, committed or not. Its term and index are from the same moment.</summary>
+    public EntryId LastEntry => _tip.Id;
 
     public bool IsLeader => _now.IsLeader;
 
@@ -76,8 +80,16 @@ public sealed class ReplicaView
 
     internal void OnRemoved() => _isRemoved = true;
 
+    internal void OnLastEntry(EntryId last)
+    {
+        LogTip tip = _tip.Id.Term == last.Term ? _tip : new LogTip(last.Term);
+        tip.MoveTo(last.Index);
+        _tip = tip;
+    }
+
     internal void Publish(RaftNode raft, ulong applied, ulong ownTermStart)
     {
+        OnLastEntry(raft.LastEntry);
         if (_now.Term != raft.Term)
             _now = _now with { Term = raft.Term };
         Volatile.Write(ref _committed, raft.Committed);
@@ -90,5 +102,15 @@ public sealed class ReplicaView
         else if (_aloneSince == ulong.MaxValue)
             _aloneSince = raft.Committed;
         _readsLocally = isSettled && applied >= _aloneSince;
+    }
+
+    // There is one object per term, so that a reader gets a matching pair and an append allocates nothing.
+    private sealed class LogTip(ulong term)
+    {
+        private ulong _index;
+
+        public EntryId Id => new(term, Volatile.Read(ref _index));
+
+        public void MoveTo(ulong index) => Volatile.Write(ref _index, index);
     }
 }

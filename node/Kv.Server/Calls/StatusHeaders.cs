@@ -2,6 +2,8 @@ using System.Globalization;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Primitives;
+using Kv.Raft;
+using Kv.Replication;
 using Kv.Server.Metrics;
 
 namespace Kv.Server.Calls;
@@ -9,11 +11,12 @@ namespace Kv.Server.Calls;
 /// <summary>Facts for the operator that etcd's status has no fields for. A caller gets only the headers that it has
 /// sent, so that all others see etcd's.
 /// <code>
-/// kv-release   10.2.0
-/// kv-clients   plain/10.0.0.7/0,tls/10.0.0.8/37    a dual port's users and seconds since they left; or "none"
-/// kv-writes    1200/3.41                           the number of writes served, and their total seconds
+/// kv-release     10.2.0
+/// kv-clients     plain/10.0.0.7/0,tls/10.0.0.8/37    a dual port's users and seconds since they left; or "none"
+/// kv-writes      1200/3.41                           the number of writes served, and their total seconds
+/// kv-last-entry  3/1207                              the term and index of the last entry, committed or not
 /// </code></summary>
-internal sealed class StatusHeaders(PortUsers users, RequestMetrics requests)
+internal sealed class StatusHeaders(PortUsers users, RequestMetrics requests, ReplicaView view)
 {
     private const int UsersMax = 16;
 
@@ -24,6 +27,7 @@ internal sealed class StatusHeaders(PortUsers users, RequestMetrics requests)
         Add("kv-release", () => NodeVersions.Release);
         Add("kv-clients", () => string.Join(',', UsersWith(false).Concat(UsersWith(true)).DefaultIfEmpty("none")));
         Add("kv-writes", Writes);
+        Add("kv-last-entry", LastEntry);
         return headers;
 
         void Add(string name, Func<string> read)
@@ -35,6 +39,12 @@ internal sealed class StatusHeaders(PortUsers users, RequestMetrics requests)
 
     private IEnumerable<string> UsersWith(bool hasTls) => users.Recent(hasTls, UsersMax)
         .Select(each => $"{(hasTls ? "tls" : "plain")}/{each.Address}/{(long)each.Absence.TotalSeconds}");
+
+    private string LastEntry()
+    {
+        EntryId last = view.LastEntry;
+        return string.Create(CultureInfo.InvariantCulture, $"{last.Term}/{last.Index}");
+    }
 
     private string Writes()
     {

@@ -151,7 +151,7 @@ internal sealed class NodeServices
             Quota,
             _authorizer,
             _headers,
-            new StatusHeaders(Clients, _diagnostics.Metrics.Requests),
+            new StatusHeaders(Clients, _diagnostics.Metrics.Requests, Leadership.View),
             _configuration.Member.AnnouncedVersion)));
         server.Add(Auth.BindService(new AuthGrpcService(
             Log, Reads, store.Auth, _authorizer, _headers, _logins)));
