@@ -48,6 +48,7 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken token)
     {
+        var report = new UndoReport(output, Environment.GetEnvironmentVariable(UndoReport.FormatVariable));
         long? applied = TargetOptions.ReadNumber(parsed, _apply, long.MaxValue);
         Func<ByteString, bool> isWanted = ReadFilter(parsed.GetValue(_match));
         if (_targets.Read(parsed, 0) is { Time: null, Revision: null, Index: null, DeletedKey: null })
@@ -55,12 +56,11 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         ClusterAccess access = _cluster.Read(parsed);
         (MemberSession first, Etcdserverpb.ResponseHeader header) = await MemberSession.OpenAsync(access, token);
         first.Dispose();
-        Dictionary<UndoAction, long> counts = [];
         long revision = await source.TryOutAsync(parsed, async (folder, replay) =>
         {
             ArchiveReader archive = await ArchiveReader.OpenAsync(folder, token);
             RestorePoint point = await archive.ReplayAsync(_targets.Read(parsed, header.ClusterId), replay, token);
-            await output.WriteLineAsync($"# back to {SnapshotJson.Of(point)}");
+            report.Begin(point);
 
             // The replay may have taken longer than the cluster keeps its history.
             (MemberSession session, header) = await MemberSession.OpenAsync(access, token);
@@ -72,34 +72,13 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
                     DeletesNew = parsed.GetValue(_deletes),
                     Writes = applied is not null,
                 };
-                await new PrefixUndo(replay.Store.Parts.Kv, session, options).RunAsync(Report, token);
+                await new PrefixUndo(replay.Store.Parts.Kv, session, options).RunAsync(report.Add, token);
                 return options.Revision;
             }
         });
-        string summary = counts.Count == 0
-            ? "no key differs"
-            : string.Join(", ", counts.OrderBy(each => each.Key).Select(each => $"{each.Value} {WordOf(each.Key)}"));
-        await output.WriteLineAsync(applied is null
-            ? $"# {summary}. Nothing was written. To write it, add --apply={revision}"
-            : $"# done: {summary}");
-        return counts.ContainsKey(UndoAction.Conflict) ? ExitConflicts : 0;
-
-        void Report(UndoAction action, ByteString key)
-        {
-            counts[action] = counts.GetValueOrDefault(action) + 1;
-            output.WriteLine($"{WordOf(action)} {GoString.Quote(key.ToText())}");
-        }
+        report.End(revision, isWritten: applied is not null);
+        return report.HasConflicts ? ExitConflicts : 0;
     }
-
-    private static string WordOf(UndoAction action) => action switch
-    {
-        UndoAction.Create => "create",
-        UndoAction.Update => "update",
-        UndoAction.Delete => "delete",
-        UndoAction.KeepNew => "keep-new",
-        UndoAction.LeaseEnded => "lease-ended",
-        _ => "conflict",
-    };
 
     private static Func<ByteString, bool> ReadFilter(string? pattern)
     {
