@@ -61,8 +61,9 @@ public static class ForcedCluster
         && ConfChangeCodec.TryDecode(entry, out ConfChangeV2? change)
         && change.Changes.Any(single => single.Type == ConfChangeType.RemoveNode && single.Node == self);
 
-    // Make this member a voter first, because the cluster must always have one.
-    private static IEnumerable<ConfChange> Changes(ConfState conf, NodeId self, IReadOnlyList<string> peerUrls)
+    /// <summary>The changes that leave this member alone. It becomes a voter first, because the cluster must always
+    /// have one.</summary>
+    public static IEnumerable<ConfChange> Changes(ConfState conf, NodeId self, IReadOnlyList<string> peerUrls)
     {
         if (conf.Learners.Contains(self))
             yield return new ConfChange(0, ConfChangeType.AddNode, self, MemberJson.EncodePromotion(self.Value));

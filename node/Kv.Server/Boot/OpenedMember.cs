@@ -7,6 +7,7 @@ using Kv.Storage.Log;
 using Kv.Storage.Pages;
 using Kv.Store;
 using Kv.Store.Leases;
+using Kv.Tools.DataFiles;
 
 namespace Kv.Server.Boot;
 
@@ -64,6 +65,8 @@ internal sealed class OpenedMember : IDisposable
         StorageSettings storage = configuration.Storage;
         MemberFiles files = storage.Files;
         LogSummary summary = logSummary ?? CreateLog(disk, files, configuration, joined, logOptions);
+        if (logSummary is not null && TryRaiseRevision(disk, configuration, diagnostics))
+            summary = LogReader.Summarize(disk, files.Log);
         long start = TimeProvider.System.GetTimestamp();
         var options = new BackendOptions
         {
@@ -105,12 +108,32 @@ internal sealed class OpenedMember : IDisposable
             disk, files, new LogMetadata(joined.MemberId, joined.ClusterId), members: [], options);
     }
 
+    private static bool TryRaiseRevision(IDisk disk, NodeConfiguration configuration, NodeDiagnostics diagnostics)
+    {
+        if (configuration.Bootstrap is not { ForcesNewCluster: true, MinRevision: > 0 } bootstrap)
+            return false;
+        MemberFiles files = configuration.Storage.Files;
+        var restore = new ForcedRestore(disk, files, PeerUrlsOf(configuration))
+        {
+            CheckV2Keys = keys => new V2KeysGuard(bootstrap.DropsV2Keys).RequireNone(keys, files.Root),
+        };
+        if (!restore.Run(bootstrap.MinRevision))
+            return false;
+        Logging.Log.RaisedRevision(diagnostics.Log, bootstrap.MinRevision);
+
+        // The index that the restore has loaded must not stay in memory beside the member's own.
+        GC.Collect();
+        return true;
+    }
+
+    private static string[] PeerUrlsOf(NodeConfiguration configuration) =>
+        [.. configuration.Member.AdvertisePeerUrls.Select(url => url.ToString())];
+
     private static OpenedLog ForceAlone(
         OpenedLog opened, Backend backend, NodeConfiguration configuration, NodeDiagnostics diagnostics)
     {
         var members = new MembershipStore(backend);
-        string[] peerUrls = [.. configuration.Member.AdvertisePeerUrls.Select(url => url.ToString())];
-        OpenedLog forced = ForcedCluster.Make(opened, members, peerUrls);
+        OpenedLog forced = ForcedCluster.Make(opened, members, PeerUrlsOf(configuration));
         LogMetadata metadata = opened.Contents.Metadata;
         Logging.Log.ForcedAlone(
             diagnostics.Log,

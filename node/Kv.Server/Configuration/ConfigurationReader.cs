@@ -1,5 +1,6 @@
 using Kv.Grpc.Discovery;
 using Kv.Primitives;
+using Kv.Snapshots;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;
@@ -65,6 +66,7 @@ public static class ConfigurationReader
         var configuration = SettingsBinder.Bind(settings);
         configuration = configuration with
         {
+            Bootstrap = configuration.Bootstrap with { MinRevision = ReadMinRevision(settings, sources) },
             Auth = configuration.Auth with { Jwt = TokenRules.Read(settings, sources.ReadBytes) },
             Log = configuration.Log with { Program = sources.Program },
             Telemetry = TelemetryBinder.Bind(settings, sources.Environment),
@@ -78,6 +80,19 @@ public static class ConfigurationReader
             ? Refusal(settings, sources.Program)
             : new ConfigurationOutcome.Start(
                 configuration, settings.Notices, new StartSummary(settings, configuration, hasData).ToFields());
+    }
+
+    private static long ReadMinRevision(Settings settings, ConfigurationSources sources)
+    {
+        try
+        {
+            return RestoredRevision.ReadMin(name => sources.Environment.GetValueOrDefault(name));
+        }
+        catch (CommandFailedException fault)
+        {
+            settings.Faults.Add(fault.Message);
+            return 0;
+        }
     }
 
     private static void ReadBeyondFlags(Settings settings, ConfigurationSources sources)

@@ -55,6 +55,9 @@ public sealed record BootstrapSettings
     /// <summary>Whether a member with data forms a new one-member cluster, to recover from the loss of its peers.
     /// </summary>
     public required bool ForcesNewCluster { get; init; }
+
+    /// <summary>The revision that a forced new cluster has at least; 0 if there is no minimum.</summary>
+    public long MinRevision { get; init; }
 }
 
 public sealed record TimingSettings

@@ -24,6 +24,9 @@ internal static partial class Log
     [LoggerMessage(LogLevel.Warning, "forced a new single-member cluster; all other members are removed")]
     public static partial void ForcedAlone(ILogger log, string localMemberId, string clusterId, ulong commitIndex);
 
+    [LoggerMessage(LogLevel.Warning, "applied the whole log, and raised the revision to at least the minimum")]
+    public static partial void RaisedRevision(ILogger log, long minRevision);
+
     [LoggerMessage(LogLevel.Critical,
         "invalid downgrade; server version is lower than determined cluster version")]
     public static partial void RefusedDowngrade(

@@ -22,6 +22,9 @@ public sealed record RestoreOptions
     /// watchers that saw revisions newer than the snapshot get an error and resynchronize.</summary>
     public required long BumpRevision { get; init; }
 
+    /// <summary>If it is above the source's revision, it becomes the revision, and nothing is added to it.</summary>
+    public long MinRevision { get; init; }
+
     public RootLogin? Root { get; init; }
 
     /// <summary>Parses and validates the member list before any file is touched.</summary>

@@ -25,7 +25,7 @@ public sealed record RootLogin(string Name, string Password)
         };
 
     /// <summary>Does nothing if authentication is off. Every member of the new cluster stores the same bytes.</summary>
-    internal void AddTo(PageFile pages, WriteTransaction write, ulong clusterId)
+    public void AddTo(PageFile pages, WriteTransaction write, ulong clusterId)
     {
         byte[] name = Encoding.UTF8.GetBytes(Name);
         User user;

@@ -18,7 +18,6 @@ namespace Kv.Snapshots;
 public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
 {
     private const ulong FirstTerm = 1;
-    private const int RevisionLength = 17;
 
     private readonly MemberFiles _files = new(options.DataDirectory, options.WalDirectory);
     private readonly ClusterMember[] _members = MemberIdentity.ToMembers(options.Members, options.Token);
@@ -97,8 +96,11 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         PutNumber(meta, "consistent_index"u8, LastIndex);
         PutNumber(meta, "term"u8, FirstTerm);
         meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
-        if (options.BumpRevision > 0)
-            Bump(pages, write, meta, checked(skipped + options.BumpRevision));
+        long highest = checked(RestoredRevision.Read(pages) + skipped);
+        if (options.MinRevision > highest)
+            RestoredRevision.Raise(pages, write, options.MinRevision);
+        else if (options.BumpRevision > 0)
+            RestoredRevision.Raise(pages, write, checked(highest + options.BumpRevision));
         options.Root?.AddTo(pages, write, ClusterId);
         write.Commit();
     }
@@ -114,34 +116,6 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         Span<byte> value = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(value, number);
         bucket.Put(key, value);
-    }
-
-    /// <summary>Raises the store's revision by writing an empty row at the new revision. The node completes the
-    /// compaction when it first starts.</summary>
-    private static void Bump(PageFile pages, WriteTransaction write, WriteBucket meta, long amount)
-    {
-        Span<byte> revision = stackalloc byte[RevisionLength];
-        revision.Clear();
-        BinaryPrimitives.WriteInt64BigEndian(revision, 1); // A store that was never written to is at revision 1.
-        revision[sizeof(long)] = (byte)'_';
-        using (var read = pages.BeginRead())
-        {
-            // If every key was deleted and compacted, only the compaction still records the revision.
-            if (read.TryOpenBucket("meta"u8, out var old) && old.TryGet("scheduledCompactRev"u8, out var compacted))
-                compacted[..RevisionLength].CopyTo(revision);
-            if (read.TryOpenBucket("key"u8, out var keys))
-            {
-                var cursor = keys.OpenCursor();
-                if (cursor.SeekLast())
-                    cursor.Key[..RevisionLength].CopyTo(revision);
-            }
-        }
-
-        long last = BinaryPrimitives.ReadInt64BigEndian(revision);
-        BinaryPrimitives.WriteInt64BigEndian(revision, checked(last + amount));
-        write.CreateBucketIfMissing("key"u8).Put(revision, []);
-        revision[(sizeof(long) + 1)..].Clear();
-        meta.Put("scheduledCompactRev"u8, revision);
     }
 
     private SnapFile ToSnapFile() => new(

@@ -18,7 +18,7 @@ public delegate IEnumerable<Command> ArchiveCommandFactory(
 /// <summary>The commands that list, restore and verify an archive.</summary>
 public sealed class ArchiveCommands
 {
-    private readonly MemberOptions _member = new();
+    private readonly MemberOptions _member = new(Environment.GetEnvironmentVariable);
     private readonly JobCommand _job;
     private readonly IDisk _disk;
     private readonly ArchiveSource _source;

@@ -11,7 +11,8 @@ namespace Kv.Tools.Commands;
 /// <summary>The <c>data</c> commands, which turn a copied data directory into a cluster of its own. The containers that
 /// prepare a pod's volume run them.</summary>
 /// <param name="guard">Runs an action and converts its exceptions to an exit code.</param>
-internal sealed class DataCommands(IDisk disk, TextWriter output, TextWriter error, Func<Action, int> guard)
+internal sealed class DataCommands(
+    IDisk disk, TextWriter output, TextWriter error, Func<string, string?> variables, Func<Action, int> guard)
 {
     private readonly Option<string> _data = Required("--data-dir", "the node's data directory");
 
@@ -63,7 +64,11 @@ internal sealed class DataCommands(IDisk disk, TextWriter output, TextWriter err
         if (directory?.TryLock() == false)
             throw new CommandFailedException($"{files.Root} is in use by another process");
 
-        var detach = new DirectoryDetach(disk, files, self);
+        var detach = new DirectoryDetach(disk, files, self)
+        {
+            MinRevision = RestoredRevision.ReadMin(variables),
+            Root = RootLogin.Read(variables),
+        };
         string cluster = MemberIds.ToText(detach.ClusterId);
         error.WriteLine(detach.Run()
             ? $"detached {files.Root}: it is now member {MemberIds.ToText(self.Id)} of cluster {cluster}"

@@ -6,7 +6,7 @@ namespace Kv.Tools.Commands;
 
 /// <summary>The flags that describe the member that a restore creates. They are etcdutl's, except for the marker.
 /// </summary>
-internal sealed class MemberOptions
+internal sealed class MemberOptions(Func<string, string?> variables)
 {
     private readonly Option<string> _data = TextOption("--data-dir", "", "directory to create; NAME.etcd if empty");
 
@@ -59,7 +59,8 @@ internal sealed class MemberOptions
         string self = parsed.GetRequiredValue(_name);
         return new RestoreOptions
         {
-            Root = RootLogin.Read(Environment.GetEnvironmentVariable),
+            Root = RootLogin.Read(variables),
+            MinRevision = RestoredRevision.ReadMin(variables),
             Name = self,
             Members = RestoreOptions.ReadMembers(
                 parsed.GetRequiredValue(_members), self, parsed.GetRequiredValue(_urls)),

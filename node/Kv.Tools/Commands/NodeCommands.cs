@@ -63,6 +63,9 @@ public sealed class NodeCommands
     /// <summary>Set only in kv-backup, so that the server's binary does not contain these commands.</summary>
     public ArchiveCommandFactory? ArchiveCommands { get; init; }
 
+    /// <summary>Returns the variables that a restore of a snapshot and a detach read.</summary>
+    public Func<string, string?> Variables { get; init; } = Environment.GetEnvironmentVariable;
+
     /// <summary>Whether the arguments start with a command name. Otherwise they are server flags.</summary>
     public static bool IsCommand(IReadOnlyList<string> arguments) =>
         arguments.Count > 0 && Names.Contains(arguments[0]);
@@ -78,7 +81,8 @@ public sealed class NodeCommands
             return Do(() => BackupProgram.ReplaceProcess(arguments, "the archive"));
         var root = new RootCommand("Manages snapshots and the data files of a stopped node.")
         {
-            Snapshot(), HashKv(), Defrag(), Check(), Copy(), new DataCommands(_disk, _output, _error, Do).Build(),
+            Snapshot(), HashKv(), Defrag(), Check(), Copy(),
+            new DataCommands(_disk, _output, _error, Variables, Do).Build(),
             Archive(), Migrate(), Version(), CompletionScript(),
         };
         root.Options.Add(_format);
@@ -123,7 +127,8 @@ public sealed class NodeCommands
         var status = new Command("status", "Gets backend snapshot status of a given file") { file };
         status.SetAction(parsed =>
             Answer(parsed, () => SnapshotStatus.Read(_disk, parsed.GetRequiredValue(file)).ToTable()));
-        var restore = new RestoreCommand(_disk, DiskSpaceCheck.FreeBytesAt, _error, BackupFormats);
+        var restore =
+            new RestoreCommand(_disk, DiskSpaceCheck.FreeBytesAt, _error, BackupFormats, new MemberOptions(Variables));
         var job = new JobCommand(_output, _error);
         var files = new SnapshotCommands(job, BackupFormats);
         var folders = new CatalogCommands(job, BackupFormats);

@@ -20,7 +20,7 @@ internal sealed class RestoreCommand
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly MemberOptions _member = new();
+    private readonly MemberOptions _member;
 
     private readonly Option<bool> _skip = new("--skip-hash-check")
     {
@@ -53,8 +53,10 @@ internal sealed class RestoreCommand
     private readonly IBackupFormats? _formats;
 
     /// <param name="formats">Null in kv-node.</param>
-    public RestoreCommand(IDisk disk, Func<string, long> freeBytesAt, TextWriter error, IBackupFormats? formats = null)
+    public RestoreCommand(
+        IDisk disk, Func<string, long> freeBytesAt, TextWriter error, IBackupFormats? formats, MemberOptions member)
     {
+        _member = member;
         _disk = disk;
         _freeBytesAt = freeBytesAt;
         _error = error;

@@ -2,12 +2,12 @@ using Etcdserverpb;
 using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Snapshots;
 using Kv.Storage;
 using Kv.Storage.Log;
 using Kv.Storage.Pages;
 using Kv.Storage.Snap;
 using Kv.Store;
-using Kv.Store.Leases;
 
 namespace Kv.Tools.DataFiles;
 
@@ -17,8 +17,6 @@ namespace Kv.Tools.DataFiles;
 /// <para>After an interruption, the next run continues; see <see cref="DetachFiles"/>.</para></summary>
 internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMember self)
 {
-    private const long BatchBytes = 2 << 20;
-
     private static readonly string[] LogSuffixes = [".wal", ".tmp", ".broken"];
 
     private readonly DetachFiles _steps = new(disk, files);
@@ -29,6 +27,13 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
     public LogOptions Log { get; init; } = new();
 
     public PageFileOptions Pages { get; init; } = new();
+
+    /// <summary>A lower revision is raised to this one.</summary>
+    public long MinRevision { get; init; }
+
+    public RootLogin? Root { get; init; }
+
+    private OfflineStore Database => new(disk, files, Pages);
 
     /// <returns>False if the directory already belongs to the new cluster.</returns>
     /// <exception cref="CommandFailedException">The directory is empty, or holds keys of etcd's API v2.</exception>
@@ -48,6 +53,10 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
         }
 
         _steps.BeginReplacing();
+        if (MinRevision > 0)
+            Database.RaiseRevision(MinRevision);
+        if (Root is not null)
+            Database.AddRoot(Root, ClusterId);
         Replace();
         _steps.Finish();
         return true;
@@ -69,22 +78,12 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
 
         // Load the store before the WAL is moved, so that a damaged row leaves the directory as it was.
         new SnapshotFiles(disk, files).Recover(data.Log);
-        using Backend backend = OpenDatabase();
-        StoreParts store = OpenStore(backend);
+        using Backend backend = Database.OpenDatabase();
+        StoreParts store = OfflineStore.Load(backend);
         _steps.BeginApplying(DirectoryReport.Of(data));
 
         LogMetadata old = data.Log.Metadata;
-        var applier = new Applier(store, old.ClusterId, old.NodeId);
-        foreach (LogEntry entry in data.Entries)
-        {
-            if (entry.Index <= backend.ConsistentIndex)
-                continue;
-
-            // Membership changes are skipped, because the membership is replaced.
-            if (entry.Type == (int)EntryType.Normal)
-                applier.Apply(entry.Index, entry.Term, entry.Data.Span, reply: null);
-            backend.SetConsistentIndex(entry.Index, entry.Term);
-        }
+        OfflineStore.Apply(store, data);
 
         // Another member's corruption says nothing about this copy. An alarm without a member concerns all of them.
         foreach (AlarmMember alarm in store.Alarms.Raised(AlarmType.Corrupt))
@@ -99,13 +98,11 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
     // The new history starts with a snapshot and has no earlier entries, so a member that joins gets the database file.
     private void Replace()
     {
-        using Backend backend = OpenDatabase();
+        using Backend backend = Database.OpenDatabase();
         ClearNextLog();
         foreach (string name in SnapDirectory.Names(disk, files.Snapshots))
             disk.DeleteFile(Path.Combine(files.Snapshots, name));
 
-        var members = new MembershipStore(backend);
-        members.Repair(new MemberList([self], new HashSet<ulong>(), members.Version, members.Downgrade));
         var alarms = new AlarmStore(backend);
         foreach (AlarmMember alarm in alarms.Raised(AlarmType.None))
         {
@@ -113,11 +110,9 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
             alarms.Activate(self.Id, alarm.Alarm);
         }
 
-        ConfState conf = ConfState.Empty with { Voters = [new NodeId(self.Id)] };
-        var start = new LogSnapshot(backend.ConsistentIndex + 1, backend.Term + 1, ConfStates.ToLog(conf));
-        backend.Put(StoreBucket.Meta, ConfStates.Key, ConfStates.ToJson(conf));
-        backend.SetConsistentIndex(start.Index, start.Term);
-        backend.ForceCommit();
+        var members = new MembershipStore(backend);
+        var first = new EntryId(backend.Term + 1, backend.ConsistentIndex + 1);
+        LogSnapshot start = OfflineStore.CommitAlone(backend, members, self, new HashSet<ulong>(), first);
         SnapDirectory.Save(
             disk, files.Snapshots, new SnapFile(start.Index, start.Term, start.ConfState!, members.ToV2StoreJson()));
         WriteNextLog(start);
@@ -155,53 +150,5 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
         disk.SyncDirectory(building);
         disk.DeleteDirectory(building);
         disk.SyncDirectory(_steps.NextLog);
-    }
-
-    private Backend OpenDatabase()
-    {
-        disk.CreateDirectory(files.Snapshots);
-        var options = new BackendOptions { CommitLane = new InlineLane(), Pages = Pages, BatchBytesMax = BatchBytes };
-        return Backend.Open(disk, files.PageFile, options);
-    }
-
-    // A compaction is only recorded here. The member deletes the rows when it starts.
-    private static StoreParts OpenStore(Backend backend)
-    {
-        var leases = new LeaseStore(backend, ttlMin: 1);
-        return new StoreParts(
-            backend,
-            MvccStore.Open(backend, leases, new IdleLane()),
-            leases,
-            new AlarmStore(backend),
-            new MembershipStore(backend),
-            new AuthStore(backend),
-            new NoTokens());
-    }
-
-    private sealed class InlineLane : ILane
-    {
-        public void Post(Action work) => work();
-    }
-
-    private sealed class IdleLane : ILane
-    {
-        public void Post(Action work)
-        {
-        }
-    }
-
-    private sealed class NoTokens : ITokens
-    {
-        public void Add(string token, string userName)
-        {
-        }
-
-        public void Drop(string userName)
-        {
-        }
-
-        public void DropAll()
-        {
-        }
     }
 }

@@ -38,6 +38,7 @@ internal static class DirectoryReport
         writer.WriteString("memberId", MemberIds.ToText(data.Log.Metadata.NodeId));
         writer.WriteNumber("term", data.Last.Term);
         writer.WriteNumber("index", data.Last.Index);
+        writer.WriteNumber("revision", data.Revision);
         writer.WriteNumber("voters", data.Members.Members.Count(static member => !member.IsLearner));
         writer.WriteBoolean("isLearner", self is { IsLearner: true });
         writer.WriteStartArray("peerUrls");
@@ -54,6 +55,7 @@ internal static class DirectoryReport
         {
             writer.WriteStartObject();
             fields(writer);
+            writer.WriteBoolean("raisesRevision", true); // This release reads KV_RESTORE_MIN_REVISION.
             writer.WriteEndObject();
         }
 

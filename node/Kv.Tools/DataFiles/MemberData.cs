@@ -1,5 +1,6 @@
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Snapshots;
 using Kv.Storage;
 using Kv.Storage.Log;
 using Kv.Storage.Pages;
@@ -16,6 +17,12 @@ namespace Kv.Tools.DataFiles;
 internal sealed record MemberData(
     LogSummary Log, IReadOnlyList<LogEntry> Entries, EntryId Last, MemberList Members, V2Keys V2Keys)
 {
+    /// <summary>The snapshot that precedes <see cref="Entries"/>.</summary>
+    public required LogSnapshot From { get; init; }
+
+    /// <summary>The revision in the database file. Entries that it lacks may lead to a higher one.</summary>
+    public required long Revision { get; init; }
+
     /// <summary>Returns null if the directory holds no entry.</summary>
     /// <exception cref="CorruptDataException">The files are damaged, or entries are missing.</exception>
     public static MemberData? Read(IDisk disk, MemberFiles files)
@@ -40,12 +47,25 @@ internal sealed record MemberData(
         LogContents contents = LogReader.Read(disk, files.Log, from);
         var last = new EntryId(contents.Entries.Count > 0 ? contents.Entries[^1].Term : from.Term, contents.LastIndex);
         MembershipReplay replay = ReplayMembership(disk, files, contents, stored);
+        var data = new MemberData(log, contents.Entries, last, replay.Members, replay.Keys)
+        {
+            From = from,
+            Revision = stored.Revision,
+        };
         if (stored.Applied.Index <= last.Index)
-            return new MemberData(log, contents.Entries, last, replay.Members, replay.Keys);
+            return data;
 
         // etcd 3.4 stores no term in the database file.
         last = new EntryId(Math.Max(stored.Applied.Term, last.Term), stored.Applied.Index);
-        return new MemberData(log, contents.Entries, last, stored.Members, replay.Keys);
+        return data with { Last = last, Members = stored.Members };
+    }
+
+    public static bool HasContent(IDisk disk, string path)
+    {
+        if (!disk.FileExists(path))
+            return false;
+        using IFile file = disk.Open(path, FileAccessMode.Read);
+        return file.Length > 0;
     }
 
     private static StoredState ReadDatabase(IDisk disk, MemberFiles files, LogSummary? log)
@@ -57,26 +77,20 @@ internal sealed record MemberData(
         if (!HasContent(disk, path))
         {
             return newest == 0
-                ? new StoredState(default, MemberList.Empty)
+                ? new StoredState(default, MemberList.Empty, Revision: 1)
                 : throw new CorruptDataException(path, "the database file is missing or empty");
         }
 
+        long revision;
         using (var pages = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true }))
         {
             if (pages.Verify() is { IsClean: false } report)
                 CorruptDataException.Throw($"{path}, page {report.Faults[0].Page}", report.Faults[0].Finding);
+            revision = RestoredRevision.Read(pages);
         }
 
         return StoreSnapshot.Read(
-            disk, path, store => new StoredState(new EntryId(store.Term, store.Index), store.Members));
-    }
-
-    private static bool HasContent(IDisk disk, string path)
-    {
-        if (!disk.FileExists(path))
-            return false;
-        using IFile file = disk.Open(path, FileAccessMode.Read);
-        return file.Length > 0;
+            disk, path, store => new StoredState(new EntryId(store.Term, store.Index), store.Members, revision));
     }
 
     // The .snap file comes first, because etcd may have left the database's member list wrong; see MembershipRecovery.
@@ -108,5 +122,5 @@ internal sealed record MemberData(
         return replay;
     }
 
-    private readonly record struct StoredState(EntryId Applied, MemberList Members);
+    private readonly record struct StoredState(EntryId Applied, MemberList Members, long Revision);
 }

@@ -88,7 +88,7 @@ internal sealed class ArchiveWorld : IAsyncDisposable
     }
 
     /// <summary>Replaces the cluster with one that is restored from the archive.</summary>
-    public async Task RestoreInPlaceAsync(RestoreTarget target)
+    public async Task RestoreInPlaceAsync(RestoreTarget target, long minRevision = 0)
     {
         const string Url = "http://127.0.0.9:2380";
         var options = new RestoreOptions
@@ -100,6 +100,7 @@ internal sealed class ArchiveWorld : IAsyncDisposable
             WalDirectory = "",
             SkipsHashCheck = false,
             BumpRevision = 1000,
+            MinRevision = minRevision,
         };
         ArchiveReader archive = await OpenAsync();
         await new SnapshotRestore(Disk, options).RunAsync(async file =>

@@ -91,9 +91,11 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         Stepped.Change(Stepped.Elect(), ConfChangeType.RemoveNode, old, []);
     }
 
-    public void Force(ulong survivor)
+    public void Force(ulong survivor, long minRevision = 0)
     {
         KillAll();
+        if (minRevision > 0)
+            SteppedMember.Raise(Stepped.Disk(survivor), minRevision);
         Stepped.Start(survivor, isForced: true);
         Stepped.Elect();
     }

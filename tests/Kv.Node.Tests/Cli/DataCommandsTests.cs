@@ -35,7 +35,9 @@ public sealed class DataCommandsTests
         Assert.Equal((0, "", ""), NodeCommandsTests.Run("check", "--data-dir", data));
         string after = Inspect(data).Output;
         Assert.StartsWith("{\"clusterId\":\"cdf818194e3a8c32\",\"memberId\":\"8e9e05c52164694d\",\"term\":", after);
-        Assert.EndsWith("\"voters\":1,\"isLearner\":false,\"peerUrls\":[\"http://localhost:2380\"]}\n", after);
+        Assert.EndsWith(
+            "\"voters\":1,\"isLearner\":false,\"peerUrls\":[\"http://localhost:2380\"],\"raisesRevision\":true}\n",
+            after);
         Assert.Equal(IndexOf(output) + 1, IndexOf(after));
 
         files = Files(data);
@@ -72,7 +74,7 @@ public sealed class DataCommandsTests
         Directory.CreateDirectory(folder["volume/lost+found"]);
         foreach (string data in (string[])[folder["missing"], folder["volume"]])
         {
-            Assert.Equal((0, "{\"empty\":true}\n", ""), Inspect(data));
+            Assert.Equal((0, "{\"empty\":true,\"raisesRevision\":true}\n", ""), Inspect(data));
             Assert.Equal((1, "", $"Error: {data} has no data to detach; check --data-dir\n"), Detach(data));
         }
     }

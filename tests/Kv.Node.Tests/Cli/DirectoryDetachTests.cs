@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Kv.Node.Tests.Replication;
 using Kv.Raft;
@@ -18,8 +19,10 @@ public sealed class DirectoryDetachTests
 
     private static readonly ClusterMember Self = MemberSetup.Member(9);
 
-    [Fact]
-    public void A_power_failure_at_any_step_loses_no_entry()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(60_000_000_000_000)]
+    public void A_power_failure_at_any_step_loses_no_entry(long min)
     {
         for (int operation = 1; operation < OperationsMax; operation++)
         {
@@ -27,7 +30,7 @@ public sealed class DirectoryDetachTests
             SimulatedDisk disk = WithUncommittedEntry(cluster, out long revision);
             string before = Inspect(disk);
             disk.CrashAtOperation = disk.OperationCount + operation;
-            bool isInterrupted = Record.Exception(() => Detach(disk)) is not null;
+            bool isInterrupted = Record.Exception(() => Detach(disk, min)) is not null;
             Assert.Equal(isInterrupted, disk.IsOff);
             disk.Crash();
 
@@ -37,11 +40,12 @@ public sealed class DirectoryDetachTests
             if (new DetachFiles(disk, SteppedMember.Files) is { IsApplying: true } or { IsReplacing: true })
                 Assert.Throws<CorruptDataException>(() => Kv.Replication.MemberLog.Find(disk, SteppedMember.Files));
 
-            Detach(disk);
+            Detach(disk, min);
             disk.Crash();
             Assert.Equal(["snap", "wal"], disk.List("/m.etcd/member"));
             using SteppedMember alone = StartAlone(disk);
-            Assert.Equal((revision + 1, "maybe"), (alone.Store.Kv.CurrentRevision, alone.Get("uncommitted")));
+            Assert.Equal(Math.Max(revision + 1, min), alone.Store.Kv.CurrentRevision);
+            Assert.Equal("maybe", alone.Get("uncommitted"));
             if (!isInterrupted)
                 return;
         }
@@ -95,7 +99,7 @@ public sealed class DirectoryDetachTests
         cluster.Kill(2);
 
         Assert.EndsWith(
-            "\"voters\":1,\"isLearner\":true,\"peerUrls\":[\"http://127.0.0.2:2380\"]}\n",
+            "\"voters\":1,\"isLearner\":true,\"peerUrls\":[\"http://127.0.0.2:2380\"],\"raisesRevision\":true}\n",
             Inspect(cluster.Disk(2)),
             StringComparison.Ordinal);
         Detach(cluster.Disk(2));
@@ -152,10 +156,17 @@ public sealed class DirectoryDetachTests
         return alone;
     }
 
-    private static string Inspect(SimulatedDisk disk) => DirectoryReport.Read(disk, SteppedMember.Files);
-
-    private static void Detach(SimulatedDisk disk) => new DirectoryDetach(disk, SteppedMember.Files, Self)
+    // The revision is left out, because it follows the entries that a detach applies.
+    private static string Inspect(SimulatedDisk disk)
     {
+        JsonObject report = JsonNode.Parse(DirectoryReport.Read(disk, SteppedMember.Files))!.AsObject();
+        report.Remove("revision");
+        return report.ToJsonString() + "\n";
+    }
+
+    private static void Detach(SimulatedDisk disk, long min = 0) => new DirectoryDetach(disk, SteppedMember.Files, Self)
+    {
+        MinRevision = min,
         Log = SteppedMember.LogOptions,
         Pages = new PageFileOptions { GrowBytes = 1 << 16, ReservedBytes = 1 << 26 },
     }.Run();

@@ -8,6 +8,7 @@ using Kv.Storage.Log;
 using Kv.Storage.Pages;
 using Kv.Store;
 using Kv.Testing.Members;
+using Kv.Tools.DataFiles;
 
 namespace Kv.Node.Tests.Replication;
 
@@ -123,6 +124,17 @@ internal sealed class SteppedMember : IDisposable
         if (setup.IsForced)
             opened = ForcedCluster.Make(opened, new MembershipStore(backend), ["http://127.0.0.99:2380"]);
         return new SteppedMember(disk, Files, setup, backend, opened);
+    }
+
+    /// <summary>Prepares a stopped member as --force-new-cluster does with a minimum revision.</summary>
+    public static void Raise(IDisk disk, long minRevision)
+    {
+        ulong id = MemberLog.Find(disk, Files)!.Metadata.NodeId;
+        new ForcedRestore(disk, Files, [$"http://127.0.0.{id}:2380"])
+        {
+            Log = LogOptions,
+            Pages = new PageFileOptions { GrowBytes = 1 << 16, ReservedBytes = 1 << 26 },
+        }.Run(minRevision);
     }
 
     /// <summary>Opens an existing member and applies its committed entries.</summary>
