@@ -2,8 +2,8 @@ using Kv.Primitives;
 
 namespace Kv.Snapshots;
 
-/// <summary>Runs an archiver's three jobs side by side, and repeats what fails: storing the log, renewing the holds,
-/// and the upkeep.</summary>
+/// <summary>Runs an archiver's jobs side by side, and repeats what fails: storing the log, renewing the holds,
+/// the upkeep, and listing the timelines.</summary>
 public sealed class ArchiveRunner : IAsyncDisposable
 {
     private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(1.5);
@@ -12,6 +12,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
     private readonly ArchiverOptions _options;
     private readonly LogArchiver _archiver;
     private readonly ArchiveUpkeep _upkeep;
+    private readonly TimelineList _timelines;
     private volatile string? _problem;
     private volatile string? _upkeepProblem;
 
@@ -20,6 +21,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
         _options = options;
         _archiver = new LogArchiver(folder, source, options);
         _upkeep = new ArchiveUpkeep(_archiver, folder, source, options);
+        _timelines = new TimelineList(folder);
     }
 
     /// <summary>If set, the run fails when nothing could be stored for this long. A supervisor then starts it again
@@ -27,8 +29,19 @@ public sealed class ArchiveRunner : IAsyncDisposable
     public TimeSpan? FailureLimit { get; init; }
 
     /// <summary>Thread-safe.</summary>
-    public ArchiveStatus Status =>
-        ArchiveStatus.Of(_archiver.Progress) with { Problem = _problem, UpkeepProblem = _upkeepProblem };
+    public ArchiveStatus Status
+    {
+        get
+        {
+            ArchiveProgress? progress = _archiver.Progress;
+            return ArchiveStatus.Of(progress) with
+            {
+                Problem = _problem,
+                UpkeepProblem = _upkeepProblem,
+                Timelines = _timelines.With(progress),
+            };
+        }
+    }
 
     /// <summary>Runs until it is cancelled, and then stores what it has read.</summary>
     /// <param name="beside">Another job, which runs as long as these.</param>
@@ -37,7 +50,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] jobs =
         [
-            ArchiveAsync(stop.Token), HoldAsync(stop.Token), KeepUpAsync(stop.Token),
+            ArchiveAsync(stop.Token), HoldAsync(stop.Token), KeepUpAsync(stop.Token), ListAsync(stop.Token),
             .. beside is null ? [] : new[] { beside(stop.Token) },
         ];
         Task first = await Task.WhenAny(jobs);
@@ -96,6 +109,19 @@ public sealed class ArchiveRunner : IAsyncDisposable
 
             // Each attempt may make a member send its whole database.
             pause = _upkeepProblem is null ? _options.Interval : new[] { pause * 2, TimeSpan.FromMinutes(30) }.Min();
+        }
+    }
+
+    private async Task ListAsync(CancellationToken cancellationToken)
+    {
+        for (TimeSpan pause = FirstPause; ;)
+        {
+            string? problem = await TryAsync(
+                token => _timelines.StepAsync(_archiver.Progress, _upkeep.TrimCount, token), cancellationToken);
+            if (problem is not null)
+                _options.Log($"cannot list the timelines: {problem}");
+            pause = problem is null ? TimeSpan.FromSeconds(1) : new[] { pause * 4, TimeSpan.FromMinutes(5) }.Min();
+            await Task.Delay(pause, _options.Clock, cancellationToken);
         }
     }
 

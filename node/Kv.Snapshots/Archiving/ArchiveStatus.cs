@@ -3,8 +3,8 @@ using System.Text;
 
 namespace Kv.Snapshots;
 
-/// <summary>What an archiver reports at /status. The operator parses it. Until the archive has been read, all fields
-/// but <see cref="Problem"/> are null.</summary>
+/// <summary>What an archiver reports at /status. The operator parses it. Until a member has answered, only
+/// <see cref="Problem"/> and <see cref="Timelines"/> can be set.</summary>
 public sealed record ArchiveStatus
 {
     public int? Timeline { get; init; }
@@ -28,6 +28,10 @@ public sealed record ArchiveStatus
 
     /// <summary>Why a base cannot be taken, or retention fails.</summary>
     public string? UpkeepProblem { get; init; }
+
+    /// <summary>The newest timelines that can be restored, oldest first. Null until the archive has been listed.
+    /// </summary>
+    public IReadOnlyList<TimelineStatus>? Timelines { get; init; }
 
     public static ArchiveStatus Of(ArchiveProgress? progress) => progress is null ? new() : new()
     {

@@ -10,6 +10,10 @@ public sealed class ArchiveUpkeep(
     private ArchiveProgress? _earlier;
     private BaseRecord? _taken;
     private long? _trimmedAt;
+    private int _trimCount;
+
+    /// <summary>How often retention has ended, even with a failure. Thread-safe.</summary>
+    public int TrimCount => Volatile.Read(ref _trimCount);
 
     // Each pass lists the archive, and listings cost money.
     private TimeSpan TrimInterval => new[] { TimeSpan.FromHours(1), options.KeepFor / 4 }.Min();
@@ -31,7 +35,14 @@ public sealed class ArchiveUpkeep(
         {
             // This comes first, because it also frees space in a full destination, and finds other archivers' bases.
             _trimmedAt = options.Clock.GetTimestamp();
-            await _retention.RunAsync(progress, archiver.NoteBases, cancellationToken);
+            try
+            {
+                await _retention.RunAsync(progress, archiver.NoteBases, cancellationToken);
+            }
+            finally
+            {
+                Interlocked.Increment(ref _trimCount);
+            }
         }
         else if (ArchiveTime.ToTime(progress.End.Mark.Time) - progress.Newest.Time >= options.BaseInterval)
         {

@@ -12,6 +12,9 @@ public sealed class ArchiveReader
     /// <summary>The most that a restored state may be older than the time that was asked for.</summary>
     private const long UncertainMillisecondsMax = 15_000;
 
+    /// <summary>An error must fit in a container's termination message, which has 4 KiB.</summary>
+    private const int ErrorBytesMax = 3500;
+
     private readonly ArchiveFolder _folder;
 
     private ArchiveReader(ArchiveFolder folder, ArchiveContents contents, IReadOnlyList<TimelineWindow> windows) =>
@@ -84,16 +87,52 @@ public sealed class ArchiveReader
             }).Where(each => each.Covers(target)),
         ];
         if (choices.Length == 0)
-            throw Unreachable("no timeline has the target");
+            throw NotFound(target);
         bool isOneMoment = target is not { Time: null, Revision: null, Index: null };
         return (isOneMoment ? choices.Length > 1 : choices.Except(RelatedTo(choices[^1])).Any())
-            ? throw Unreachable("several timelines could be meant, so name one")
+            ? throw Unreachable("several timelines could be meant, so name one", choices)
             : choices;
     }
 
-    private CommandFailedException Unreachable(string cause) => new(Windows.Count == 0
-        ? $"{_folder.Url} holds no archive{(Contents.Damage is [var damage, ..] ? $": {damage.Message}" : "")}"
-        : $"cannot restore from {_folder.Url}: {cause}; {string.Join("; ", Windows.TakeLast(8))}");
+    // A timeline that was not considered may hold another cluster's data, so it is only offered.
+    private CommandFailedException NotFound(RestoreTarget target)
+    {
+        TimelineWindow[] others = [.. Windows.Where(each => each.Covers(target))];
+        if (others.Length == 0)
+            return Unreachable("no timeline has the target");
+        string numbers = string.Join(" or ", others.TakeLast(8).Select(each => each.Timeline.Number));
+        string cause = target.Timeline switch
+        {
+            null => $"the target is only in timeline {numbers}, whose cluster is not {target.ClusterId} and has "
+                + "another owner; to restore from it, name the timeline",
+            { } named when Windows.Any(each => each.Timeline.Number == named) =>
+                $"the target is in timeline {numbers}, but not in timeline {named}, which was named",
+            { } named => $"timeline {named} does not exist; the target is in timeline {numbers}",
+        };
+        return Unreachable(cause, others);
+    }
+
+    /// <param name="first">Listed before the other timelines, because the message may be cut.</param>
+    private CommandFailedException Unreachable(string cause, params TimelineWindow[] first)
+    {
+        if (Windows.Count == 0)
+        {
+            string reason = Contents.Damage is [var damage, ..] ? $": {damage.Message}" : "";
+            return new($"{_folder.Url} holds no archive{reason}");
+        }
+
+        string text = $"cannot restore from {_folder.Url}: {cause}";
+        int left = Windows.Count;
+        foreach (TimelineWindow window in Windows.Reverse().OrderByDescending(each => first.Contains(each)))
+        {
+            string longer = $"{text}; {window}";
+            if (Encoding.UTF8.GetByteCount(longer) > ErrorBytesMax)
+                return new($"{text}; and {left} more");
+            (text, left) = (longer, left - 1);
+        }
+
+        return new(text);
+    }
 
     /// <returns>The last entry that is known to have been applied by then.</returns>
     private async Task<ulong> FindTimeAsync(TimelineWindow window, long time, CancellationToken cancellationToken)
