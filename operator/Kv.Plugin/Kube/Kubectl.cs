@@ -12,6 +12,10 @@ namespace Kv.Plugin.Kube;
 internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationToken Interrupted)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan LoginPatience = TimeSpan.FromMinutes(15);
+    private static readonly TaskCompletionSource FirstCall = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private static int _callCount;
 
     public Process Start(params string[] arguments)
     {
@@ -55,25 +59,49 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     public async Task<JsonNode> CreateAsync(JsonNode entity) =>
         JsonNode.Parse(await SendAsync(entity, ["create", "--output=json", "--filename=-"]))!;
 
+    // The first call runs alone, because each of several calls would ask the user to log in.
     private async Task<string> SendAsync(JsonNode? input, string[] arguments)
+    {
+        if (Interlocked.Increment(ref _callCount) > 1)
+            await FirstCall.Task;
+        try
+        {
+            return await CallAsync(input, arguments);
+        }
+        finally
+        {
+            FirstCall.TrySetResult();
+        }
+    }
+
+    private async Task<string> CallAsync(JsonNode? input, string[] arguments)
     {
         using Process process = Start(arguments);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Interrupted);
-        deadline.CancelAfter(Patience);
+        TimeSpan limit = Patience;
+        deadline.CancelAfter(limit);
+        var prompts = new LoginPrompts(text =>
+        {
+            Console.Error.Write(text);
+            deadline.CancelAfter(limit = LoginPatience);
+        });
         try
         {
             Task<string> output = process.StandardOutput.ReadToEndAsync(deadline.Token);
-            Task<string> error = process.StandardError.ReadToEndAsync(deadline.Token);
+            Task<string> error = prompts.ReadAsync(process.StandardError, deadline.Token);
             if (input is not null)
                 await process.StandardInput.WriteAsync(input.ToJsonString());
             process.StandardInput.Close();
             await process.WaitForExitAsync(deadline.Token);
             Interrupted.ThrowIfCancellationRequested();
-            return process.ExitCode == 0 ? await output : throw new PluginException(WithoutRetries(await error));
+            if (process.ExitCode == 0)
+                return await output;
+            string cause = WithoutRetries(await error);
+            throw new PluginException(cause.Length > 0 ? cause : $"kubectl {arguments[0]} has failed");
         }
         catch (OperationCanceledException) when (!Interrupted.IsCancellationRequested)
         {
-            throw new PluginException($"kubectl {arguments[0]} did not end within {Patience.TotalMinutes} minutes");
+            throw new PluginException($"kubectl {arguments[0]} did not end within {limit.TotalMinutes} minutes");
         }
         finally
         {

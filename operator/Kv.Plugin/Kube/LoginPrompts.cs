@@ -1,0 +1,50 @@
+using System.Text;
+using System.Text.RegularExpressions;
+
+namespace Kv.Plugin.Kube;
+
+/// <summary>Reads kubectl's standard error, which a kubeconfig's login program shares. If kubectl keeps running after
+/// some text, the program may be waiting for the user, so the text is shown. kubectl's own errors are kept for the
+/// caller, who may expect them.</summary>
+/// <param name="show">Gets the text as it was written. A prompt may lack the end of its line.</param>
+internal sealed partial class LoginPrompts(Action<string> show)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    private readonly StringBuilder _pending = new();
+    private readonly StringBuilder _kept = new();
+
+    /// <returns>The text that was not shown.</returns>
+    public async Task<string> ReadAsync(TextReader error, CancellationToken cancellationToken)
+    {
+        char[] buffer = new char[4096];
+        for (Task? due = null; ; due ??= Task.Delay(Pause, cancellationToken))
+        {
+            Task<int> read = error.ReadAsync(buffer, cancellationToken).AsTask();
+            if (due is not null && await Task.WhenAny(read, due) == due)
+            {
+                ShowPending();
+                due = null;
+            }
+
+            int count = await read;
+            if (count == 0)
+                return _kept.Append(_pending).ToString();
+            _pending.Append(buffer, 0, count);
+        }
+    }
+
+    private void ShowPending()
+    {
+        string text = _pending.ToString();
+        _pending.Clear();
+        _kept.AppendJoin("", OwnLines().Matches(text).Select(line => line.Value));
+        if (OwnLines().Replace(text, "") is { Length: > 0 } prompt)
+            show(prompt);
+    }
+
+    [GeneratedRegex(
+        @"^([EWI]\d{4} |Error from server|error: |Warning: |Unable to connect|The connection to).*\n?",
+        RegexOptions.Multiline)]
+    private static partial Regex OwnLines();
+}
