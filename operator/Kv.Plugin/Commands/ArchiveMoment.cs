@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
+using Kv.Primitives;
 
 namespace Kv.Plugin.Commands;
 
@@ -10,7 +11,7 @@ namespace Kv.Plugin.Commands;
 internal sealed record ArchiveMoment(string? Time, long? Revision, string? DeletedKey, int? Timeline)
 {
     private static readonly Option<string?> To =
-        Invocation.Text("--to", "latest, a revision, or a time such as 2026-01-31T12:00:00Z");
+        Invocation.Text("--to", "latest, a revision, a time such as 2026-01-31T12:00:00Z, or an age such as 10m");
 
     private static readonly Option<string?> Before =
         Invocation.Text("--before-deletion-of", "the moment before this key was last deleted");
@@ -41,8 +42,11 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
             new(null, revision, null, run.Of(Line)),
         ([.., 'Z'] or [.., '+' or '-', _, _, ':', _, _], _) and (var text, _)
             when text.Contains('T') && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time) =>
-            new(time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", null), null, null, run.Of(Line)),
-        _ => throw new PluginException("--to must be latest, a revision, or a time with a zone: 2026-01-31T12:00:00Z"),
+            new(TextOf(time), null, null, run.Of(Line)),
+        ({ } text, _) when GoDuration.TryParse(text, out TimeSpan age) && age > TimeSpan.Zero =>
+            new(TextOf(DateTimeOffset.UtcNow - age), null, null, run.Of(Line)),
+        _ => throw new PluginException(
+            "--to must be latest, a revision, an age such as 10m, or a time with a zone: 2026-01-31T12:00:00Z"),
     };
 
     /// <summary>The Secret with the private key for the cluster's backups.</summary>
@@ -61,4 +65,7 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
         ["beforeDeletionOf"] = DeletedKey,
         ["timeline"] = Timeline,
     };
+
+    private static string TextOf(DateTimeOffset time) =>
+        time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFF'Z'", CultureInfo.InvariantCulture);
 }

@@ -1,0 +1,211 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>Builds and runs a Job with <c>archive undo</c>. It has the settings of the archiver's pod, so it can reach
+/// both the archive and the cluster.</summary>
+internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonNode archiver)
+{
+    private const long WantedBytes = 1L << 30;
+
+    /// <summary>Fewer refusals may only mean that a quota still counts the previous Job.</summary>
+    private const int RefusalsMax = 3;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RefusedMax = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan WithoutPodMax = TimeSpan.FromSeconds(45);
+
+    /// <summary>The flags that only the archiver has.</summary>
+    private static readonly string[] Dropped =
+    [
+        "--owner", "--interval", "--keep-for", "--base-interval", "--held-log-bytes", "--listen",
+        "--exit-after-failing", "--compress", "--recipient",
+    ];
+
+    // Null keeps the archiver's limit.
+    private long? _memoryBytes;
+
+    /// <summary>A replay needs more memory than the archiver's default limit, so this raises the limit as far as the
+    /// namespace's LimitRanges allow.</summary>
+    public async Task ChooseMemoryAsync()
+    {
+        JsonNode container = ArchiverIn(archiver.At("spec"));
+        if (cluster.Spec.At("archive.resources") is not null || container.At("resources.limits") is null)
+            return;
+        decimal? request = AmountOf(container.Text("resources.requests.memory"));
+        JsonNode[] ranges = (await run.Kubectl.FindAsync("limitranges")).Items("items");
+        decimal? most = ranges.SelectMany(each => each.Items("spec.limits"))
+            .SelectMany(each => new[]
+            {
+                AmountOf(each.Text("max.memory")), AmountOf(each.Text("maxLimitRequestRatio.memory")) * request,
+            })
+            .Append(WantedBytes).Min();
+        _memoryBytes = most <= AmountOf(container.Text("resources.limits.memory")) ? null : (long?)most;
+    }
+
+    public JsonObject Build(string[] flags)
+    {
+        JsonObject pod = archiver["spec"]!.DeepClone().AsObject();
+        JsonNode container = ContainerOf(pod, flags);
+        string[] mounted = [.. container.Items("volumeMounts").Select(each => each.Text("name"))];
+        pod["volumes"] = JsonPaths.CopyOf(pod.Items("volumes").Where(each => mounted.Contains(each.Text("name"))));
+        (pod["containers"], pod["restartPolicy"]) = (new JsonArray(container), "Never");
+
+        // Admission adds its containers again. A ReadWriteOnce volume can be shared only on one node.
+        pod.Remove("initContainers");
+        if (cluster.Spec.At("archive.destination.persistentVolumeClaim") is null)
+            pod.Remove("nodeName");
+        JsonObject labels = archiver.At("metadata.labels")!.DeepClone().AsObject();
+        labels.Remove("kvoperator.io/archiver");
+        return new JsonObject
+        {
+            ["apiVersion"] = "batch/v1",
+            ["kind"] = "Job",
+            ["metadata"] =
+                new JsonObject { ["generateName"] = $"{cluster.Name}-undo-", ["namespace"] = cluster.Namespace },
+            ["spec"] = new JsonObject
+            {
+                ["backoffLimit"] = 0,
+                ["ttlSecondsAfterFinished"] = 3600,
+                ["template"] = new JsonObject { ["metadata"] = JsonPaths.Nest("labels", labels), ["spec"] = pod },
+            },
+        };
+    }
+
+    /// <summary>The Job is deleted afterwards, because its output names keys.</summary>
+    /// <returns>The output, and why it is not complete.</returns>
+    public async Task<(UndoOutput Output, string? Failure)> RunAsync(string[] flags)
+    {
+        string name = (await run.Kubectl.CreateAsync(Build(flags))).Name();
+        string? refusal;
+        try
+        {
+            refusal = await WaitForPodAsync(name);
+            if (refusal is null)
+                return await FinishAsync(name);
+        }
+        finally
+        {
+            await (run.Kubectl with { Interrupted = default }).RunAsync("delete", $"job/{name}", "--wait=false");
+        }
+
+        if (_memoryBytes is null)
+            throw new PluginException($"the Job cannot create its pod, and has written nothing: {refusal}");
+
+        // The namespace has admitted the archiver's own limit.
+        run.Screen.Line($"The pod was refused: {refusal}. Trying again with the archiver's memory limit.");
+        _memoryBytes = null;
+        return await RunAsync(flags);
+    }
+
+    /// <returns>Why the Job cannot create its pod; null once the pod has started.</returns>
+    private async Task<string?> WaitForPodAsync(string name)
+    {
+        var clock = Stopwatch.StartNew();
+        for (string shown = ""; clock.Elapsed < run.Change.Timeout; await Task.Delay(Interval, run.Interrupted))
+        {
+            if (await FindPodAsync(name) is { } pod)
+            {
+                if (pod.Text("status.phase") is not ("" or "Pending"))
+                    return null;
+                if (ObstacleOf(pod) is { Length: > 0 } obstacle && obstacle != shown)
+                    run.Screen.Line($"The Job's pod cannot start yet: {shown = obstacle}");
+                continue;
+            }
+
+            JsonNode[] refusals = (await run.Kubectl.FindAsync(
+                "events", $"--field-selector=involvedObject.name={name},reason=FailedCreate")).Items("items");
+            bool isLasting = refusals.Sum(each => each.Number("count") ?? 1) >= RefusalsMax;
+            if (refusals is [.., var last] && (isLasting || clock.Elapsed > RefusedMax))
+                return last.Text("message").TrimEnd('.');
+            if (clock.Elapsed > WithoutPodMax && await HasNoPodAsync(name))
+                return "no event says why. Check the namespace's LimitRanges, quotas and admission policies";
+        }
+
+        throw new PluginException($"the pod of job/{name} has not started within --wait-minutes");
+    }
+
+    private async Task<(UndoOutput Output, string? Failure)> FinishAsync(string name)
+    {
+        await run.Change.FollowAsync(
+            $"job/{name}",
+            each => each.Number("status.succeeded") > 0 || each.Number("status.failed") > 0,
+            "status.message");
+        var output = new UndoOutput(await run.Kubectl.RunAsync("logs", $"job/{name}"));
+        if (output.IsComplete)
+            return (output, null);
+        JsonNode? ended = (await FindPodAsync(name)).Items("status.containerStatuses")
+            .FirstOrDefault(each => each.Text("name") == "archiver").At("state.terminated");
+        string error = UndoOutput.TryParse(ended.Text("message")).At("error")?.Text() ?? output.OtherText;
+        if (ended.Text("reason") == "OOMKilled")
+            return (output, "it ran out of memory. Set a higher limit in spec.archive.resources");
+
+        // The plugin passes the key in a Secret, and lacks this flag.
+        return (output, error.Contains("--identity", StringComparison.Ordinal)
+            ? $"the archive is encrypted. Create the Secret {ArchiveMoment.IdentityOf(cluster)} with the private key "
+                + "in its key identity"
+            : error is "" ? $"it ended without a result ({ended.Text("reason")})" : error);
+    }
+
+    private async Task<JsonNode?> FindPodAsync(string name) =>
+        (await run.Kubectl.FindAsync("pods", $"--selector=job-name={name}")).Items("items").FirstOrDefault();
+
+    // An API server that does not answer must not pass for a refusal.
+    private async Task<bool> HasNoPodAsync(string name) =>
+        (await run.Kubectl.GetAsync("pods", $"--selector=job-name={name}")).Items("items").Length == 0;
+
+    private static string? ObstacleOf(JsonNode pod) => pod.Items("status.conditions")
+        .Where(each => each.Text("type") == "PodScheduled").Select(each => each.Text("message"))
+        .Concat(pod.Items("status.containerStatuses").Select(each => each.Text("state.waiting.message")))
+        .FirstOrDefault(text => text.Length > 0);
+
+    private static JsonNode ArchiverIn(JsonNode? pod) =>
+        pod.Items("containers").First(each => each.Text("name") == "archiver");
+
+    private JsonObject ContainerOf(JsonNode pod, string[] flags)
+    {
+        JsonObject container = ArchiverIn(pod).DeepClone().AsObject();
+        IEnumerable<string> kept = container.Items("args").Skip(2).Select(each => each.Text())
+            .Where(flag => !Dropped.Contains(flag.Split('=')[0]))
+            .Select(flag => flag.StartsWith("--to=", StringComparison.Ordinal) ? $"--from={flag[5..]}" : flag);
+
+        // Kubernetes expands $(NAME) in arguments.
+        string[] arguments =
+            ["archive", "undo", .. kept, .. flags.Select(flag => flag.Replace("$", "$$", StringComparison.Ordinal))];
+        container["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
+        container.Remove("ports");
+        if (_memoryBytes is { } bytes)
+            container.At("resources.limits")!["memory"] = bytes % (1 << 20) == 0 ? $"{bytes >> 20}Mi" : $"{bytes}";
+        JsonArray variables = (container["env"] ??= new JsonArray()).AsArray();
+        variables.Add((JsonNode)new JsonObject { ["name"] = UndoOutput.FormatVariable, ["value"] = "json" });
+        if (cluster.Spec.At("archive.destination.encryption") is not null)
+        {
+            string secret = ArchiveMoment.IdentityOf(cluster);
+            var key = new JsonObject { ["name"] = secret, ["key"] = "identity", ["optional"] = true };
+            JsonNode variable = JsonPaths.Nest("valueFrom.secretKeyRef", key);
+            variable["name"] = "AGE_IDENTITY";
+            variables.Add(variable);
+        }
+
+        return container;
+    }
+
+    /// <summary>Parses a quantity as the API server writes it. Returns null for any other text.</summary>
+    private static decimal? AmountOf(string quantity)
+    {
+        if (Quantity().Match(quantity) is not { Success: true } found)
+            return null;
+        string unit = found.Groups[2].Value;
+        int power = unit is "" ? 0 : "m kMGT".IndexOf(unit[0] == 'K' ? 'k' : unit[0], StringComparison.Ordinal) - 1;
+        return decimal.Parse(found.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
+            * (decimal)Math.Pow(unit.EndsWith('i') ? 1024 : 1000, power);
+    }
+
+    [GeneratedRegex("^([0-9]{1,13})(|[mkMGT]|[KMGT]i)$")]
+    private static partial Regex Quantity();
+}

@@ -1,0 +1,90 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>The log of a Job that ran <c>archive undo</c>. It consists of lines of JSON. Images of earlier releases
+/// print text, which is converted to the same lines.</summary>
+internal sealed partial class UndoOutput
+{
+    /// <summary>Set to json, it asks for the lines of JSON.</summary>
+    public const string FormatVariable = "KV_UNDO_OUTPUT";
+
+    private const string TextPoint = "# back to ";
+
+    private readonly JsonNode? _summary;
+
+    public UndoOutput(string log)
+    {
+        string[] lines = log.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        JsonNode?[] parsed = [.. lines.Select(line => TryParse(line) ?? FromText(line))];
+        Point = parsed.Select(each => each.At("point")).OfType<JsonNode>().FirstOrDefault();
+        Keys =
+        [
+            .. parsed.Where(each => each.At("action") is not null)
+                .Select(each => (each.Text("action"), each.Text("key"))),
+        ];
+        _summary = parsed.LastOrDefault(each => each.At("counts") is JsonObject);
+        OtherText = string.Join(' ', lines.Where((_, index) => parsed[index] is null).TakeLast(3));
+    }
+
+    /// <summary>The moment whose values the keys get.</summary>
+    public JsonNode? Point { get; }
+
+    /// <summary>Each key is escaped as in a Go string.</summary>
+    public IReadOnlyList<(string Action, string Key)> Keys { get; }
+
+    /// <summary>The end of the lines that are not results, such as an error.</summary>
+    public string OtherText { get; }
+
+    /// <summary>False if the command failed.</summary>
+    public bool IsComplete => _summary is not null;
+
+    /// <summary>The revision of the cluster that a listing describes.</summary>
+    public long? ComparedRevision => _summary.Number("comparedRevision");
+
+    /// <summary>The number of keys for each action, in words.</summary>
+    public string Counts => string.Join(", ", (_summary.At("counts") as JsonObject ?? [])
+        .Select(each => $"{each.Value} {each.Key}").DefaultIfEmpty("no key differs"));
+
+    public bool Has(params string[] actions) => actions.Any(action => _summary.Number($"counts.{action}") > 0);
+
+    /// <summary>Returns null if the text is not a JSON object.</summary>
+    public static JsonNode? TryParse(string text)
+    {
+        try
+        {
+            return text.StartsWith('{') ? JsonNode.Parse(text) : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static JsonObject? FromText(string line)
+    {
+        if (line.StartsWith(TextPoint, StringComparison.Ordinal))
+            return new JsonObject { ["point"] = TryParse(line[TextPoint.Length..]) };
+        if (TextKey().Match(line) is { Success: true } key)
+            return new JsonObject { ["action"] = key.Groups[1].Value, ["key"] = key.Groups[2].Value };
+        if (TextSummary().Match(line) is not { Success: true } summary)
+            return null;
+        var counts = new JsonObject();
+        foreach (Match count in TextCount().Matches(line))
+            counts[count.Groups[2].Value] = long.Parse(count.Groups[1].ValueSpan, CultureInfo.InvariantCulture);
+        return new JsonObject { ["comparedRevision"] = summary.Groups["revision"].Value, ["counts"] = counts };
+    }
+
+    [GeneratedRegex("""^([a-z-]+) "(.*)"$""")]
+    private static partial Regex TextKey();
+
+    [GeneratedRegex(@"^# (done: |.* --apply=(?<revision>\d+)$)")]
+    private static partial Regex TextSummary();
+
+    [GeneratedRegex(@"(\d+) ([a-z-]+)")]
+    private static partial Regex TextCount();
+}

@@ -1,0 +1,168 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.IO.Pipelines;
+using System.Text.Json.Nodes;
+using Kv.Operator.Tests.Programs;
+using Kv.Plugin.Commands;
+using Kv.Plugin.Kube;
+using Kv.Testing;
+using static System.StringComparison;
+
+namespace Kv.Operator.Tests.Plugin;
+
+/// <summary>Runs the plugin with a script in place of kubectl. The script answers from files.</summary>
+public sealed class UndoTests : IDisposable
+{
+    private const string Script = """
+        #!/bin/sh
+        cd "$(dirname "$0")"
+        case "$*" in
+        create*)
+            n=$(($(cat count) + 1)); echo $n > count; cat > job$n
+            echo '{"metadata":{"name":"j'$n'"}}';;
+        logs*) cat log$(cat count);;
+        delete*) touch deleted$(cat count);;
+        *limitranges*) cat ranges;;
+        *events*) echo '{"items":[{"count":3,"message":"pods j is forbidden: exceeded quota"}]}';;
+        *job-name=*) cat pods$(cat count) || echo '{"items":[]}';;
+        *archiver=*) cat archiver;;
+        *job/*) echo '{"status":{"succeeded":1}}';;
+        *) echo '{"metadata":{"name":"demo"},"spec":{"archive":{}}}';;
+        esac
+        """;
+
+    private const string Point = """{"timeline":1,"revision":2,"time":"2026-01-31T12:00:00.5Z"}""";
+
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
+
+    private readonly TempDirectory _folder = new();
+
+    public UndoTests()
+    {
+        Write("kubectl", Script);
+        File.SetUnixFileMode(_folder["kubectl"], UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Write("count", "0");
+        Write("ranges", """{"items":[{"spec":{"limits":[{"max":{"memory":"2G"}},{"max":{"memory":"768Mi"}}]}}]}""");
+        Write("archiver", """
+            {"items":[{"metadata":{"labels":{}},"spec":{"containers":[
+                {"name":"archiver","args":["archive","run"],"resources":{"limits":{"memory":"256Mi"}}}]}}]}
+            """);
+    }
+
+    [Theory]
+    [InlineData(
+        $$"""{"point":{{Point}}}""" + "\n" + """
+        {"action":"create","key":"/a"}
+        {"action":"update","key":"/b"}
+        {"comparedRevision":60000000000009,"written":false,"counts":{"create":1,"update":1}}
+        """,
+        """
+        {"action":"create","key":"/a"}
+        {"action":"conflict","key":"/b"}
+        {"comparedRevision":60000000000009,"written":true,"counts":{"create":1,"conflict":1}}
+        """)]
+    [InlineData(
+        $"""
+        # back to {Point}
+        create "/a"
+        update "/b"
+        # 1 create, 1 update. Nothing was written. To write it, add --apply=60000000000009
+        """,
+        "create \"/a\"\nconflict \"/b\"\n# done: 1 create, 1 conflict")]
+    public async Task The_keys_are_listed_once_from_json_and_from_the_text_of_an_earlier_image(string list, string done)
+    {
+        Finish(1, list);
+        Finish(2, done);
+
+        (int code, string output, _) = await UndoAsync();
+
+        Assert.Equal(
+            """
+            Replaying the archive in a Job. The cluster does not change yet.
+            Compared with revision 2 of timeline 1, as of 2026-01-31T12:00:00Z:
+            create "/a"
+            update "/b"
+            To do: 1 create, 1 update
+            The present values of the keys marked update or delete will be lost.
+            conflict "/b"
+            The undo is done: 1 create, 1 conflict
+            """,
+            output.TrimEnd());
+        Assert.Equal((3, "768Mi"), (code, ContainerOf(2).Text("resources.limits.memory")));
+        Assert.Equal("--apply=60000000000009", ContainerOf(2).Items("args")[^1].Text());
+        Assert.Equal("KV_UNDO_OUTPUT", ContainerOf(2).Items("env")[0].Text("name"));
+    }
+
+    [Fact]
+    public async Task A_refused_pod_is_tried_with_the_archivers_limit_and_then_the_obstacle_is_named()
+    {
+        (int code, _, string error) = await UndoAsync();
+
+        Assert.EndsWith("has written nothing: pods j is forbidden: exceeded quota\n", error, Ordinal);
+        Assert.Equal((1, "256Mi"), (code, ContainerOf(2).Text("resources.limits.memory")));
+        Assert.True(File.Exists(_folder["deleted1"]) && File.Exists(_folder["deleted2"]));
+    }
+
+    [Fact]
+    public async Task A_missing_key_is_explained_without_a_flag_of_the_node()
+    {
+        Finish(1, "Error: base is encrypted; give the private key with --identity");
+
+        (_, string output, string error) = await UndoAsync();
+
+        Assert.Contains("Create the Secret demo-backup-identity", error, Ordinal);
+        Assert.DoesNotContain("--identity", output + error, Ordinal);
+    }
+
+    [Fact]
+    public async Task A_login_prompt_is_shown_while_kubectl_waits_and_its_errors_are_kept()
+    {
+        var shown = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var pipe = new Pipe();
+        using var error = new StreamReader(pipe.Reader.AsStream());
+        CancellationToken token = TestContext.Current.CancellationToken;
+        Task<string> kept = new LoginPrompts(shown.SetResult).ReadAsync(error, token);
+
+        await pipe.Writer.WriteAsync("error: no\nEnter the code ABCD: "u8.ToArray(), token);
+
+        Assert.Equal("Enter the code ABCD: ", await shown.Task.WaitAsync(WaitTimeout, token));
+        await pipe.Writer.CompleteAsync();
+        Assert.Equal("error: no\n", await kept);
+    }
+
+    [Fact]
+    public void An_age_names_a_time_in_the_past()
+    {
+        static ArchiveMoment Read(string to) =>
+            ArchiveMoment.Read(new Invocation(UndoCommand.It.Command.Parse(["demo", $"--to={to}"]), default))!;
+        DateTimeOffset before = DateTimeOffset.UtcNow.AddSeconds(-1);
+
+        var time = DateTimeOffset.Parse(Read("1h10m").Time!, CultureInfo.InvariantCulture);
+
+        Assert.InRange(time.AddMinutes(70), before, DateTimeOffset.UtcNow);
+        Assert.Equal(10, Read("10").Revision);
+        Assert.All(["0", "-10m", "m"], (string to) => Assert.Throws<PluginException>(() => Read(to)));
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    private void Write(string name, string text) => File.WriteAllText(_folder[name], text);
+
+    private void Finish(int job, string log)
+    {
+        Write($"pods{job}", """{"items":[{"status":{"phase":"Succeeded"}}]}""");
+        Write($"log{job}", log);
+    }
+
+    private JsonNode ContainerOf(int job) =>
+        JsonNode.Parse(File.ReadAllText(_folder[$"job{job}"])).Items("spec.template.spec.containers")[0];
+
+    private Task<(int Code, string Output, string Error)> UndoAsync()
+    {
+        var start = new ProcessStartInfo(
+            Path.Combine(AppContext.BaseDirectory, "kubectl-kv"), ["undo", "demo", "--prefix=/", "--to=2", "--yes"]);
+        start.Environment["PATH"] = $"{_folder.Path}:{Environment.GetEnvironmentVariable("PATH")}";
+        start.Environment.Remove("COLUMNS");
+        return Tool.TryAsync(start, WaitTimeout);
+    }
+}
