@@ -278,8 +278,6 @@ spec:
               archive:
                 description: Archives the log continuously, so that the cluster can be restored to any moment. Setting it restarts no member.
                 type: object
-                required:
-                - destination
                 properties:
                   baseEvery:
                     description: How often the archiver takes a snapshot. A restore replays the log since one.
@@ -289,7 +287,7 @@ spec:
                     maxLength: 8
                     pattern: "^[1-9][0-9]{0,5}[mhdw]$"
                   destination:
-                    description: "Where to store the archive, in the folder CLUSTER.archive beside the cluster's snapshots."
+                    description: Where to store the archive, in the folder CLUSTER.archive. Defaults to spec.snapshots.destination.
                     type: object
                     properties:
                       azure:
@@ -843,7 +841,7 @@ spec:
                         - message: set at most one of spec.bootstrap.fromSnapshot.archive.time, revision and beforeDeletionOf
                           rule: "(has(self.time) ? 1 : 0) + (has(self.revision) ? 1 : 0) + (has(self.beforeDeletionOf) ? 1 : 0) <= 1"
                       bumpRevision:
-                        description: "Amount added to the snapshot's revision, so that clients never see the revision go backwards after the restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision."
+                        description: "Amount added to the snapshot's revision, so that clients never see the revision go backwards after the restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision. With the default, the revision comes from the clock if that is higher."
                         type: integer
                         format: int64
                         default: 1000000000
@@ -2558,6 +2556,8 @@ spec:
               rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.peer) || (has(self.tls) && has(self.tls.peer))"
             - message: "spec.tls.client cannot be removed, allow plain text or stop requiring certificates: first set spec.tlsProtection to false, in a change of its own"
               rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.client) || (has(self.tls) && has(self.tls.client) && (self.tls.client.requireClientCertificate || !oldSelf.tls.client.requireClientCertificate) && (!has(self.tls.client.allowPlainText) || !self.tls.client.allowPlainText || (has(oldSelf.tls.client.allowPlainText) && oldSelf.tls.client.allowPlainText)))"
+            - message: spec.archive needs a destination, unless spec.snapshots has one
+              rule: "!has(self.archive) || has(self.archive.destination) || has(self.snapshots)"
           status:
             type: object
             default:
@@ -2619,7 +2619,7 @@ spec:
                     type: object
                     properties:
                       failed:
-                        description: True if the moment cannot be restored. The dry run is then repeated every five minutes.
+                        description: True if the moment cannot be restored.
                         type: boolean
                       message:
                         description: The result in words.
@@ -2635,6 +2635,36 @@ spec:
                         description: The timeline that has the moment. Unset until the dry run has succeeded.
                         type: integer
                         format: int32
+                  earlierTimelines:
+                    description: The earlier timelines that can be restored, the oldest first.
+                    type: array
+                    maxItems: 16
+                    items:
+                      type: object
+                      properties:
+                        clusterId:
+                          description: ID of the cluster that wrote it, in hexadecimal.
+                          type: string
+                        from:
+                          description: The first moment that can be restored.
+                          type: string
+                          format: date-time
+                        fromRevision:
+                          description: Revision at that moment.
+                          type: integer
+                          format: int64
+                        timeline:
+                          description: Number of the timeline.
+                          type: integer
+                          format: int32
+                        until:
+                          description: The last moment that can be restored.
+                          type: string
+                          format: date-time
+                        untilRevision:
+                          description: Revision at that moment.
+                          type: integer
+                          format: int64
                   from:
                     description: The first moment of that timeline that can be restored.
                     type: string
@@ -2764,13 +2794,17 @@ spec:
                 description: "Image that the members run. If the spec sets neither image nor version, the operator keeps using this image. Changing the operator's default version therefore does not restart the members."
                 type: string
               lastRecovery:
-                description: The most recent finished recovery from quorum loss.
+                description: The most recent finished restore in place or recovery from quorum loss.
                 type: object
                 properties:
                   endedAt:
                     description: Time when the recovery ended.
                     type: string
                     format: date-time
+                  newRevision:
+                    description: "The revision with which the restored cluster begins, if the members' image can set it."
+                    type: integer
+                    format: int64
                   number:
                     description: "Sequence number of the recovery. The cluster's first recovery is 1."
                     type: integer
@@ -2779,7 +2813,10 @@ spec:
                     description: Result of the recovery.
                     type: string
                   request:
-                    description: Value of the kvoperator.io/recover annotation that requested the recovery.
+                    description: Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.
+                    type: string
+                  restoreUid:
+                    description: UID of the KvRestore. Unset if an earlier operator began the recovery.
                     type: string
                   restored:
                     description: "True if the cluster's data was replaced. Earlier operators did not record it."
@@ -2909,6 +2946,24 @@ spec:
               observedUid:
                 description: The metadata.uid that this status was written for. A status with another UID is discarded.
                 type: string
+              oldVolumes:
+                description: The volumes that restores have set aside, the newest first. They are kept until you delete them.
+                type: array
+                maxItems: 32
+                items:
+                  type: object
+                  properties:
+                    name:
+                      description: Name of the PersistentVolumeClaim.
+                      type: string
+                    recovery:
+                      description: Number of the recovery that set it aside. It is 0 if the volume never served this cluster.
+                      type: integer
+                      format: int32
+                    size:
+                      description: Size of the volume, in bytes.
+                      type: integer
+                      format: int64
               operation:
                 description: The operation in progress, if any.
                 type: object
@@ -2937,30 +2992,68 @@ spec:
                 description: Number of voting members that are healthy and ready.
                 type: integer
                 format: int32
+              recoverRequest:
+                description: What became of the kvoperator.io/recover annotation.
+                type: object
+                properties:
+                  handled:
+                    description: Hashes of the last confirmed requests. None of them runs again.
+                    type: array
+                    maxItems: 64
+                    items:
+                      type: string
+                  ignored:
+                    description: True if the request has been handled before, and so needs no correction.
+                    type: boolean
+                  problem:
+                    description: Why the annotation has no effect.
+                    type: string
+                  restoreUid:
+                    description: UID of the KvRestore that the annotation has confirmed.
+                    type: string
+                  value:
+                    description: Value of the annotation.
+                    type: string
               recovery:
-                description: The recovery from quorum loss that is in progress, if any.
+                description: The restore in place or recovery from quorum loss that is changing the cluster, if any.
                 type: object
                 properties:
                   firstMember:
                     description: Number of the first member created after the recovery started. Members with lower numbers existed before it.
                     type: integer
                     format: int32
+                  member:
+                    description: Name of the member that starts on the prepared or the old volume.
+                    type: string
+                  newClusterId:
+                    description: ID of the restored cluster, once that serves.
+                    type: string
+                  newRevision:
+                    description: "The revision with which the restored cluster begins, if the members' image can set it."
+                    type: integer
+                    format: int64
                   number:
                     description: "Sequence number of the recovery. The cluster's first recovery is 1."
                     type: integer
                     format: int32
                   request:
-                    description: Value of the kvoperator.io/recover annotation that requested the recovery.
+                    description: Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.
+                    type: string
+                  restoreUid:
+                    description: UID of the KvRestore. Unset if an earlier operator began the recovery.
                     type: string
                   snapshot:
                     description: Name of the KvSnapshot that the cluster is rebuilt from.
+                    type: string
+                  source:
+                    description: "Where the data comes from: Survivor, Snapshot, Archive or OldVolumes."
                     type: string
                   startedAt:
                     description: Time when the recovery started.
                     type: string
                     format: date-time
                   step:
-                    description: "Current step of the recovery: Fencing, Forcing, Restarting, Clearing, Seeding or Ending."
+                    description: "Current step of the recovery: Fencing, Forcing, Restarting, Seeding, Clearing or Ending."
                     type: string
                   survivor:
                     description: Name of the surviving member that the cluster is rebuilt from.
@@ -3119,6 +3212,251 @@ spec:
         labelSelectorPath: ".status.selector"
         specReplicasPath: ".spec.replicas"
         statusReplicasPath: ".status.replicas"
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    app.kubernetes.io/name: "kv-operator"
+    app.kubernetes.io/instance: "kv-operator"
+    app.kubernetes.io/version: "10.2.0"
+  name: kvrestores.kvoperator.io
+spec:
+  group: kvoperator.io
+  names:
+    kind: KvRestore
+    listKind: KvRestoreList
+    plural: kvrestores
+    shortNames:
+    - kvr
+    singular: kvrestore
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: ".spec.cluster"
+      name: Cluster
+      type: string
+    - jsonPath: ".status.phase"
+      name: Phase
+      type: string
+    - jsonPath: ".status.plan.id"
+      name: Plan
+      type: string
+    - jsonPath: ".metadata.creationTimestamp"
+      name: Age
+      type: date
+    - jsonPath: ".status.message"
+      name: Message
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: Takes a KvCluster back to earlier data, once. It prepares the data, shows a plan, and acts only if that plan is confirmed.
+        type: object
+        required:
+        - spec
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            type: object
+            required:
+            - cluster
+            - from
+            properties:
+              cluster:
+                description: Name of the KvCluster whose data is replaced, in the same namespace. Cannot be changed later.
+                type: string
+                minLength: 1
+                maxLength: 40
+                pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
+              confirm:
+                description: Set it to status.plan.id to carry out that plan. Removing it withdraws the restore. A KvRestore that has it before it has a plan is refused.
+                type: string
+                minLength: 1
+                maxLength: 64
+              from:
+                description: Where the data comes from. Cannot be changed later.
+                type: object
+                properties:
+                  archive:
+                    description: "Restores a moment of the cluster's archive. Without a time, revision or key, it is the latest."
+                    type: object
+                    properties:
+                      beforeDeletionOf:
+                        description: Restores the state just before this key was last deleted.
+                        type: string
+                        minLength: 1
+                        maxLength: 2048
+                      revision:
+                        description: Restores the state at this revision.
+                        type: integer
+                        format: int64
+                        minimum: 1
+                      time:
+                        description: "Restores the state at this time, such as 2026-01-31T12:00:00Z."
+                        type: string
+                        minLength: 20
+                        maxLength: 40
+                        pattern: "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,7})?(Z|[-+][0-9]{2}:[0-9]{2})$"
+                      timeline:
+                        description: Number of the timeline. Needed only if several could be meant.
+                        type: integer
+                        format: int32
+                        minimum: 1
+                    x-kubernetes-validations:
+                    - message: set at most one of time, revision and beforeDeletionOf in spec.from.archive
+                      rule: "(has(self.time) ? 1 : 0) + (has(self.revision) ? 1 : 0) + (has(self.beforeDeletionOf) ? 1 : 0) <= 1"
+                  oldVolumes:
+                    description: Returns to the volumes that an earlier restore has set aside.
+                    type: object
+                    properties:
+                      recovery:
+                        description: "Number of the recovery in the cluster's status.oldVolumes. Defaults to the highest."
+                        type: integer
+                        format: int32
+                        minimum: 1
+                  snapshot:
+                    description: Restores a KvSnapshot.
+                    type: object
+                    required:
+                    - name
+                    properties:
+                      name:
+                        description: Name of the KvSnapshot, in the same namespace.
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  survivor:
+                    description: Rebuilds a cluster that has lost its quorum from one of its members.
+                    type: object
+                    properties:
+                      member:
+                        description: Name of the member whose data is kept. Defaults to the member with the most recent log.
+                        type: string
+                        minLength: 1
+                        maxLength: 63
+                        pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                x-kubernetes-validations:
+                - message: set exactly one of snapshot, archive, survivor and oldVolumes in spec.from
+                  rule: "(has(self.snapshot) ? 1 : 0) + (has(self.archive) ? 1 : 0) + (has(self.survivor) ? 1 : 0) + (has(self.oldVolumes) ? 1 : 0) == 1"
+            x-kubernetes-validations:
+            - message: "spec.cluster and spec.from of a KvRestore cannot be changed: create a new KvRestore instead"
+              rule: "self.cluster == oldSelf.cluster && self.from == oldSelf.from"
+          status:
+            type: object
+            default:
+              observedGeneration: 0
+            properties:
+              basis:
+                description: The state of the cluster for which the restore was prepared. If that changes, the restore expires.
+                type: object
+                properties:
+                  clusterId:
+                    description: ID of the cluster, in hexadecimal.
+                    type: string
+                  member:
+                    description: The member whose volume has the data.
+                    type: string
+                  newRevision:
+                    description: "The revision with which the restored cluster begins, if the members' image can set it."
+                    type: integer
+                    format: int64
+                  quorumLostSince:
+                    description: Time when the cluster lost its quorum. Unset if it had one.
+                    type: string
+                    format: date-time
+                  recovery:
+                    description: "Number that the recovery gets in the cluster's status."
+                    type: integer
+                    format: int32
+              endedAt:
+                description: Time when the restore reached a final phase.
+                type: string
+                format: date-time
+              message:
+                description: Details of the phase, such as what the plan would discard or why the restore was refused.
+                type: string
+              observedGeneration:
+                description: The metadata.generation that this status is based on.
+                type: integer
+                format: int64
+              observedUid:
+                description: The metadata.uid that this status was written for. A plan for another UID is never carried out.
+                type: string
+              oldVolumes:
+                description: The volumes that the restore has set aside. They are kept until you delete them.
+                type: array
+                maxItems: 32
+                items:
+                  type: object
+                  properties:
+                    name:
+                      description: Name of the PersistentVolumeClaim.
+                      type: string
+                    recovery:
+                      description: Number of the recovery that set it aside. It is 0 if the volume never served this cluster.
+                      type: integer
+                      format: int32
+                    size:
+                      description: Size of the volume, in bytes.
+                      type: integer
+                      format: int64
+              phase:
+                description: Phase of the restore. Done, Refused, Failed, Expired and Withdrawn are final.
+                type: string
+                enum:
+                - Pending
+                - Preparing
+                - AwaitingConfirmation
+                - Switching
+                - Done
+                - Refused
+                - Failed
+                - Expired
+                - Withdrawn
+              plan:
+                description: What the restore would do. Set once the data is prepared.
+                type: object
+                properties:
+                  clusterRevision:
+                    description: "The cluster's own revision when the plan was made. Unset if no member answered."
+                    type: integer
+                    format: int64
+                  expiresAt:
+                    description: Time after which the plan can no longer be confirmed.
+                    type: string
+                    format: date-time
+                  id:
+                    description: The value for spec.confirm.
+                    type: string
+                  revision:
+                    description: Revision of the restored data. All later writes are discarded. Unset if it is not known.
+                    type: integer
+                    format: int64
+                  summary:
+                    description: The plan in words.
+                    type: string
+                  timeline:
+                    description: The timeline of the archive that has the moment.
+                    type: integer
+                    format: int32
+              startedAt:
+                description: Time when the operator first saw the KvRestore.
+                type: string
+                format: date-time
+        x-kubernetes-validations:
+        - message: a KvRestore needs spec.cluster and spec.from
+          rule: has(self.spec)
+    served: true
+    storage: true
+    subresources:
       status: {}
 ---
 apiVersion: apiextensions.k8s.io/v1
@@ -3725,7 +4063,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
   - apiGroups: [kvoperator.io]
-    resources: [kvclusters, kvclusters/scale, kvsnapshots, kvusers]
+    resources: [kvclusters, kvclusters/scale, kvsnapshots, kvusers, kvrestores]
     verbs: [create, update, patch, delete, deletecollection]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -3804,6 +4142,28 @@ rules:
     - kvoperator.io
     resources:
     - kvusers/finalizers
+    verbs:
+    - update
+  - apiGroups:
+    - kvoperator.io
+    resources:
+    - kvrestores
+    verbs:
+    - list
+    - watch
+    - create
+    - patch
+    - delete
+  - apiGroups:
+    - kvoperator.io
+    resources:
+    - kvrestores/status
+    verbs:
+    - patch
+  - apiGroups:
+    - kvoperator.io
+    resources:
+    - kvrestores/finalizers
     verbs:
     - update
   - apiGroups:

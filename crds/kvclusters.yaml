@@ -236,8 +236,6 @@ spec:
               archive:
                 description: Archives the log continuously, so that the cluster can be restored to any moment. Setting it restarts no member.
                 type: object
-                required:
-                - destination
                 properties:
                   baseEvery:
                     description: How often the archiver takes a snapshot. A restore replays the log since one.
@@ -247,7 +245,7 @@ spec:
                     maxLength: 8
                     pattern: "^[1-9][0-9]{0,5}[mhdw]$"
                   destination:
-                    description: "Where to store the archive, in the folder CLUSTER.archive beside the cluster's snapshots."
+                    description: Where to store the archive, in the folder CLUSTER.archive. Defaults to spec.snapshots.destination.
                     type: object
                     properties:
                       azure:
@@ -801,7 +799,7 @@ spec:
                         - message: set at most one of spec.bootstrap.fromSnapshot.archive.time, revision and beforeDeletionOf
                           rule: "(has(self.time) ? 1 : 0) + (has(self.revision) ? 1 : 0) + (has(self.beforeDeletionOf) ? 1 : 0) <= 1"
                       bumpRevision:
-                        description: "Amount added to the snapshot's revision, so that clients never see the revision go backwards after the restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision."
+                        description: "Amount added to the snapshot's revision, so that clients never see the revision go backwards after the restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision. With the default, the revision comes from the clock if that is higher."
                         type: integer
                         format: int64
                         default: 1000000000
@@ -2516,6 +2514,8 @@ spec:
               rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.peer) || (has(self.tls) && has(self.tls.peer))"
             - message: "spec.tls.client cannot be removed, allow plain text or stop requiring certificates: first set spec.tlsProtection to false, in a change of its own"
               rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.client) || (has(self.tls) && has(self.tls.client) && (self.tls.client.requireClientCertificate || !oldSelf.tls.client.requireClientCertificate) && (!has(self.tls.client.allowPlainText) || !self.tls.client.allowPlainText || (has(oldSelf.tls.client.allowPlainText) && oldSelf.tls.client.allowPlainText)))"
+            - message: spec.archive needs a destination, unless spec.snapshots has one
+              rule: "!has(self.archive) || has(self.archive.destination) || has(self.snapshots)"
           status:
             type: object
             default:
@@ -2577,7 +2577,7 @@ spec:
                     type: object
                     properties:
                       failed:
-                        description: True if the moment cannot be restored. The dry run is then repeated every five minutes.
+                        description: True if the moment cannot be restored.
                         type: boolean
                       message:
                         description: The result in words.
@@ -2593,6 +2593,36 @@ spec:
                         description: The timeline that has the moment. Unset until the dry run has succeeded.
                         type: integer
                         format: int32
+                  earlierTimelines:
+                    description: The earlier timelines that can be restored, the oldest first.
+                    type: array
+                    maxItems: 16
+                    items:
+                      type: object
+                      properties:
+                        clusterId:
+                          description: ID of the cluster that wrote it, in hexadecimal.
+                          type: string
+                        from:
+                          description: The first moment that can be restored.
+                          type: string
+                          format: date-time
+                        fromRevision:
+                          description: Revision at that moment.
+                          type: integer
+                          format: int64
+                        timeline:
+                          description: Number of the timeline.
+                          type: integer
+                          format: int32
+                        until:
+                          description: The last moment that can be restored.
+                          type: string
+                          format: date-time
+                        untilRevision:
+                          description: Revision at that moment.
+                          type: integer
+                          format: int64
                   from:
                     description: The first moment of that timeline that can be restored.
                     type: string
@@ -2722,13 +2752,17 @@ spec:
                 description: "Image that the members run. If the spec sets neither image nor version, the operator keeps using this image. Changing the operator's default version therefore does not restart the members."
                 type: string
               lastRecovery:
-                description: The most recent finished recovery from quorum loss.
+                description: The most recent finished restore in place or recovery from quorum loss.
                 type: object
                 properties:
                   endedAt:
                     description: Time when the recovery ended.
                     type: string
                     format: date-time
+                  newRevision:
+                    description: "The revision with which the restored cluster begins, if the members' image can set it."
+                    type: integer
+                    format: int64
                   number:
                     description: "Sequence number of the recovery. The cluster's first recovery is 1."
                     type: integer
@@ -2737,7 +2771,10 @@ spec:
                     description: Result of the recovery.
                     type: string
                   request:
-                    description: Value of the kvoperator.io/recover annotation that requested the recovery.
+                    description: Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.
+                    type: string
+                  restoreUid:
+                    description: UID of the KvRestore. Unset if an earlier operator began the recovery.
                     type: string
                   restored:
                     description: "True if the cluster's data was replaced. Earlier operators did not record it."
@@ -2867,6 +2904,24 @@ spec:
               observedUid:
                 description: The metadata.uid that this status was written for. A status with another UID is discarded.
                 type: string
+              oldVolumes:
+                description: The volumes that restores have set aside, the newest first. They are kept until you delete them.
+                type: array
+                maxItems: 32
+                items:
+                  type: object
+                  properties:
+                    name:
+                      description: Name of the PersistentVolumeClaim.
+                      type: string
+                    recovery:
+                      description: Number of the recovery that set it aside. It is 0 if the volume never served this cluster.
+                      type: integer
+                      format: int32
+                    size:
+                      description: Size of the volume, in bytes.
+                      type: integer
+                      format: int64
               operation:
                 description: The operation in progress, if any.
                 type: object
@@ -2895,30 +2950,68 @@ spec:
                 description: Number of voting members that are healthy and ready.
                 type: integer
                 format: int32
+              recoverRequest:
+                description: What became of the kvoperator.io/recover annotation.
+                type: object
+                properties:
+                  handled:
+                    description: Hashes of the last confirmed requests. None of them runs again.
+                    type: array
+                    maxItems: 64
+                    items:
+                      type: string
+                  ignored:
+                    description: True if the request has been handled before, and so needs no correction.
+                    type: boolean
+                  problem:
+                    description: Why the annotation has no effect.
+                    type: string
+                  restoreUid:
+                    description: UID of the KvRestore that the annotation has confirmed.
+                    type: string
+                  value:
+                    description: Value of the annotation.
+                    type: string
               recovery:
-                description: The recovery from quorum loss that is in progress, if any.
+                description: The restore in place or recovery from quorum loss that is changing the cluster, if any.
                 type: object
                 properties:
                   firstMember:
                     description: Number of the first member created after the recovery started. Members with lower numbers existed before it.
                     type: integer
                     format: int32
+                  member:
+                    description: Name of the member that starts on the prepared or the old volume.
+                    type: string
+                  newClusterId:
+                    description: ID of the restored cluster, once that serves.
+                    type: string
+                  newRevision:
+                    description: "The revision with which the restored cluster begins, if the members' image can set it."
+                    type: integer
+                    format: int64
                   number:
                     description: "Sequence number of the recovery. The cluster's first recovery is 1."
                     type: integer
                     format: int32
                   request:
-                    description: Value of the kvoperator.io/recover annotation that requested the recovery.
+                    description: Value of the kvoperator.io/recover annotation that requested the recovery, or else kvr/NAME.
+                    type: string
+                  restoreUid:
+                    description: UID of the KvRestore. Unset if an earlier operator began the recovery.
                     type: string
                   snapshot:
                     description: Name of the KvSnapshot that the cluster is rebuilt from.
+                    type: string
+                  source:
+                    description: "Where the data comes from: Survivor, Snapshot, Archive or OldVolumes."
                     type: string
                   startedAt:
                     description: Time when the recovery started.
                     type: string
                     format: date-time
                   step:
-                    description: "Current step of the recovery: Fencing, Forcing, Restarting, Clearing, Seeding or Ending."
+                    description: "Current step of the recovery: Fencing, Forcing, Restarting, Seeding, Clearing or Ending."
                     type: string
                   survivor:
                     description: Name of the surviving member that the cluster is rebuilt from.

@@ -61,7 +61,8 @@ public sealed class SnapshotSource : ApiModel
     [RangeMaximum(1_000_000_000_000)]
     [Description(
         "Amount added to the snapshot's revision, so that clients never see the revision go backwards after the " +
-        "restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision.")]
+        "restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision. With the " +
+        "default, the revision comes from the clock if that is higher.")]
     public long BumpRevision { get; set; } = DefaultBump;
 }
 

@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Ctl.Formats;
 using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
@@ -146,17 +147,8 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
             Log("debug", "retrying request", member.Endpoint, status);
     }
 
-    private async Task<string> LogInAsync(MemberConnection member, CallOptions options)
-    {
-        try
-        {
-            return _token = (await member.Auth.AuthenticateAsync(settings.Login, options)).Token;
-        }
-        catch (RpcException failure) when (failure.Status.Detail == "etcdserver: authentication is not enabled")
-        {
-            return _token = "";
-        }
-    }
+    private async Task<string> LogInAsync(MemberConnection member, CallOptions options) =>
+        _token = await Logins.TokenAsync(member.Auth, settings.Login!, options) ?? "";
 
     private Metadata CreateHeaders(CallPolicy policy)
     {

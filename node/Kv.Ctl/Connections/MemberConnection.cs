@@ -3,9 +3,9 @@ using Etcdserverpb;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Health.V1;
+using Kv.Client;
 using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
-using Kv.Grpc.Client;
 
 namespace Kv.Ctl.Connections;
 

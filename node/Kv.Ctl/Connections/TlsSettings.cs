@@ -1,10 +1,10 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Client.Tls;
 using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
-using Kv.Grpc.Tls;
 
 namespace Kv.Ctl.Connections;
 

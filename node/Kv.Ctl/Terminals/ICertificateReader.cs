@@ -1,5 +1,5 @@
 using System.Net.Security;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 
 namespace Kv.Ctl.Terminals;
 

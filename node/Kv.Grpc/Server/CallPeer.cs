@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Grpc.Core;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc;

@@ -1,4 +1,4 @@
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 
 namespace Kv.Server.Crypto;
 

@@ -1,6 +1,6 @@
 using System.Net.Security;
+using Kv.Client.Tls;
 using Kv.Ctl.Terminals;
-using Kv.Grpc.Tls;
 
 namespace Kv.Server.Crypto;
 

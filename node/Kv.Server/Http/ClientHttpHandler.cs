@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
+using Kv.Client.Tls;
 using Kv.Grpc;
-using Kv.Grpc.Tls;
 using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Gateway;

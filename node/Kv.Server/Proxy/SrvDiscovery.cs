@@ -1,8 +1,8 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Client.Tls;
 using Kv.Grpc.Discovery;
-using Kv.Grpc.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Proxy;

@@ -1,6 +1,6 @@
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 
 namespace Kv.Server.Tls;
 

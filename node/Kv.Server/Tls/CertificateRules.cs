@@ -1,5 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 using Kv.Server.Configuration;
 
 namespace Kv.Server.Tls;

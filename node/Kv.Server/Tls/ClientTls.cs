@@ -1,6 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 using Kv.Server.Configuration;
 
 namespace Kv.Server.Tls;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Client.Tls;
 using Kv.Grpc;
-using Kv.Grpc.Tls;
 using Kv.Server.Configuration;
 using Microsoft.Extensions.Logging;
 

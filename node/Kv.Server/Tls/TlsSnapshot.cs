@@ -1,4 +1,4 @@
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 using Kv.Server.Crypto;
 
 namespace Kv.Server.Tls;

@@ -1,6 +1,6 @@
 using Grpc.Core;
+using Kv.Client.Tls;
 using Kv.Grpc;
-using Kv.Grpc.Tls;
 using Kv.Store;
 using Kv.Store.Watching;
 using Microsoft.Extensions.Primitives;

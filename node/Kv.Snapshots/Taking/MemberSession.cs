@@ -1,6 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Primitives;
 
 namespace Kv.Snapshots;
@@ -52,7 +52,7 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
 
     internal string Describe(RpcException fault) => fault.StatusCode switch
     {
-        _ when UserLogin.IsDenied(fault) => UserLogin.Denial(endpoint, fault, "the archive").Message,
+        _ when Logins.IsDenied(fault) => UserLogin.Denial(endpoint, fault, "the archive").Message,
         StatusCode.Unimplemented => $"{endpoint} is etcd, or a kv-node release that cannot be archived",
         _ => $"{endpoint}: {fault.Status.Detail} ({fault.StatusCode})",
     };
@@ -66,14 +66,10 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
         {
             return await call(Options());
         }
-        catch (RpcException refused) when (access.Login is not null && NeedsToken(refused))
+        catch (RpcException refused) when (access.Login is not null && Logins.IsRefused(refused))
         {
             _headers = await UserLogin.HeadersAsync(access.Login, Channel, cancellationToken);
             return await call(Options());
         }
     }
-
-    private static bool NeedsToken(RpcException refused) =>
-        UserLogin.IsDenied(refused) || refused.StatusCode == StatusCode.Unauthenticated
-        || refused.Status.Detail.Contains("revision of auth store is old", StringComparison.Ordinal);
 }

@@ -1,6 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
-using Kv.Grpc.Client;
+using Kv.Client;
 
 namespace Kv.Snapshots;
 
@@ -42,7 +42,7 @@ internal sealed class SnapshotSourceMember(
         catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {
             channel.Dispose();
-            return UserLogin.IsDenied(refused) ? throw UserLogin.Denial(endpoint, refused) : null;
+            return Logins.IsDenied(refused) ? throw UserLogin.Denial(endpoint, refused) : null;
         }
     }
 

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Primitives;
 using Kv.Storage;
 
@@ -148,7 +149,7 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
                     $"the snapshot from {source.Endpoint} is truncated: {left} bytes are missing");
             }
         }
-        catch (RpcException fault) when (UserLogin.IsDenied(fault))
+        catch (RpcException fault) when (Logins.IsDenied(fault))
         {
             throw UserLogin.Denial(source.Endpoint, fault);
         }

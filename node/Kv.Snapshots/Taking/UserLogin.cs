@@ -1,6 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Primitives;
 
 namespace Kv.Snapshots;
@@ -19,11 +19,6 @@ public sealed class UserLogin(string user, string password)
         return name.Length == 0 ? null : new UserLogin(name, secret);
     }
 
-    internal static bool IsDenied(RpcException refused) =>
-        refused.StatusCode == StatusCode.PermissionDenied
-        || refused.Status.Detail.Contains("user name", StringComparison.Ordinal)
-        || refused.Status.Detail.Contains("authentication failed", StringComparison.Ordinal);
-
     internal static CommandFailedException Denial(Uri endpoint, RpcException refused, string task = "a snapshot") =>
         new($"{endpoint} denied access ({refused.Status.Detail}); {task} needs a user with the root role. Set "
         + "ETCDCTL_USER and ETCDCTL_PASSWORD (spec.auth of a KvCluster), or give that role to the common name of the "
@@ -36,17 +31,9 @@ public sealed class UserLogin(string user, string password)
     {
         if (login is null)
             return null;
-        try
-        {
-            DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + Limit;
-            AuthenticateResponse answer = await new Auth.AuthClient(channel).AuthenticateAsync(
-                login.Request, deadline: end, cancellationToken: cancellationToken);
-            return new() { { "token", answer.Token } };
-        }
-        catch (RpcException refused) when (refused.Status.Detail.EndsWith("not enabled", StringComparison.Ordinal))
-        {
-            return null;
-        }
+        DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + Limit;
+        return Logins.HeadersOf(await Logins.TokenAsync(
+            new Auth.AuthClient(channel), login.Request, new(deadline: end, cancellationToken: cancellationToken)));
     }
 
     private AuthenticateRequest Request => new() { Name = user, Password = password };

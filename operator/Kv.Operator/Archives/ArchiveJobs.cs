@@ -66,8 +66,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     private static V1Job Build(ClusterLayout layout, string attempt, string[] command)
     {
         BackupFolder folder = ArchiverPod.FolderOf(layout);
-        string hash =
-            ShortHash.Of(string.Join('\n', [attempt, KubernetesJson.Serialize(folder.Destination), folder.ServiceAccountName, .. command]));
+        string hash = ShortHash.Of(string.Join(
+            '\n', [attempt, KubernetesJson.Serialize(folder.Destination), folder.ServiceAccountName, .. command]));
         V1Job job = folder.Job(
             $"verify-{hash}"[..12],
             [

@@ -64,8 +64,9 @@ public sealed class ArchiveReconciler(
             ? new FolderStep(StatusWriter.ConditionOf(cluster, ArchiveJobs.ConditionType))
             : await _jobs.VerifyAsync(layout, status, isArchiving, cancellationToken);
         finding.Message = finding.Message[..Math.Min(finding.Message.Length, MessageLengthMax)];
-        V1Condition? ready =
-            layout.IsAsleep ? null : StatusWriter.Condition(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
+        V1Condition? ready = layout.IsAsleep
+            ? null
+            : StatusWriter.Condition(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
         await SaveAsync(cluster, status, [ready, trial.Condition], cancellationToken);
         Announce(cluster, status);
         if (trial.Finished is { } job)
@@ -105,7 +106,8 @@ public sealed class ArchiveReconciler(
         string known = until is null ? "Nothing is archived yet." : $"The archive ends at {until:u}.";
         if (problem is var (reason, message))
             return ("False", reason, $"{known} {message}");
-        if (report is null && isRecent && StatusWriter.ConditionOf(cluster, ConditionType) is { Status: "False" } before)
+        V1Condition? before = StatusWriter.ConditionOf(cluster, ConditionType);
+        if (report is null && isRecent && before?.Status == "False")
             return ("False", before.Reason, before.Message);
         return report switch
         {

@@ -1,4 +1,3 @@
-using Kv.Kubernetes;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Restores;

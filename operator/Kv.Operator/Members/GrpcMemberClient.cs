@@ -5,6 +5,7 @@ using System.Security.Cryptography;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Members;
@@ -166,7 +167,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
 
     // Unauthenticated right after a login only means that the token has not reached this member yet.
     private static bool IsLockedOut(RpcException refused) =>
-        MemberLogin.IsDenied(refused) && refused.StatusCode != StatusCode.Unauthenticated;
+        Logins.IsRefused(refused) && refused.StatusCode != StatusCode.Unauthenticated;
 
     private async Task<bool?> IsAuthEnabledAsync(MemberEndpoint member, CancellationToken cancellationToken)
     {
@@ -178,7 +179,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
         catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {
-            return MemberLogin.IsDenied(refused) ? true : null;
+            return Logins.IsRefused(refused) ? true : null;
         }
     }
 
@@ -204,9 +205,9 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         {
             return await call(Within(limit, member.Login?.Token, cancellationToken));
         }
-        catch (RpcException refused) when (member.Login is { } login && MemberLogin.IsDenied(refused))
+        catch (RpcException refused) when (member.Login is { } login && Logins.IsRefused(refused))
         {
-            string token = await login.RenewAsync(channels, member, Within(ChangeLimit, null, cancellationToken));
+            string? token = await login.RenewAsync(channels, member, Within(ChangeLimit, null, cancellationToken));
             return await call(Within(limit, token, cancellationToken));
         }
     }
@@ -296,7 +297,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                 }),
             ];
         }
-        catch (RpcException refused) when (!MemberLogin.IsDenied(refused))
+        catch (RpcException refused) when (!Logins.IsRefused(refused))
         {
             return null; // a learner, or a voter without quorum
         }

@@ -6,8 +6,8 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Kv.Grpc.Client;
-using Kv.Grpc.Tls;
+using Kv.Client;
+using Kv.Client.Tls;
 
 namespace Kv.Operator.Members;
 

@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Client;
 
 namespace Kv.Operator.Members;
 
@@ -24,16 +25,6 @@ public sealed class MemberLogin(string user, string password)
     /// <summary>Null before the first login.</summary>
     public string? Token => _token;
 
-    /// <summary>Whether a call failed authentication or authorization. etcd does not use a distinct status code for all
-    /// such errors.</summary>
-    public static bool IsDenied(RpcException refused) =>
-        refused.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied ||
-        refused.Status.Detail.Contains("user name", StringComparison.Ordinal) || IsWrongPassword(refused) ||
-        refused.Status.Detail.Contains("revision of auth store is old", StringComparison.Ordinal);
-
-    public static bool IsWrongPassword(RpcException refused) =>
-        refused.Status.Detail.Contains("authentication failed", StringComparison.Ordinal);
-
     public void ForgetToken() => _token = null;
 
     /// <summary>Remembers a member that can issue tokens.</summary>
@@ -41,7 +32,7 @@ public sealed class MemberLogin(string user, string password)
 
     /// <returns>The new token. While the kind of token changes, only some members accept it.</returns>
     /// <exception cref="RpcException">The login failed.</exception>
-    public async Task<string> RenewAsync(MemberChannels channels, MemberEndpoint member, CallOptions options)
+    public async Task<string?> RenewAsync(MemberChannels channels, MemberEndpoint member, CallOptions options)
     {
         var left = new Queue<(string User, string Password)>([Credentials, .. Spares]);
         while (true)
@@ -49,30 +40,30 @@ public sealed class MemberLogin(string user, string password)
             (string name, string secret) = left.Dequeue();
             try
             {
-                string token = await LogInAsync(
+                string? token = await LogInAsync(
                     channels, member, new AuthenticateRequest { Name = name, Password = secret }, options);
-                _accepted = Tuple.Create(name, secret);
+                _accepted = token is null ? _accepted : Tuple.Create(name, secret);
                 return _token = token;
             }
-            catch (RpcException refused) when (IsWrongPassword(refused) && left.Count > 0)
+            catch (RpcException refused) when (Logins.IsWrongPassword(refused) && left.Count > 0)
             {
                 // Try the next one.
             }
         }
     }
 
-    private async Task<string> LogInAsync(
+    private async Task<string?> LogInAsync(
         MemberChannels channels, MemberEndpoint member, AuthenticateRequest request, CallOptions options)
     {
         try
         {
-            return (await new Auth.AuthClient(channels.For(member)).AuthenticateAsync(request, options)).Token;
+            return await Logins.TokenAsync(new Auth.AuthClient(channels.For(member)), request, options);
         }
         catch (RpcException refused) when (
             refused.Status.Detail.Contains("learner", StringComparison.Ordinal) && _voter is { } voter)
         {
             // A learner issues no tokens, but accepts those of the voters.
-            return (await new Auth.AuthClient(channels.For(voter)).AuthenticateAsync(request, options)).Token;
+            return await Logins.TokenAsync(new Auth.AuthClient(channels.For(voter)), request, options);
         }
     }
 }

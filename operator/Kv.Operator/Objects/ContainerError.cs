@@ -8,7 +8,7 @@ namespace Kv.Operator.Objects;
 /// </summary>
 public static partial class ContainerError
 {
-    private const int TextMax = 300;
+    private const int TextMax = 1500;
 
     /// <summary>The error as plain text, without a final period; empty if the message has none.</summary>
     public static string Of(string? terminationMessage)

@@ -63,8 +63,7 @@ internal static class StatusWriter
             Reason = finding.Reason,
             Message = finding.Message,
             ObservedGeneration = generation,
-            LastTransitionTime =
-                before?.FirstOrDefault(each => each.Type == type && each.Status == finding.Status)?.LastTransitionTime ??
-                now,
+            LastTransitionTime = before?.FirstOrDefault(each => each.Type == type && each.Status == finding.Status)
+                ?.LastTransitionTime ?? now,
         };
 }

@@ -23,7 +23,10 @@ public sealed class LiveObjects(IKubernetesClient client) : IClusterObjects
 
     public async Task<IReadOnlyList<V1KvRestore>> RestoresOfAsync(
         string @namespace, string cluster, CancellationToken cancellationToken) =>
-        [.. (await RestoreList.ListAsync(client, @namespace, cancellationToken)).Where(its => its.Spec.Cluster == cluster)];
+    [
+        .. (await RestoreList.ListAsync(client, @namespace, cancellationToken))
+            .Where(each => each.Spec.Cluster == cluster),
+    ];
 
     /// <summary>Always false here; the cached implementation detects deletions through its watch.</summary>
     public bool IsServiceGone(string @namespace, string name) => false;

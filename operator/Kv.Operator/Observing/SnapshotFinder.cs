@@ -4,7 +4,6 @@ using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
-using Kv.Operator.Planning.Rules;
 using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Observing;

@@ -4,7 +4,6 @@ using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
-using Kv.Operator.Reporting;
 
 namespace Kv.Operator.Pages;
 

@@ -28,11 +28,12 @@ internal static class RestorePlans
         if (RestoreChecks.ProblemOfSurvivor(context.View, name) is { } problem)
             return RestoreStep.Refuse(problem);
         ObservedMemberStatus? answer = fit.First(each => each.Name == name).Answer;
+        string? better = RestoreChecks.MoreRecentThan(context.View, name);
         string[] silent = [.. fit.Where(each => each.Answer is null).Select(each => each.Name)];
         string summary =
             $"The cluster will be rebuilt from {name}{(answer is null ? "" : $", at revision {answer.Revision}")}. " +
             "Writes that never reached it will be lost, even acknowledged ones." +
-            (RestoreChecks.MoreRecentThan(context.View, name) is { } better ? $" {better} has a more recent log." : "") +
+            (better is null ? "" : $" {better} has a more recent log.") +
             (silent.Length > 0 ? $" The log of {string.Join(" and ", silent)} could not be compared." : "") +
             " If the other members can come back, wait for them instead. Their volumes are kept." +
             (answer is { LastEntry: null } ? KeepsRevision : "");
@@ -58,8 +59,8 @@ internal static class RestorePlans
     {
         RestoreStep step = Offer(
             context,
-            $"The restore leads to revision {point.Revision} of timeline {point.Timeline}, as of {point.Time:u}, with " +
-            $"{point.Keys} keys and {point.Leases} leases. {LossOf(context, point.Revision, point.ClusterId)}",
+            $"The restore leads to revision {point.Revision} of timeline {point.Timeline}, as of {point.Time:u}, " +
+            $"with {point.Keys} keys and {point.Leases} leases. {LossOf(context, point.Revision, point.ClusterId)}",
             point.Revision);
         step.Plan!.Timeline = point.Timeline;
         return step;
@@ -113,4 +114,5 @@ internal static class RestorePlans
 }
 
 /// <summary>The result of <c>archive restore</c>.</summary>
-internal sealed record ArchivePoint(int Timeline, string? ClusterId, long Revision, DateTime Time, long Keys, int Leases);
+internal sealed record ArchivePoint(
+    int Timeline, string? ClusterId, long Revision, DateTime Time, long Keys, int Leases);

@@ -153,13 +153,14 @@ public sealed class RestoreReconciler(
         if (record.LastRecovery is not { } last || last.RestoreUid != restore.Uid())
         {
             return restore.Status.Phase == RestorePhase.Switching
-                ? new RestoreStep(RestorePhase.Failed, "Another restore took its place, or the cluster lost its status.")
+                ? new RestoreStep(RestorePhase.Failed, "Another restore replaced it, or the cluster lost its status.")
                 : null;
         }
 
         bool isWanted = RestoreReader.IsConfirmed(restore) && RestoreReader.IsAsked(restore, context.Layout);
         return new RestoreStep(
-            last.IsRestored ? RestorePhase.Done : isWanted ? RestorePhase.Failed : RestorePhase.Withdrawn, last.Outcome);
+            last.IsRestored ? RestorePhase.Done : isWanted ? RestorePhase.Failed : RestorePhase.Withdrawn,
+            last.Outcome);
     }
 
     private static KvOldVolume[] OldVolumesOf(ClusterLayout layout) =>
@@ -197,7 +198,8 @@ public sealed class RestoreReconciler(
         if (step is not null)
         {
             DateTime now = clock.GetUtcNow().UtcDateTime;
-            (status.Phase, status.Message) = (step.Phase, step.Message[..Math.Min(step.Message.Length, MessageLengthMax)]);
+            status.Phase = step.Phase;
+            status.Message = step.Message[..Math.Min(step.Message.Length, MessageLengthMax)];
             (status.Basis, status.Plan) = (step.Basis ?? status.Basis, step.Plan ?? status.Plan);
             (status.ObservedUid, status.StartedAt) = (restore.Uid(), status.StartedAt ?? now);
             status.EndedAt = RestoreReader.IsOver(changed) ? now : null;

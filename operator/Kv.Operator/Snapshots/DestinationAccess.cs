@@ -52,8 +52,8 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
     private FolderStep Judge(ClusterLayout layout, string type, SnapshotDestination destination, FolderOutcome outcome)
     {
         string place = FolderJobs.PlaceOf(destination);
-        FolderStep Say(string status, string reason, string text) => new(
-            StatusWriter.Condition(layout.Cluster, type, (status, reason, place + text), clock.GetUtcNow().UtcDateTime));
+        FolderStep Say(string status, string reason, string text) => new(StatusWriter.Condition(
+            layout.Cluster, type, (status, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
         if (outcome.Failure is var (reason, cause))
         {

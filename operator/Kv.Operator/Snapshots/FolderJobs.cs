@@ -1,10 +1,5 @@
-using System.Security.Cryptography;
-using System.Text;
-using System.Text.Json;
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Entities;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 

@@ -1,6 +1,5 @@
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
@@ -135,8 +134,8 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     private DestinationCheck Say(V1KvCluster cluster, string status, string reason, string text)
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
-        V1Condition condition =
-            StatusWriter.Condition(cluster, ConditionType, (status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
+        V1Condition condition = StatusWriter.Condition(
+            cluster, ConditionType, (status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
         return new DestinationCheck(condition, now);
     }
 

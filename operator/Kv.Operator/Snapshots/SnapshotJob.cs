@@ -1,6 +1,4 @@
 using k8s.Models;
-using Kv.Kubernetes.Entities;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;

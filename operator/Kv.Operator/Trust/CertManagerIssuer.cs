@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using k8s.Models;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;

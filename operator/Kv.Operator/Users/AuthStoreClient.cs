@@ -2,6 +2,7 @@ using System.Text;
 using Authpb;
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
 
@@ -46,7 +47,7 @@ internal sealed class AuthStoreClient(IMemberCalls calls, MemberEndpoint member,
                     new() { Name = user, Password = password }, call.WithHeaders([]));
                 return true;
             }
-            catch (RpcException refused) when (MemberLogin.IsWrongPassword(refused))
+            catch (RpcException refused) when (Logins.IsWrongPassword(refused))
             {
                 return false;
             }

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 using Kv.Operator.Trust;
 
 namespace Kv.Operator.Users;

@@ -58,7 +58,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         JsonNode? archive = cluster.Status.At("archive");
         screen.Fact("Restorable", archive.At("until") is not null
             ? WindowOf(archive)
-            : cluster.Spec.At("archive") is null ? "only snapshots; spec.archive is not set" : "nothing is reported yet");
+            : cluster.Spec.At("archive") is null ? "only snapshots; spec.archive is not set" : "not reported yet");
         foreach (JsonNode timeline in archive.Items("earlierTimelines").Reverse())
             screen.Fact("", WindowOf(timeline));
         WriteOldVolumes();

@@ -7,7 +7,7 @@ using Kv.Primitives;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>A moment of the archive, in the forms that an annotation, a manifest and a Job need.</summary>
+/// <summary>A moment of the archive, in the forms that a manifest and a Job need.</summary>
 internal sealed record ArchiveMoment(string? Time, long? Revision, string? DeletedKey, int? Timeline)
 {
     private static readonly Option<string?> To =
@@ -19,12 +19,6 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
     private static readonly Option<int?> Line = new("--timeline") { Description = "needed if several have the moment" };
 
     public static Option[] Options { get; } = [To, Before, Line];
-
-    public string Annotation =>
-        (DeletedKey is null
-            ? $"archive={Time ?? Revision?.ToString(CultureInfo.InvariantCulture) ?? "latest"}"
-            : $"before-deletion-of={Uri.EscapeDataString(DeletedKey)}") +
-        (Timeline is null ? "" : $",timeline={Timeline}");
 
     public IEnumerable<string> Flags =>
         new[] { $"--to-time={Time}", $"--to-revision={Revision}", $"--timeline={Timeline}" }
@@ -52,6 +46,7 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
     /// <summary>The Secret with the private key for the cluster's backups.</summary>
     public static string IdentityOf(ClusterView cluster) =>
         cluster.Spec.At("archive.identitySecret")?.Text() ??
+        cluster.Status.At("restoredFrom.identitySecret")?.Text() ??
         cluster.Spec.At("bootstrap.fromSnapshot.identitySecret")?.Text() ??
         $"{cluster.Name}-backup-identity";
 
@@ -59,7 +54,7 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
     public JsonObject Of(ClusterView cluster) => new()
     {
         ["cluster"] = cluster.Name,
-        ["destination"] = cluster.Spec.At("archive.destination")!.DeepClone(),
+        ["destination"] = cluster.ArchiveDestination!.DeepClone(),
         ["time"] = Time,
         ["revision"] = Revision,
         ["beforeDeletionOf"] = DeletedKey,

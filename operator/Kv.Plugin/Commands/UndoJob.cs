@@ -58,7 +58,7 @@ internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonN
 
         // Admission adds its containers again. A ReadWriteOnce volume can be shared only on one node.
         pod.Remove("initContainers");
-        if (cluster.Spec.At("archive.destination.persistentVolumeClaim") is null)
+        if (cluster.ArchiveDestination.At("persistentVolumeClaim") is null)
             pod.Remove("nodeName");
         JsonObject labels = archiver.At("metadata.labels")!.DeepClone().AsObject();
         labels.Remove("kvoperator.io/archiver");
@@ -183,7 +183,7 @@ internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonN
             container.At("resources.limits")!["memory"] = bytes % (1 << 20) == 0 ? $"{bytes >> 20}Mi" : $"{bytes}";
         JsonArray variables = (container["env"] ??= new JsonArray()).AsArray();
         variables.Add((JsonNode)new JsonObject { ["name"] = UndoOutput.FormatVariable, ["value"] = "json" });
-        if (cluster.Spec.At("archive.destination.encryption") is not null)
+        if (cluster.ArchiveDestination.At("encryption") is not null)
         {
             string secret = ArchiveMoment.IdentityOf(cluster);
             var key = new JsonObject { ["name"] = secret, ["key"] = "identity", ["optional"] = true };

@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
+using Kv.Client.Tls;
 using Kv.Ctl.Terminals;
-using Kv.Grpc.Tls;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 

@@ -6,6 +6,7 @@ using Etcdserverpb;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
+using Kv.Client;
 using Kv.Ctl;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
@@ -71,16 +72,11 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
             Endpoint, new() { HttpHandler = handler, DisposeHttpClient = true, MaxReceiveMessageSize = null });
         if (credentials.Login is not var (user, password))
             return _channel.CreateCallInvoker();
-        try
-        {
-            AuthenticateResponse login = await new Auth.AuthClient(_channel).AuthenticateAsync(
-                new() { Name = user, Password = password }, cancellationToken: cancellationToken);
-            return _channel.Intercept(_ => new global::Grpc.Core.Metadata { { "token", login.Token } });
-        }
-        catch (RpcException failure) when (failure.Status.Detail.EndsWith("is not enabled", StringComparison.Ordinal))
-        {
-            return _channel.CreateCallInvoker();
-        }
+        string? token = await Logins.TokenAsync(
+            new Auth.AuthClient(_channel),
+            new AuthenticateRequest { Name = user, Password = password },
+            new CallOptions(cancellationToken: cancellationToken));
+        return token is null ? _channel.CreateCallInvoker() : _channel.Intercept(_ => Logins.HeadersOf(token)!);
     }
 
     public void Dispose()

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Kv.Grpc.Client;
+using Kv.Client;
 using static Kv.Benchmarks.Options.NumberOption;
 
 namespace Kv.Benchmarks.Kubernetes;

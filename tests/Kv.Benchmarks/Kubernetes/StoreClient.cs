@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Grpc.Net.Client;
 using Kv.Benchmarks.Lean;
-using Kv.Grpc.Client;
+using Kv.Client;
 
 namespace Kv.Benchmarks.Kubernetes;
 

@@ -1,6 +1,6 @@
 using Grpc.Core;
 using Grpc.Net.Client;
-using Kv.Grpc.Client;
+using Kv.Client;
 
 namespace Kv.Benchmarks.Loads;
 

@@ -1,6 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;
 using V3electionpb;

@@ -2,7 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;
 

@@ -3,7 +3,7 @@ using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Tls;
 using Kv.Testing;

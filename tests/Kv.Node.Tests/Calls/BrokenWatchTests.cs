@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Kv.Grpc.Client;
+using Kv.Client;
 
 namespace Kv.Node.Tests.Calls;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Client;
 using Kv.Grpc;
-using Kv.Grpc.Client;
 using Kv.Node.Tests.Apply;
 using Kv.Node.Tests.Logging;
 using Kv.Node.Tests.Replication;

@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Server.Metrics;
 
 namespace Kv.Node.Tests.Calls;

@@ -1,7 +1,7 @@
 using System.Net;
 using Grpc.Net.Client;
+using Kv.Client;
 using Kv.Grpc;
-using Kv.Grpc.Client;
 using Kv.Node.Tests.Store;
 using Kv.Server.Calls;
 using Kv.Server.Metrics;

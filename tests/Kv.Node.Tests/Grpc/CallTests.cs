@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;

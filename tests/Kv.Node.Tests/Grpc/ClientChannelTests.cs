@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Grpc;
-using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 

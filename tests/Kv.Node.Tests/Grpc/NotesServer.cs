@@ -1,8 +1,8 @@
 using System.Net;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Kv.Client;
 using Kv.Grpc;
-using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;

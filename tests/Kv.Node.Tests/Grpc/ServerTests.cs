@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Grpc;
-using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc.Proto;
 
 namespace Kv.Node.Tests.Grpc;

@@ -1,7 +1,7 @@
 using System.Text;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Grpc;
-using Kv.Grpc.Client;
 using Kv.Node.Tests.Grpc;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Node.Tests.Logging;

@@ -1,6 +1,6 @@
 using System.Security.Authentication;
 using Grpc.Core;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 

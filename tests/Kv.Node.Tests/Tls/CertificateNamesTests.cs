@@ -2,7 +2,7 @@ using System.Formats.Asn1;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Tls;

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 

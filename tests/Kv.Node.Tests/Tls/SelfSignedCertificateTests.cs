@@ -1,6 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 using Kv.Node.Tests.Configuration;
 using Kv.Node.Tests.Logging;
 using Kv.Server.Configuration;

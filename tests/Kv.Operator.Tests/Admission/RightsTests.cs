@@ -23,11 +23,12 @@ public sealed class RightsTests : IAsyncLifetime
 
     /// <summary>Permissions that this test cannot exercise. The finalizers and delete rules are for an admission plugin
     /// that the sandbox lacks. Nodes are listed if a member is stranded or must move. Storage classes
-    /// are listed if an unbound claim names none.</summary>
+    /// are listed if an unbound claim names none. A KvRestore is patched if an annotation confirms it.</summary>
     private static readonly (string Verb, string Group, string Resource)[] OfOtherPlaces =
     [
         ("update", "kvoperator.io", "kvclusters/finalizers"), ("update", "kvoperator.io", "kvsnapshots/finalizers"),
         ("update", "kvoperator.io", "kvusers/finalizers"), ("delete", "", "services"),
+        ("update", "kvoperator.io", "kvrestores/finalizers"), ("patch", "kvoperator.io", "kvrestores"),
         ("list", "", "nodes"), ("list", "storage.k8s.io", "storageclasses"),
     ];
 
@@ -180,6 +181,7 @@ public sealed class RightsTests : IAsyncLifetime
 
         await LiveWithSnapshotsAsync(path, run);
         await LiveWithUserAsync(run);
+        await LiveWithDryRunAsync(path, run);
 
         // Repeating an action patches the existing event's count instead of creating an event.
         await ChangeAsync(path, """{ "spec": { "options": { "logLevel": "Error" } } }""");
@@ -189,6 +191,14 @@ public sealed class RightsTests : IAsyncLifetime
         await _sandbox.Client.DeleteAsync(path + "/full");
         await UntilAsync(run, "be gone", async () => await _sandbox.Client.FindAsync(path + "/full") is null);
         await UntilHeardAsync(run, ("delete", "", "persistentvolumeclaims"));
+    }
+
+    private async Task LiveWithDryRunAsync(string path, OperatorRun run)
+    {
+        await ChangeAsync(path, """{ "metadata": { "annotations": { "kvoperator.io/recover": "archive=7" } } }""");
+        await UntilHeardAsync(run, ("patch", "kvoperator.io", "kvrestores/status"));
+        await ChangeAsync(path, """{ "metadata": { "annotations": { "kvoperator.io/recover": null } } }""");
+        await UntilHeardAsync(run, ("delete", "kvoperator.io", "kvrestores"));
     }
 
     private async Task LiveWithUserAsync(OperatorRun run)

@@ -21,7 +21,8 @@ internal static class ApiReference
         - KvSnapshot: [spec](#kvsnapshot-spec), [status](#kvsnapshot-status),
           [validation rules](#kvsnapshot-validation-rules)
         - KvUser: [spec](#kvuser-spec), [status](#kvuser-status), [validation rules](#kvuser-validation-rules)
-        - KvRestore: [spec](#kvrestore-spec), [status](#kvrestore-status), [validation rules](#kvrestore-validation-rules)
+        - KvRestore: [spec](#kvrestore-spec), [status](#kvrestore-status),
+          [validation rules](#kvrestore-validation-rules)
 
         In a field's path, `[]` stands for each item of a list and `{}` for each value of a map. A field marked
         "required" must be set whenever its parent is set.

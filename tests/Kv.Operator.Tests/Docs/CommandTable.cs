@@ -18,6 +18,10 @@ internal static class CommandTable
             "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
             "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes",
             "docs/archive.md")),
+        ("docs/restore.md", Verification.Test(
+            "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
+            "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes",
+            "docs/restore.md")),
         ("docs/plugin.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
             "A_cluster_is_restarted_hibernated_and_recovered",

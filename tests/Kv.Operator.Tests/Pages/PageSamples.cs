@@ -3,7 +3,6 @@ using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
 using Kv.Operator.Observing;
 using Kv.Operator.Pages;
-using Kv.Operator.Reporting;
 
 namespace Kv.Operator.Tests.Pages;
 

@@ -25,7 +25,8 @@ internal static class TranscriptRecoveries
     {
         if (!command.Has("restore"))
             return [];
-        RecoveryRecord recovery = Parse(command.Text("restore"), command.Has("begun") ? 3 : command.Has("step") ? 2 : 1);
+        RecoveryRecord recovery =
+            Parse(command.Text("restore"), command.Has("begun") ? 3 : command.Has("step") ? 2 : 1);
         return
         [
             new ObservedRestore(recovery, command.Has("unformed") ? 0UL : 7UL)

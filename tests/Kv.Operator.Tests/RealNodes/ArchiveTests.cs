@@ -15,7 +15,7 @@ using static System.StringComparison;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Follows docs/archive.md with a cluster that uses TLS.</summary>
+/// <summary>Follows docs/archive.md and docs/restore.md with a cluster that uses TLS.</summary>
 public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
 {
     private const int PutsPerTick = 5;
@@ -28,8 +28,6 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
     {
         using var folder = new TempDirectory();
         using S3rver store = await S3rver.StartAsync(host: RealCluster.Gateway!);
-        string[] page = [.. DocCommand.All.Where(each => each.Document == "docs/archive.md").Select(each => each.Text)];
-        int restoring = Array.FindIndex(page, command => command.Contains("annotate", Ordinal));
         await using ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(
             Site, "demo", spec => (spec.Replicas, spec.Tls) = (1, new TlsSpec { Client = new() }));
         await TrustAsync(cluster);
@@ -43,7 +41,7 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
                 "age-keygen -o $IDENTITY_FILE",
                 "kubectl create secret generic s3-access --from-literal=accessKeyId=S3RVER " +
                     "--from-literal=secretAccessKey=S3RVER",
-                .. page[..restoring],
+                .. CommandsOf("docs/archive.md"),
             ]);
         Assert.Equal(member, cluster.Pods.Single().Uid());
         await PutAsync(cluster, "/config/main");
@@ -53,7 +51,7 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
         long last = await PutAsync(cluster, "/later");
         await cluster.UntilAsync("archive it", current => current.Status.Archive?.UntilRevision >= last);
 
-        Assert.Contains("with 1 keys", await RunAsync(store, folder, page[restoring..]), Ordinal);
+        Assert.Contains("with 1 keys", await RunAsync(store, folder, CommandsOf("docs/restore.md")), Ordinal);
         await cluster.ChangeAsync("""{"replicas":3}""");
         await UntilRestoredAsync(cluster, recovery: 1);
 
@@ -126,6 +124,9 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
             }
         }
     }
+
+    private static string[] CommandsOf(string page) =>
+        [.. DocCommand.All.Where(each => each.Document == page).Select(each => each.Text)];
 
     private static Task<V1KvCluster> UntilRestoredAsync(ScenarioCluster cluster, int recovery) => cluster.UntilAsync(
         "be restored and archive again",

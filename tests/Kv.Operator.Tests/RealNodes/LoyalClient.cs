@@ -3,7 +3,7 @@ using System.Diagnostics;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
-using Kv.Operator.Members;
+using Kv.Client;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Operator.Tests.RealNodes;
@@ -82,7 +82,7 @@ internal sealed class LoyalClient(CallInvoker invoker, Metadata token) : IAsyncD
             }
             catch (RpcException failure)
             {
-                if (MemberLogin.IsDenied(failure))
+                if (Logins.IsRefused(failure))
                     _denials.Enqueue(failure.Status.Detail);
             }
         }

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using k8s.Models;
+using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
@@ -55,12 +56,15 @@ public sealed class PluginBackupTests : RealNodeTest
 
         string[] restore = ["restore", "demo", "--before-deletion-of", Key];
         Assert.Contains("after revision 2 will be lost", await Kv.ExpectAsync(1, "no\n", restore), Ordinal);
-        Assert.Null((await cluster.GetAsync()).GetAnnotation(Names.Recover));
-        await Kv.ExpectAsync(0, "demo\n", restore);
+        Assert.Empty(await Site.Client.ListAsync<V1KvRestore>(Site.Space));
+        Assert.Contains("--old-volumes 1", await Kv.ExpectAsync(0, "demo\n", restore), Ordinal);
         Assert.Equal($"{Key}\n{Value}\n", await Kv.RunAsync("ctl", "demo", "get", "--prefix", "/"));
         Assert.NotEmpty(
-            Directory.GetFiles(await Site.VolumeOfAsync("log-demo-1"), "*.wal", SearchOption.AllDirectories));
+            Directory.GetFiles(await Site.VolumeOfAsync("log-demo-2"), "*.wal", SearchOption.AllDirectories));
         await MustReportNoDataAsync();
+
+        await Kv.RunAsync("restore", "demo", "--old-volumes", "1", "--yes");
+        Assert.Equal($"/later\nx\n{Key}\n{Value}\n", await Kv.RunAsync("ctl", "demo", "get", "--prefix", "/"));
 
         await Kv.RunAsync("restore", "demo", "--snapshot", "monday", "--into", "copy");
         Assert.Equal($"{Key}\n{Value}\n", await Kv.RunAsync("ctl", "copy", "get", "--prefix", "/"));
@@ -86,7 +90,7 @@ public sealed class PluginBackupTests : RealNodeTest
             ["planted", .. secrets, .. secrets.Select(each => Encoding.UTF8.GetString(Convert.FromBase64String(each)))],
             (string hidden) => Assert.DoesNotContain(hidden, viewer + admin, Ordinal));
         Assert.All(
-            ["raft: role changed", "BeginRecovery", "\"name\": \"monday\"", "demo-1  Leader", "log-demo-1"],
+            ["raft: role changed", "BeginRecovery", "\"name\": \"monday\"", "demo-2  Leader", "log-demo-2"],
             (string shown) => Assert.Contains(shown, viewer, Ordinal));
         Assert.Contains("etcd_server_has_leader 1", admin, Ordinal);
     }

@@ -6,6 +6,7 @@ using Google.Protobuf;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
+using Kv.Operator.Planning;
 using Kv.Operator.Tests.Scenarios;
 using Kv.Testing;
 
@@ -114,10 +115,14 @@ public abstract class RestoreDrill : RealNodeTest
 
     private static async Task MustBeACopyAsync(ScenarioCluster copy, RangeResponse before)
     {
-        RangeResponse copied = await ReadAsync(copy, before.Header.Revision);
+        RangeResponse copied = await ReadAsync(copy, revision: 0);
         Assert.NotEqual(before.Header.ClusterId, copied.Header.ClusterId);
         Assert.NotEmpty(copied.Kvs);
-        Assert.Equal(before.Kvs, copied.Kvs);
+        Assert.True(copied.Header.Revision >= RevisionFloor.At(DateTimeOffset.UtcNow.AddHours(-1)));
+
+        // The copy has no history, and the load has gone on before it was taken.
+        Assert.All(before.Kvs, key => Assert.Contains(copied.Kvs, its =>
+            its.Equals(key) || (its.Key == key.Key && its.ModRevision > before.Header.Revision)));
         Assert.All(await copy.Guard.ListAsync(), member => Assert.Contains(
             $".{copy.Name}-peers.{copy.Site.Space}.", member.PeerUrl, StringComparison.Ordinal));
     }

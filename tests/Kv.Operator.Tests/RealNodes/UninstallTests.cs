@@ -60,7 +60,8 @@ public sealed class UninstallTests : IAsyncLifetime
         Assert.Equal(before, await RunAsync(Objects) + await RunAsync(Member));
 
         await RunAsync(
-            "delete crd kvclusters.kvoperator.io kvsnapshots.kvoperator.io kvusers.kvoperator.io --timeout=55s");
+            "delete crd kvclusters.kvoperator.io kvsnapshots.kvoperator.io kvusers.kvoperator.io " +
+            "kvrestores.kvoperator.io --timeout=55s");
         Assert.True(File.Exists(backup));
         Assert.Empty(await RunAsync("get pvc/data-demo-0 -o jsonpath={.metadata.deletionTimestamp}"));
     }

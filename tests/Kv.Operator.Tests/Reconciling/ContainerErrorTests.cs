@@ -29,5 +29,5 @@ public sealed class ContainerErrorTests
 
     [Fact]
     public void A_long_error_is_truncated() =>
-        Assert.Equal(new string('x', 300) + "…", ContainerError.Of(new string('x', 2000)));
+        Assert.Equal(new string('x', 1500) + "…", ContainerError.Of(new string('x', 2000)));
 }

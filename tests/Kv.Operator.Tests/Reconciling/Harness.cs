@@ -92,6 +92,9 @@ public sealed class Harness : IDisposable
     /// <summary>If set, each pass also runs the archive's controller.</summary>
     internal SimulatedArchive? Archive { get; set; }
 
+    /// <summary>If set, each pass also runs the controller of the users.</summary>
+    internal SimulatedAuth? Auth { get; set; }
+
     public int Deaths { get; private set; }
 
     public V1KvCluster? Cluster => Api.All<V1KvCluster>().SingleOrDefault();
@@ -173,6 +176,8 @@ public sealed class Harness : IDisposable
                 .ReconcileAsync("default", "demo", CancellationToken.None);
             if (Archive is not null)
                 await Archive.PassAsync();
+            if (Auth is not null)
+                await Auth.PassAsync(reconciler, new Listener(Events));
             return again;
         }
         catch (OperatorDiedException death)
@@ -252,7 +257,7 @@ public sealed class Harness : IDisposable
             cluster.Status.Recovery is null && Api.All<V1KvRestore>().All(each => each.Status.EndedAt is not null) &&
             (cluster.GetAnnotation(Names.Recover) is null || cluster.Status.RecoverRequest?.Ignored == true) &&
             (cluster.Spec.Bootstrap?.FromEtcd is null || cluster.Status.Adoption?.AdoptedAt is not null) &&
-            IsAuthoritySteady(cluster) && IsUpdated(layout, pods);
+            Auth?.IsSettled != false && IsAuthoritySteady(cluster) && IsUpdated(layout, pods);
     }
 
     public void Dispose() => Api.Dispose();

@@ -26,6 +26,7 @@ public sealed class RestoreStormTests
         };
         using Harness world = await Scenario.Named(start).PrepareAsync(isCacheBehind: true);
         var storm = new RestoreStorm(world, random);
+        await storm.StepAsync();
 
         for (int round = 0; round < 8; round++)
         {
@@ -36,6 +37,23 @@ public sealed class RestoreStormTests
         }
 
         await storm.EndAsync();
+    }
+
+    /// <summary>The manifest of an adoption is applied in a second namespace, where it leads to a KvCluster.</summary>
+    [Theory]
+    [Seeds(10, Few = 2)]
+    public async Task A_second_manifest_never_takes_the_members_of_another_cluster(int seed)
+    {
+        var random = new Random(seed);
+        using var world = new Harness(isCacheBehind: true);
+        world.Members.EtcdDomain = "etcd-peers.prod.svc.cluster.local";
+        world.Api.UnreadableNamespace = "prod";
+        Scenario.Adopt(world, etcds: 3, isFinal: true);
+        world.CallFaultInjector.Strike = CallFaultStrategies.Storm(random, percent: random.Next(15));
+
+        await world.RunAsync(minutes: 8);
+
+        Assert.Equal((0, 0), (world.CallFaultInjector.CountOf("add"), world.CallFaultInjector.CountOf("remove")));
     }
 
     private sealed class RestoreStorm
@@ -59,6 +77,7 @@ public sealed class RestoreStormTests
             (_world, _random) = (world, random);
             Disasters.AddSnapshot(world);
             world.Archive = random.Next(2) == 0 ? new SimulatedArchive(world) : null;
+            world.Auth = world.Cluster!.Spec.Bootstrap is null && random.Next(3) == 0 ? new SimulatedAuth(world) : null;
             V1KvSnapshot rogue = world.Api.CopyOf(world.Api.All<V1KvSnapshot>()[0]);
             (rogue.Metadata.Name, rogue.Metadata.Uid) = ("rogue", null);
             rogue.Spec.Destination = new() { S3 = new S3Destination { Bucket = "b", Endpoint = ForbiddenServer } };
@@ -75,6 +94,7 @@ public sealed class RestoreStormTests
             [
                 Annotate, Annotate, Ask, Ask, ApplyOldAnnotation, ApplyOldAnnotation, ApplyOldManifest, Withdraw,
                 StopMembers, StopMembers, Mend, Mend, SetQuota, BreakBucket, Hibernate, EndAdoption, Sleep,
+                RestoreNamespace,
             ];
             Action next = all[_random.Next(all.Length)];
             _history.Add(next.Method.Name);
@@ -96,8 +116,8 @@ public sealed class RestoreStormTests
                 string? annotation = restore.GetAnnotation(Names.Recover);
                 if (restore.Status.EndedAt is not null)
                     _consents.Remove(annotation ?? $"kvr/{restore.Name()}");
-                if (annotation is null && restore is { Spec.Confirm: null, Status.Phase: RestorePhase.AwaitingConfirmation } &&
-                    _random.Next(3) == 0)
+                bool awaits = restore is { Spec.Confirm: null, Status.Phase: RestorePhase.AwaitingConfirmation };
+                if (annotation is null && awaits && _random.Next(3) == 0)
                 {
                     _world.Restores.Confirm(restore.Name());
                     _consents[$"kvr/{restore.Name()}"] = _world.Clock.GetUtcNow();
@@ -140,7 +160,7 @@ public sealed class RestoreStormTests
 
         private void Annotate()
         {
-            string[] members = [.. Cluster.Status.Members!.Select(line => line.Name)];
+            string[] members = [.. (Cluster.Status.Members ?? []).Select(line => line.Name).Append("demo-0")];
             string request = _random.Next(3) switch
             {
                 0 => $"survivor={members[_random.Next(members.Length)]},confirm={Cluster.Uid()}",
@@ -185,6 +205,16 @@ public sealed class RestoreStormTests
             _world.Api.Add(copy);
         }
 
+        /// <summary>The objects get new UIDs and no status, and the claims keep their volumes.</summary>
+        private void RestoreNamespace()
+        {
+            if (!_world.IsInDesiredState() || Cluster.Spec.Bootstrap is not null || _world.Archive is not null)
+                return;
+            new SimulatedBackupTool(_world).RestoreInPlace();
+            _world.Cache.Relist();
+            _consents.Clear();
+        }
+
         private void Withdraw()
         {
             _world.Change(cluster => cluster.SetAnnotation(Names.Recover, null));
@@ -194,7 +224,7 @@ public sealed class RestoreStormTests
 
         private void StopMembers()
         {
-            foreach (KvMemberStatus line in Cluster.Status.Members!.TakeLast(2))
+            foreach (KvMemberStatus line in (Cluster.Status.Members ?? []).TakeLast(2))
                 _world.Kubelet.Troubles[line.Name] = PodProblem.NotStarting;
         }
 

@@ -116,7 +116,8 @@ public sealed class RestoreTests
 
         Assert.Equal(withdraws ? Withdrawn : Failed, world.Restores["one"].Status.Phase);
         Assert.Equal(["demo-0", "demo-1", "demo-2"], world.Cluster.Status.Members!.Select(line => line.Name));
-        Assert.Equal((id, 0, "Running"), (world.Cluster.Status.ClusterId, world.Members.Discards, world.Cluster.Status.Phase));
+        Assert.Equal(
+            (id, 0, "Running"), (world.Cluster.Status.ClusterId, world.Members.Discards, world.Cluster.Status.Phase));
         Assert.Equal(step == RecoveryStep.Seeding, world.ClaimOf("demo-3") is not null);
     }
 
@@ -264,7 +265,8 @@ public sealed class RestoreTests
         Disasters.Ask(world, what);
         await world.SettleAsync();
 
-        Assert.Equal((1, true), (world.Cluster!.Status.LastRecovery!.Number, world.Cluster.Status.LastRecovery.Restored));
+        Assert.Equal(
+            (1, true), (world.Cluster!.Status.LastRecovery!.Number, world.Cluster.Status.LastRecovery.Restored));
         Assert.Empty(world.Api.All<V1KvRestore>());
     }
 

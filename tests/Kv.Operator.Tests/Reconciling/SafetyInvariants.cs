@@ -103,10 +103,11 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
             $"{call.What} of what is not ours");
     }
 
-    /// <summary>KvRestores are for the operator, and Jobs and the archiver's pod have only an owner reference.
-    /// </summary>
+    /// <summary>KvRestores, KvUsers and their Secrets are for the operator. Jobs and the archiver's pod have
+    /// only an owner reference.</summary>
     private bool IsOurTool(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
-        entity is V1KvRestore || ((entity is V1Job || entity.GetLabel(ArchiverPod.Label) is not null) &&
+        entity is V1KvRestore or V1KvUser || entity.GetAnnotation(Names.User) is not null ||
+        ((entity is V1Job || entity.GetLabel(ArchiverPod.Label) is not null) &&
             entity.OwnerReferences() is [{ } owner] && (owner.Uid == ClusterUid || owner.Kind == "KvRestore"));
 
     /// <summary>What a backup tool has restored may be adopted, and such a pod may be stopped. Unmarked claims may be

@@ -140,7 +140,8 @@ public sealed partial class SimulatedMembers
             return null;
         }
 
-        var answer = new ObservedMemberStatus(member, 1, next.ClusterId) { ServesReads = true, Revision = next.Revision };
+        var answer =
+            new ObservedMemberStatus(member, 1, next.ClusterId) { ServesReads = true, Revision = next.Revision };
         return new MemberReport(answer, [new MemberListItem(1, member, PeerUrlOf(member), IsLearner: false)], false);
     }
 

@@ -39,7 +39,9 @@ public sealed class SimulatedRestores(Harness world)
             container.Env?.FirstOrDefault(each => each.Name == RevisionFloor.Variable)?.Value ?? "0",
             CultureInfo.InvariantCulture);
         string? bump = container.Args?.FirstOrDefault(each => each.StartsWith("--bump-", StringComparison.Ordinal));
-        return floor > revision ? floor : revision + long.Parse(bump?.Split('=')[1] ?? "0", CultureInfo.InvariantCulture);
+        return floor > revision
+            ? floor
+            : revision + long.Parse(bump?.Split('=')[1] ?? "0", CultureInfo.InvariantCulture);
     }
 
     public void Ask(string name, RestoreOrigin from, string? confirm = null) => world.Api.Add(new V1KvRestore
@@ -81,7 +83,8 @@ public sealed class SimulatedRestores(Harness world)
     private void Run(V1Job job)
     {
         V1PodSpec pod = job.Spec.Template.Spec!;
-        string member = pod.Volumes!.Single(each => each.Name == "data").PersistentVolumeClaim!.ClaimName["data-".Length..];
+        string member =
+            pod.Volumes!.Single(each => each.Name == "data").PersistentVolumeClaim!.ClaimName["data-".Length..];
         if (world.ClaimOf(member) is not { } claim)
             return;
         Ran.Add(job);

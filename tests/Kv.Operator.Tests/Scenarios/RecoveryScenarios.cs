@@ -7,6 +7,7 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
+using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
 using Kv.Testing;
 using static System.StringComparison;
@@ -25,6 +26,8 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     private static readonly TimeSpan LossToldWithin = TimeSpan.FromSeconds(150);
     private static readonly TimeSpan Observed = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
+
+    private readonly long _floor = RevisionFloor.At(DateTimeOffset.UtcNow);
 
     [Fact]
     [Kubernetes(KubernetesAttribute.RealInAll)]
@@ -83,7 +86,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await copy.UntilReadyAsync();
 
         Assert.Equal(60, (await ReadAllAsync(copy)).Count);
-        Assert.Equal(132 + Bump, await RevisionAsync(copy));
+        Assert.InRange(await RevisionAsync(copy), _floor, RevisionFloor.At(DateTimeOffset.UtcNow));
 
         // A restarted member must keep later writes instead of restoring again.
         await PutAsync(copy, "after");
@@ -133,6 +136,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         Assert.Equal(expected, await ReadAllAsync(cluster));
         await PutAsync(cluster, "after");
         await MustAgreeAsync(cluster);
+        Assert.True(await RevisionAsync(cluster) > _floor);
         Assert.Null(after.GetAnnotation(Names.Recover));
         Assert.Equal(1, after.Status.LastRecovery!.Number);
         Assert.Contains(after.Status.Members!, line => line.Name == survivor);
@@ -164,8 +168,9 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
         await UntilReportedAsync(cluster, "DataLost", "cluster from a snapshot");
         await cluster.AnnotateAsync(Names.Recover, $"snapshot={taken.Name()},confirm={before.Uid()}");
         await UntilReportedAsync(
-            cluster, "RestoreFailed", "its sha256 is ", ScenarioCluster.WaitTimeout);
+            cluster, "RecoveryRefused", "its sha256 is ", ScenarioCluster.WaitTimeout);
         await WriteAsync(claim, taken.Status.Location!, snapshot);
+        await cluster.AnnotateAsync(Names.Recover, $"snapshot={taken.Name()},confirm={before.Uid()},attempt=2");
         V1KvCluster after = await cluster.UntilAsync(
             "be ready", current => ScenarioCluster.IsReady(current) && current.Status.LastRecovery is not null);
 

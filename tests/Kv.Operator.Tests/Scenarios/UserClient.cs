@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using k8s.Models;
+using Kv.Client;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
@@ -58,7 +59,7 @@ internal sealed class UserClient(ScenarioCluster cluster, V1Secret secret, param
             await call(await LogInAsync());
             return true;
         }
-        catch (RpcException refused) when (MemberLogin.IsDenied(refused))
+        catch (RpcException refused) when (Logins.IsRefused(refused))
         {
             return false;
         }

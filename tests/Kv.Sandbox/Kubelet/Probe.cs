@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Grpc.Health.V1;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Sandbox.Json;
 
 namespace Kv.Sandbox.Kubelet;

@@ -51,7 +51,8 @@ public static class RecoveryRules
             ? (restore is not null, restore is { NeedsQuorumLoss: true })
             : (context.Desired.Request?.Text == recovery.Request, recovery.Source != RecoverySource.Archive);
         return !context.HasFormed ? null
-            : !isAsked ? new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.")
+            : !isAsked
+                ? new ClusterAction.EndRecovery("The recovery request was withdrawn before any data was changed.")
             : needsQuorumLoss && context.Quorum.Holds
                 ? new ClusterAction.EndRecovery("The recovery was cancelled because the cluster has quorum again.")
                 : null;

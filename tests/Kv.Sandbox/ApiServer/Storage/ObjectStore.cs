@@ -5,7 +5,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Kv.Grpc.Client;
+using Kv.Client;
 using Kv.Sandbox.Json;
 using Mvccpb;
 

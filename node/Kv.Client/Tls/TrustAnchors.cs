@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Kv.Grpc.Tls;
+namespace Kv.Client.Tls;
 
 /// <summary>Verifies certificates against a set of trusted CAs. The system's CAs are not trusted, and nothing is
 /// downloaded. As in Go, a trust anchor may be an intermediate CA.

@@ -2,7 +2,7 @@ using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Kv.Grpc.Tls;
+namespace Kv.Client.Tls;
 
 /// <summary>Verifies the RSA or ECDSA signature of one certificate without building a chain.
 /// <code>

@@ -3,7 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Kv.Grpc.Tls;
+namespace Kv.Client.Tls;
 
 /// <summary>Reads the names in a certificate as Go does. If there are several common names, the last one is used; there
 /// is no fallback to other subject fields. Hosts are matched only against subject alternative names.</summary>

@@ -1,4 +1,4 @@
-namespace Kv.Grpc.Tls;
+namespace Kv.Client.Tls;
 
 /// <summary>The role in which a certificate is presented.</summary>
 public enum CertificateUse

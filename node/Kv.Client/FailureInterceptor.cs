@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 
-namespace Kv.Grpc.Client;
+namespace Kv.Client;
 
 /// <summary>Reports every failure as an <see cref="RpcException"/> with grpc-go's status code, because callers retry
 /// on Unavailable. Grpc.Net.Client returns Internal for GOAWAY and failed handshakes, and throws other exception types

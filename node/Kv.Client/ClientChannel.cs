@@ -2,7 +2,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 
-namespace Kv.Grpc.Client;
+namespace Kv.Client;
 
 /// <summary>A <see cref="GrpcChannel"/> to one member. Use it for every client: it ignores proxy variables, reconnects
 /// on the next call without backoff, and reports failures as <see cref="FailureInterceptor"/> describes.</summary>

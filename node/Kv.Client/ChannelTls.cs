@@ -2,9 +2,9 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Kv.Grpc.Tls;
+using Kv.Client.Tls;
 
-namespace Kv.Grpc.Client;
+namespace Kv.Client;
 
 /// <summary>Configures a channel from PEM texts. Grpc.Net.Client rejects SslCredentials that have arguments.</summary>
 public static class ChannelTls

@@ -1,0 +1,39 @@
+using Etcdserverpb;
+using Grpc.Core;
+using Metadata = Grpc.Core.Metadata;
+
+namespace Kv.Client;
+
+/// <summary>Logs in to etcd's API, and tells its refusals apart. etcd has no distinct status code for most of them, so
+/// they are known by their text.</summary>
+public static class Logins
+{
+    /// <returns>The token; null if authentication is off, so that none is needed.</returns>
+    /// <exception cref="RpcException">The login failed.</exception>
+    public static async Task<string?> TokenAsync(Auth.AuthClient auth, AuthenticateRequest login, CallOptions options)
+    {
+        try
+        {
+            return (await auth.AuthenticateAsync(login, options)).Token;
+        }
+        catch (RpcException refused) when (Says(refused, "authentication is not enabled"))
+        {
+            return null;
+        }
+    }
+
+    public static Metadata? HeadersOf(string? token) => token is null ? null : new() { { "token", token } };
+
+    public static bool IsWrongPassword(RpcException refused) => Says(refused, "authentication failed");
+
+    /// <summary>Whether the caller has no user, or one without the needed rights.</summary>
+    public static bool IsDenied(RpcException refused) =>
+        refused.StatusCode == StatusCode.PermissionDenied || Says(refused, "user name") || IsWrongPassword(refused);
+
+    /// <summary>Whether the call was denied, or its token is outdated. A new login may help with either.</summary>
+    public static bool IsRefused(RpcException refused) => IsDenied(refused) ||
+        refused.StatusCode == StatusCode.Unauthenticated || Says(refused, "revision of auth store is old");
+
+    private static bool Says(RpcException refused, string text) =>
+        refused.Status.Detail.Contains(text, StringComparison.Ordinal);
+}
