@@ -32,6 +32,7 @@ public sealed record ClusterRecord
     public RecoveryRecord? Recovery { get; init; }
 
     public PastRecovery? LastRecovery { get; init; }
+
     /// <summary>When the last original member of the adopted etcd cluster was found to have left.</summary>
     public DateTimeOffset? AdoptedAt { get; init; }
 
@@ -47,8 +48,6 @@ public sealed record ClusterRecord
 
     /// <summary>Null while the cluster is awake.</summary>
     public HibernationRecord? Hibernation { get; init; }
-
-    public int NextRecoveryNumber => (Recovery?.Number ?? LastRecovery?.Number ?? 0) + 1;
 
     public MemberRecord? Find(string name) => Members.FirstOrDefault(member => member.Name == name);
 

@@ -58,9 +58,21 @@ public sealed class PlanContext
     /// <summary>Members that the operator does not manage; empty if the member list is unavailable.</summary>
     public IEnumerable<MemberEntry> Others => (Observed.Members ?? []).Where(entry => !entry.IsOurs);
 
-    /// <summary>Whether the loss of quorum has lasted too long to be a passing one.</summary>
+    /// <summary>Whether the loss of quorum has lasted too long to be a passing one. Members that a restore has stopped
+    /// get as long to start again as those that wake.</summary>
     public bool HasLostQuorum =>
-        !Quorum.Holds && Now - Observed.Record.QuorumLostSince >= Desired.Times.QuorumLostAfter;
+        !Quorum.Holds && Observed.Record.QuorumLostSince is { } since && Now - since >= Desired.Times.QuorumLostAfter &&
+        !(Observed.Record.LastRecovery is { } last && since >= last.StartedAt && since <= last.EndedAt &&
+            Now - last.EndedAt < Desired.Times.WakeDeadline);
+
+    /// <summary>A running member whose volume is deleted, and would go with its pod.</summary>
+    public MemberContext? OnDeletedVolume => Members.FirstOrDefault(member =>
+        member is { HadData: true, HasData: false, Pod.IsTerminating: false, IsIdle: false });
+
+    /// <summary>Fenced volumes keep their number when the status is lost.</summary>
+    public int NextRecoveryNumber => 1 + Math.Max(
+        Observed.Record.Recovery?.Number ?? Observed.Record.LastRecovery?.Number ?? 0,
+        Observed.Volumes.Where(volume => volume.IsOurs).Max(volume => volume.FencedBy) ?? 0);
 
     /// <summary>Whether a rolling update must wait for a window. It does not if it has begun, or if writes fail.
     /// </summary>

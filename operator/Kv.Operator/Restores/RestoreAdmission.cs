@@ -38,7 +38,7 @@ internal static class RestoreAdmission
         return new KvRestoreBasis
         {
             ClusterId = context.Layout.Cluster.Status.ClusterId,
-            Recovery = record.NextRecoveryNumber,
+            Recovery = context.View.NextRecoveryNumber,
             QuorumLostSince = context.View.HasLostQuorum ? record.QuorumLostSince?.UtcDateTime : null,
             Member = member,
             NewRevision = RevisionFloor.At(context.View.Now, context.KnownRevision),
@@ -55,7 +55,7 @@ internal static class RestoreAdmission
             return IsCopy;
         }
 
-        if (view is { HasFormed: false, Observed.Record.Recovery: null })
+        if (view is { HasFormed: false, Observed.Record.Recovery: null } && context.From.OldVolumes is null)
             return "The cluster has not formed. To start it from a backup, set spec.bootstrap.fromSnapshot.";
         if (view.Quorum.Holds && RestoreReader.NeedsQuorumLoss(restore))
             return "The cluster has quorum and needs no recovery.";

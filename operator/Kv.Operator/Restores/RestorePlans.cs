@@ -13,6 +13,9 @@ internal static class RestorePlans
     private const string KeepsRevision =
         " The members' image cannot raise the revision, so it may go back. Restart all clients afterwards.";
 
+    private const string MayKeepRevision =
+        " If the members' image is older than KvRestore, the revision may go back. Then restart all clients.";
+
     public static RestoreStep OfSurvivor(RestoreContext context)
     {
         MemberContext[] fit = RestoreChecks.Survivors(context.View);
@@ -36,7 +39,7 @@ internal static class RestorePlans
             (better is null ? "" : $" {better} has a more recent log.") +
             (silent.Length > 0 ? $" The log of {string.Join(" and ", silent)} could not be compared." : "") +
             " If the other members can come back, wait for them instead. Their volumes are kept." +
-            (answer is { LastEntry: null } ? KeepsRevision : "");
+            (answer is null ? MayKeepRevision : answer.LastEntry is null ? KeepsRevision : "");
         return Offer(context, summary, answer?.Revision) with { Basis = RestoreAdmission.BasisOf(context, name) };
     }
 
@@ -109,7 +112,8 @@ internal static class RestorePlans
             ? $" ({context.ClusterRevision - revision} revisions so far)"
             : "";
         return $"{StateOf(context)} All writes after {(revision is null ? "the snapshot" : $"revision {revision}")} " +
-            $"will be lost{count}. The old volumes are kept, so the cluster needs storage for as many new ones.";
+            $"will be lost{count}. The old volumes are kept, so the cluster needs storage for as many new ones." +
+            (context.KnownRevision == 0 ? MayKeepRevision : "");
     }
 }
 

@@ -304,7 +304,7 @@ public sealed class SimulatedCluster(Random random)
         }
 
         if (pod.Start == PodStart.Survive && _config.RemoveAll(entry => entry.Id != volume!.Store!.MemberId) > 0)
-            _configVersion++;
+            volume!.Store!.ConfigVersion = ++_configVersion;
         pod.UpSince = Now;
         pod.Trouble = "";
         volume!.Capacity = volume.Requested;

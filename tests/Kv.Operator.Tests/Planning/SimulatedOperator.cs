@@ -36,7 +36,15 @@ public sealed class SimulatedOperator(SimulatedCluster world, Random random)
         world.Record = action.RecordIntent(world.Record, world.Now);
         if (Dies())
             return action;
-        world.Execute(action);
+        try
+        {
+            world.Execute(action);
+        }
+        catch (UnsafeActionException unsafeAction)
+        {
+            Assert.Fail($"{unsafeAction.Message}\n{History}");
+        }
+
         if (!Dies())
             world.Record = action.RecordResult(world.Record, world.Now);
         return action;

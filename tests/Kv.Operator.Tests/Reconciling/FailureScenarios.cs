@@ -103,7 +103,8 @@ internal static class FailureScenarios
             await harness.StepAsync();
             return harness;
         }),
-        ("a recovery of what is well", () => AfterAsync(3, 3, harness => Disasters.Ask(harness, "survivor=demo-0"))),
+        ("a recovery of what is well", () => AfterAsync(3, Awhile, harness =>
+            Disasters.Ask(harness, "survivor=demo-0"))),
         ("a copy that has no room", () => AfterAsync(3, Awhile, harness =>
         {
             Disasters.LoseQuorum(harness);

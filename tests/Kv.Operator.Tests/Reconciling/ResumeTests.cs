@@ -85,7 +85,10 @@ public sealed class ResumeTests
 
         // The real readiness probe fails without a quorum; the simulated one does not.
         harness.Api.Change<V1Pod>("demo-1", pod => pod.Status.Conditions = []);
+        harness.Kubelet.Frozen.Add("demo-1");
         Disasters.Ask(harness, "survivor=demo-1");
+        await harness.StepUntilAsync(() => harness.Cluster!.Status.Recovery is not null);
+        harness.Kubelet.Frozen.Clear();
         await harness.SettleAsync();
 
         Assert.True(harness.Members.IsVoter("demo-1"));

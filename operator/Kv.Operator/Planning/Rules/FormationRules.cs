@@ -98,7 +98,8 @@ public static class FormationRules
                 return new ClusterAction.Blocked(
                     Obstacle.DataLost,
                     "The status of this cluster is lost, and only retained PersistentVolumeClaims of former members " +
-                    "remain. Delete them to start an empty cluster, or create a new KvCluster from a snapshot.");
+                    "remain. If a restore set them aside, return to them with a KvRestore from oldVolumes. Otherwise " +
+                    "create a new KvCluster from a snapshot, or delete them to start an empty cluster.");
             }
 
             int serial = context.NextFreeSerial();

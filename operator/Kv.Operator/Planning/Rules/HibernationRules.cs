@@ -55,7 +55,7 @@ public static class HibernationRules
     {
         if (context.IsAdopting || context.Others.Any())
             return Block("etcd members belong to it, and may need the votes of its members.");
-        if (OnDeletedVolume(context) is { } doomed)
+        if (context.OnDeletedVolume is { } doomed)
             return context.Wait($"{doomed.Name} to be replaced, because its deleted volume would go with its pod");
         if (context.Desired.WhyNoLastSnapshot is { } why)
             return Enter(Stopping, "", $"Stopping the members without a snapshot, because {why}.");
@@ -97,7 +97,7 @@ public static class HibernationRules
     // The leader stops last, so that no election is held.
     private static ClusterAction Stop(PlanContext context)
     {
-        if (OnDeletedVolume(context) is { } doomed)
+        if (context.OnDeletedVolume is { } doomed)
             return Enter(Waking, "", $"Hibernation starts over, because the volume of {doomed.Name} was deleted.");
         ObservedPod[] pods = [.. Running(context)];
         string? leader = context.Members.FirstOrDefault(member => member.IsLeader)?.Name;
@@ -111,9 +111,6 @@ public static class HibernationRules
     // A pod on a dead node may never end.
     private static IEnumerable<ObservedPod> Running(PlanContext context) =>
         context.Observed.Pods.Where(pod => pod is { IsOurs: true } and not { IsTerminating: true, NodeDownSince: { } });
-
-    private static MemberContext? OnDeletedVolume(PlanContext context) => context.Members.FirstOrDefault(member =>
-        member is { HadData: true, HasData: false, Pod.IsTerminating: false } && !member.IsIdle);
 
     private static ClusterAction.Blocked Block(string why) =>
         new(Obstacle.HibernationBlocked, $"The cluster does not hibernate, because {why}");

@@ -12,6 +12,10 @@ public static class LifecycleRules
         if (!context.Observed.HasFinalizer)
             return new ClusterAction.Nothing("The cluster is deleted.");
 
+        // In this step all volumes may be fenced, which would leave none to resume from.
+        if (context.Observed.Record.Recovery is { Step: RecoveryStep.Clearing, Member: not "" } recovery)
+            return SwitchRules.Clear(context, recovery);
+
         ObservedPod[] pods = [.. context.Observed.Pods.Where(pod => pod.IsOurs && !IsAbandoned(context, pod))];
         if (pods.FirstOrDefault(pod => !pod.IsTerminating) is { } pod)
             return new ClusterAction.DeletePod(pod.Member, pod.Uid, pod.Version, "The cluster is being deleted.");

@@ -12,7 +12,7 @@ public static class RestoreChecks
     {
         ClusterRecord record = context.Observed.Record;
         RecoveryRecord recovery = restore.Recovery;
-        if (record.ClusterId != restore.ClusterId || record.NextRecoveryNumber != recovery.Number)
+        if (record.ClusterId != restore.ClusterId || context.NextRecoveryNumber != recovery.Number)
             return "The cluster has been restored or replaced in the meantime.";
 
         // A plan from the far future shows that the clock has gone back.
@@ -40,7 +40,7 @@ public static class RestoreChecks
         }
 
         if (!needsQuorumLoss || !context.HasFormed)
-            return null;
+            return context.Quorum.Holds ? AwaitedForWayBack(context) : null;
 
         // Members that the operator cannot reach may still be serving clients.
         MemberContext[] voters = [.. context.Members.Where(member => member.Record.Phase != MemberPhase.Joining)];
@@ -101,6 +101,18 @@ public static class RestoreChecks
     public static ObservedVolume? VolumeOf(PlanContext context, RecoveryRecord recovery) =>
         context.Observed.Volumes.FirstOrDefault(volume => volume.Member == recovery.Member &&
             volume is { IsOurs: true, IsTerminating: false, IsLost: false, Origin: VolumeOrigin.Here });
+
+    /// <summary>Members that serve are stopped only if they can start again.</summary>
+    private static string? AwaitedForWayBack(PlanContext context)
+    {
+        if (context.OnDeletedVolume is { } doomed)
+            return $"{doomed.Name} to be replaced, because its deleted volume would go with its pod";
+        MemberContext[] updated = [.. context.Members.Where(member => member.IsUpdated)];
+        return context.Ready.Any(member => member.IsOutdated) && !updated.Any(member => member.IsHealthy) &&
+            (updated.Length > 0 || !context.IsRolloutDeferred)
+                ? "a member to run with the changed spec, which every new pod gets. If none can, revert the change"
+                : null;
+    }
 
     // Images of earlier releases report only their commit index.
     private static (ulong Term, ulong Index)? RecencyOf(PlanContext context, MemberContext member) =>

@@ -1,0 +1,147 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Planning;
+using static Kv.Operator.Api.RestorePhase;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>Tests that the old data stays within reach when a restore meets other trouble.</summary>
+public sealed class RestoreWayBackTests
+{
+    private static readonly string[] Old = ["demo-0", "demo-1", "demo-2"];
+
+    [Fact]
+    public async Task A_member_on_a_deleted_volume_is_replaced_before_it_is_stopped()
+    {
+        using Harness world = await StartAsync(replicas: 1);
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.Restores.UntilAsync("one", AwaitingConfirmation);
+
+        world.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-0");
+        world.Restores.Confirm("one");
+        await world.Restores.UntilAsync("one", Done);
+
+        Assert.Single(world.Cluster!.Status.OldVolumes!);
+    }
+
+    [Fact]
+    public async Task A_stuck_rollout_keeps_a_restore_from_stopping_the_other_members()
+    {
+        using Harness world = await StartAsync();
+        world.Kubelet.BadImages.Add("bad:3.7.2");
+        world.Change(cluster => cluster.Spec.Image = "bad:3.7.2");
+        await world.RunAsync(minutes: 3);
+
+        world.Restores.Confirms = true;
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.RunAsync(minutes: 2);
+
+        Assert.Contains("revert the change", world.Restores["one"].Status.Message, StringComparison.Ordinal);
+        Assert.Equal(2, world.Cluster!.Status.Members!.Count(each => each.Healthy == true));
+        world.Change(cluster => cluster.Spec.Image = null);
+        await world.Restores.UntilAsync("one", Done);
+    }
+
+    [Fact]
+    public async Task Old_volumes_are_those_of_the_last_restore_after_a_lost_status()
+    {
+        using Harness world = await StartAsync();
+        world.Restores.Confirms = true;
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.SettleAsync();
+        world.Change(cluster => cluster.Status = new KvClusterStatus());
+        await world.SettleAsync();
+        world.Restores.Ask("two", SimulatedRestores.Daily);
+        await world.SettleAsync();
+
+        // The first cluster has the higher term, because a restored one begins at term 1.
+        world.Kubelet.LastEntries["demo-0"] = (9, 90_000);
+        world.Kubelet.LastEntries["demo-4"] = (8, 80_000);
+        world.Restores.Ask("back", new RestoreOrigin { OldVolumes = new() });
+        await world.Restores.UntilAsync("back", Done);
+
+        Assert.Equal("demo-4", world.Restores["back"].Status.Basis!.Member);
+    }
+
+    [Fact]
+    public async Task Members_that_a_failed_switch_has_stopped_get_time_to_start()
+    {
+        using Harness world = await FailingSwitchAsync();
+        Disasters.Ask(world, "survivor=demo-0");
+        await world.StepUntilAsync(() => world.Cluster!.Status.LastRecovery is not null);
+
+        Array.ForEach(Old, member => world.Kubelet.Troubles[member] = PodProblem.NotStarting);
+        await world.RunAsync(minutes: 2);
+        world.Kubelet.Troubles.Clear();
+        await world.RunAsync(minutes: 3);
+
+        Assert.Equal(0, world.Members.Discards);
+        Assert.All(Old, member => Assert.True(world.Members.IsVoter(member)));
+    }
+
+    [Fact]
+    public async Task A_restore_that_is_asked_during_a_failing_switch_gets_a_plan()
+    {
+        using Harness world = await FailingSwitchAsync();
+
+        world.Restores.Ask("two", SimulatedRestores.Daily);
+        world.Api.Remove<V1KvRestore>("one");
+        await world.RunAsync(minutes: 5);
+
+        Assert.Equal(AwaitingConfirmation, world.Restores["two"].Status.Phase);
+    }
+
+    [Fact]
+    public async Task A_cluster_that_loses_its_status_with_all_volumes_fenced_can_return_to_them()
+    {
+        using Harness world = await AllFencedAsync();
+        world.Change(cluster => cluster.Status = new KvClusterStatus());
+        await world.RunAsync(minutes: 3);
+        Assert.Contains("oldVolumes", world.Cluster!.Status.Message, StringComparison.Ordinal);
+
+        world.Restores.Ask("back", new RestoreOrigin { OldVolumes = new() });
+        await world.SettleAsync();
+
+        Assert.Equal(Done, world.Restores["back"].Status.Phase);
+    }
+
+    [Fact]
+    public async Task A_cluster_that_is_deleted_with_all_volumes_fenced_can_resume()
+    {
+        using Harness world = await AllFencedAsync();
+        await world.DeleteAsync();
+
+        world.Apply(new KvClusterSpec { Replicas = 1 });
+        await world.SettleAsync();
+
+        Assert.True(world.Members.IsVoter("demo-3"));
+    }
+
+    private static async Task<Harness> StartAsync(int replicas = 3)
+    {
+        var world = new Harness(replicas);
+        Disasters.AddSnapshot(world);
+        await world.SettleAsync();
+        return world;
+    }
+
+    private static async Task<Harness> FailingSwitchAsync()
+    {
+        Harness world = await StartAsync();
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.Restores.UntilAsync("one", AwaitingConfirmation);
+        world.Kubelet.Troubles["demo-3"] = PodProblem.Crashing;
+        world.Restores.Confirm("one");
+        await world.RunAsync(minutes: 3);
+        return world;
+    }
+
+    private static async Task<Harness> AllFencedAsync()
+    {
+        Harness world = await StartAsync();
+        world.Restores.Confirms = true;
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.StepUntilAsync(() => world.ClaimOf("demo-2")!.GetAnnotation(Names.Fenced) is not null);
+        return world;
+    }
+}
