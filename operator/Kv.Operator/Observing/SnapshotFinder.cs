@@ -26,7 +26,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             { Request: var request } => FindInArchiveAsync(layout, TriedMomentOf(layout, request), cancellationToken),
         });
 
-        // Whoever sets another bump wants exactly that.
+        // A user who sets another bump wants exactly that.
         return source?.BumpRevision == SnapshotSource.DefaultBump
             ? (source with { NewRevision = RevisionFloor.At(now) }, null)
             : (source, problem);

@@ -36,8 +36,7 @@ public sealed class ClusterObserver(
         List<V1Pod> pods = [.. await objects.PodsOfAsync(layout.Namespace, layout.Name, cancellationToken)];
         IReadOnlyList<V1PersistentVolumeClaim> claims =
             await objects.VolumesOfAsync(layout.Namespace, layout.Name, cancellationToken);
-        List<V1PersistentVolumeClaim> volumes =
-            [.. claims.Where(each => ClusterLayout.MemberOfLog(each.Name()) is null)];
+        List<V1PersistentVolumeClaim> volumes = [.. claims.Where(each => !IsLog(each))];
         await AddCopiesAsync(layout, desired, record, volumes, cancellationToken);
         await AddForeignAsync(layout, record, pods, volumes, cancellationToken);
 
@@ -53,22 +52,20 @@ public sealed class ClusterObserver(
         if (source is not null)
             (endpoints, reports) = ([.. endpoints, .. source.Endpoints], [.. reports, .. source.Reports]);
 
-        IReadOnlyList<MemberEntry>? members = MembersOf(layout, reports);
-        (IReadOnlyList<ObservedPod> podsFound, HashSet<string> stranded) =
-            await FindAsync(layout, pods, volumes, state.Starts, cancellationToken);
+        var (found, stranded) = await FindAsync(layout, pods, volumes, state.Starts, cancellationToken);
         ObservedVolume[] volumesFound = await ReadAllAsync(layout, volumes, claims, stranded, cancellationToken);
         bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < desired.VolumeBytes);
         (RestoreSource? snapshot, string? problem) =
             await new SnapshotFinder(client).FindAsync(layout, record, clock.GetUtcNow(), cancellationToken);
-        podsFound = [.. podsFound.Select(pod => RestoreCorrection.Apply(pod, pods, layout, snapshot))];
+        found = [.. found.Select(pod => RestoreCorrection.Apply(pod, pods, layout, snapshot))];
         var observed = new ObservedCluster
         {
             Now = clock.GetUtcNow(),
             Record = record,
             HasFinalizer = layout.Cluster.HasFinalizer(Names.Finalizer),
-            Pods = [.. podsFound.Select(pod => state.Crashes.Count(pod, clock.GetUtcNow()))],
+            Pods = [.. found.Select(pod => state.Crashes.Count(pod, clock.GetUtcNow()))],
             Volumes = volumesFound,
-            Members = members,
+            Members = MembersOf(layout, reports),
             Answers = CountObservations(reports, state),
             Alarms = await AlarmsAsync(endpoints, reports, cancellationToken),
             CanVolumesGrow = mustGrow && (await objects.CanGrowAsync(ClassOf(volumes), cancellationToken) ?? true),
@@ -87,7 +84,7 @@ public sealed class ClusterObserver(
         return new Observation(pods, volumes, endpoints, observed)
         {
             Snapshot = snapshot,
-            LogClaims = [.. claims.Where(each => ClusterLayout.MemberOfLog(each.Name()) is not null)],
+            LogClaims = [.. claims.Where(IsLog)],
             CertificatesEndAt = certificates.EndsAt,
             AuthorityRotation = certificates.Rotation,
             AuthorityLoss = certificates.Loss,
@@ -96,6 +93,8 @@ public sealed class ClusterObserver(
             Denial = denial is null ? null : state.Access.OnDenied(layout, certificates.Trust, denial),
         };
     }
+
+    private static bool IsLog(V1PersistentVolumeClaim claim) => ClusterLayout.MemberOfLog(claim.Name()) is not null;
 
     /// <param name="successor">It belongs to another cluster than the members, so it is asked apart from them.</param>
     private async Task<ObservedCluster> AddRestoresAsync(

@@ -9,8 +9,8 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Restores;
 
-/// <summary>Turns the recover annotation into a KvRestore, and confirms its plan on behalf of whoever wrote the
-/// annotation. GitOps tools put an annotation back for as long as it is in Git, so each confirmed value works once,
+/// <summary>Turns the recover annotation into a KvRestore, and confirms its plan on behalf of the annotation's
+/// author. GitOps tools put an annotation back for as long as it is in Git, so each confirmed value works once,
 /// whatever came of it. Two records say that it was used, because either can be lost: its hash in the cluster's status,
 /// and the KvRestore that has the hash in its name.</summary>
 internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvents events)

@@ -154,7 +154,7 @@ public sealed class RestoreStormTests
                 _world.Clock.GetUtcNow() - at < TimeSpan.FromMinutes(100),
                 $"{begun.Request} begins without consent after {tell}");
             Assert.True(
-                begun.Source is "Survivor" or "OldVolumes" || _world.Members.IsFilled(begun.Member!),
+                begun.Source is "Survivor" or "OldVolumes" || _world.Members.Starts.IsFilled(begun.Member!),
                 $"{begun.Request} stops the members before its data is ready, after {tell}");
         }
 

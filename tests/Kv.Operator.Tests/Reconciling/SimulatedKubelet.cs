@@ -106,7 +106,7 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             problem = pod.Spec.InitContainers is { Count: > 0 } ? PodProblem.InitFailing : PodProblem.Crashing;
         if (problem == PodProblem.InitFailing && pod.Spec.InitContainers is not { Count: > 0 })
             problem = PodProblem.None;
-        if (problem == PodProblem.None && !members.Start(pod, claim))
+        if (problem == PodProblem.None && !members.Starts.Start(pod, claim))
             problem = PodProblem.Crashing;
         bool runs = problem == PodProblem.None;
         api.Change<V1Pod>(pod.Name(), changed =>

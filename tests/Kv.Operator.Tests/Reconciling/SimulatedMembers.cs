@@ -8,23 +8,28 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Simulates a cluster's members without a Raft log: the membership, data locations, leader and each member's
 /// view. An unsafe membership change fails the test.</summary>
-public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : IMemberClient
+public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : IMemberClient
 {
     private const long RoomyBytes = 20480;
     private const ulong FirstClusterId = 0xc1;
 
-    private Dictionary<string, ulong> _data = []; // claim UID to the ID of the member whose data it holds
     private Dictionary<ulong, string> _views = []; // each member's view of the membership
-    private readonly HashSet<string> _ran = []; // pods whose process has had data
-    private readonly HashSet<string> _copies = []; // claims whose data belongs to another cluster's member
     private HashSet<string> _etcds = []; // external etcd members
     private Dictionary<string, (ulong Cluster, long Last)> _writes = []; // claim UID to the writes on its volume
-    private List<MemberListItem> _members = [];
     private long _lastWrite;
-    private ulong _nextId = 0xa0;
-    private ulong _clusterId = FirstClusterId;
 
-    public IReadOnlyList<MemberListItem> Members => _members;
+    public IReadOnlyList<MemberListItem> Members => Lines;
+
+    public SimulatedStarts Starts => field ??= new SimulatedStarts(api, this);
+
+    /// <summary>The revision of the simulated cluster.</summary>
+    public long Revision { get; private set; } = 1;
+
+    /// <summary>The last log entry that a member reports, if it is not the same as the others'.</summary>
+    public Dictionary<string, (ulong Term, ulong Index)> LastEntries { get; } = [];
+
+    /// <summary>How often the cluster's data was replaced, or cut back to one member's.</summary>
+    public int Discards { get; private set; }
 
     public List<ObservedAlarm> Alarms { get; } = [];
 
@@ -70,30 +75,49 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
     /// <summary>Whether other voters apply a membership change one tick after the member that received it.</summary>
     public bool AreViewsLate { get; set; }
 
-    public int VoterCount => _members.Count(line => !line.IsLearner);
+    public int VoterCount => Lines.Count(line => !line.IsLearner);
+
+    /// <summary>Claim UID to the ID of the member whose data it holds.</summary>
+    internal Dictionary<string, ulong> Data { get; private init; } = [];
+
+    /// <summary>Pods whose process has had data.</summary>
+    internal HashSet<string> Ran { get; } = [];
+
+    /// <summary>Claims whose data belongs to another cluster's member.</summary>
+    internal HashSet<string> Copies { get; } = [];
+
+    internal List<MemberListItem> Lines { get; set; } = [];
+
+    internal ulong NextId { get; set; } = 0xa0;
+
+    internal ulong ClusterId { get; set; } = FirstClusterId;
 
     /// <summary>Copies the members for another harness, without their injected faults.</summary>
-    public SimulatedMembers Copy(MemoryApi itsApi, CallFaultInjector itsFate) => new(itsApi, itsFate)
+    public SimulatedMembers Copy(MemoryApi itsApi, CallFaultInjector itsFate)
     {
-        _data = new Dictionary<string, ulong>(_data),
-        _views = new Dictionary<ulong, string>(_views),
-        _writes = new Dictionary<string, (ulong, long)>(_writes),
-        _lastWrite = _lastWrite,
-        _filled = new Dictionary<string, long>(_filled),
-        Revision = Revision,
-        _members = [.. _members],
-        _etcds = [.. _etcds],
-        _nextId = _nextId,
-        _clusterId = _clusterId,
-        Leader = Leader,
-    };
+        var copy = new SimulatedMembers(itsApi, itsFate)
+        {
+            Data = new Dictionary<string, ulong>(Data),
+            _views = new Dictionary<ulong, string>(_views),
+            _writes = new Dictionary<string, (ulong, long)>(_writes),
+            _lastWrite = _lastWrite,
+            Revision = Revision,
+            Lines = [.. Lines],
+            _etcds = [.. _etcds],
+            NextId = NextId,
+            ClusterId = ClusterId,
+            Leader = Leader,
+        };
+        copy.Starts.CopyFrom(Starts);
+        return copy;
+    }
 
     public static string HostOf(MemberListItem line) => new Uri(line.PeerUrl).Host.Split('.')[0];
 
     /// <summary>Silently erases a volume's data.</summary>
     public void Empty(string member)
     {
-        _data.Remove(ClaimOf(member)?.Uid() ?? "");
+        Data.Remove(ClaimOf(member)?.Uid() ?? "");
         _writes.Remove(ClaimOf(member)?.Uid() ?? "");
     }
 
@@ -104,32 +128,32 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
             return;
         _lastWrite++;
         Revision++;
-        foreach (string member in _members.Select(HostOf).Where(host => !_etcds.Contains(host) && Answers(host)))
-            _writes[ClaimOf(member)!.Uid()] = (_clusterId, _lastWrite);
+        foreach (string member in Lines.Select(HostOf).Where(host => !_etcds.Contains(host) && Answers(host)))
+            _writes[ClaimOf(member)!.Uid()] = (ClusterId, _lastWrite);
     }
 
     /// <summary>Whether the claim holds a write that is on no other voter's claim, or only on deleted ones.</summary>
     public bool HoldsOnlyCopy(V1PersistentVolumeClaim claim) =>
         _writes.TryGetValue(claim.Uid(), out (ulong Cluster, long Last) own) &&
-        !_members.Where(line => !line.IsLearner).Select(line => ClaimOf(HostOf(line))).Any(other =>
+        !Lines.Where(line => !line.IsLearner).Select(line => ClaimOf(HostOf(line))).Any(other =>
             other is not null && other.Uid() != claim.Uid() && other.DeletionTimestamp() is null &&
             _writes.GetValueOrDefault(other.Uid()) is var its && its.Cluster == own.Cluster && its.Last >= own.Last);
 
     /// <summary>Gives a restored claim the data of the one that it replaces.</summary>
     public void CopyData(string fromClaim, string toClaim, bool isCopy)
     {
-        if (_data.TryGetValue(fromClaim, out ulong id))
-            _data[toClaim] = id;
-        if (isCopy || _copies.Contains(fromClaim))
-            _copies.Add(toClaim);
+        if (Data.TryGetValue(fromClaim, out ulong id))
+            Data[toClaim] = id;
+        if (isCopy || Copies.Contains(fromClaim))
+            Copies.Add(toClaim);
     }
 
     /// <summary>The output of kv-node data inspect.</summary>
     public string Inspect(string member, (int Term, int Index) last)
     {
-        string space = _copies.Contains(ClaimOf(member)!.Uid()) ? "original" : "default";
+        string space = Copies.Contains(ClaimOf(member)!.Uid()) ? "original" : "default";
         return MemberOn(member) is null ? """{"empty":true}""" : $$"""
-            {"clusterId":"{{_clusterId:x}}","term":{{last.Term}},"index":{{last.Index}},"voters":{{VoterCount}},
+            {"clusterId":"{{ClusterId:x}}","term":{{last.Term}},"index":{{last.Index}},"voters":{{VoterCount}},
              "peerUrls":["http://{{member}}.demo-peers.{{space}}.svc.cluster.local:2380"]}
             """;
     }
@@ -137,11 +161,11 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
     /// <summary>Allows a new cluster to form, with another ID.</summary>
     public void Abandon()
     {
-        _members.Clear();
-        _clusterId++;
+        Lines.Clear();
+        ClusterId++;
     }
 
-    public bool IsVoter(string member) => _members.Exists(line => !line.IsLearner && HostOf(line) == member);
+    public bool IsVoter(string member) => Lines.Exists(line => !line.IsLearner && HostOf(line) == member);
 
     /// <summary>Starts with an external etcd cluster.</summary>
     public void BeginWithEtcd(int count)
@@ -151,7 +175,7 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
             string name = $"etcd-{number}";
             _etcds.Add(name);
             string peerUrl = $"{EtcdPeerScheme}://{name}.{EtcdDomain}:2380";
-            _members.Add(new MemberListItem(_nextId++, name, peerUrl, IsLearner: false)
+            Lines.Add(new MemberListItem(NextId++, name, peerUrl, IsLearner: false)
             {
                 ClientUrls = [$"http://{name}.etcd:2379"],
             });
@@ -163,7 +187,7 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
     public bool IsUp(string member) => _etcds.Contains(member) ? IsEtcdUp(member) : IsOursUp(member);
 
     private bool IsEtcdUp(string member) =>
-        _members.Exists(line => HostOf(line) == member) && !Silent.Contains(member);
+        Lines.Exists(line => HostOf(line) == member) && !Silent.Contains(member);
 
     private bool IsOursUp(string member) => Answers(member) &&
         api.All<V1Pod>().Any(pod => pod.Name() == member && pod.DeletionTimestamp() is null);
@@ -171,7 +195,7 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
     /// <summary>A terminating pod keeps serving until it exits.</summary>
     private bool Answers(string member) => _etcds.Contains(member)
         ? IsEtcdUp(member)
-        : MemberOn(member) is { } id && _members.Exists(line => line.Id == id) && !Silent.Contains(member) &&
+        : MemberOn(member) is { } id && Lines.Exists(line => line.Id == id) && !Silent.Contains(member) &&
             api.All<V1Pod>().Any(pod => pod.Name() == member && IsReady(pod));
 
     public bool HasQuorum() => HasQuorumWithout(member: null);
@@ -180,22 +204,22 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
     public bool HasQuorumWithout(string? member) => IsQuorum(host => host != member && IsUp(host));
 
     /// <summary>Whether the cluster has quorum right now, counting terminating members.</summary>
-    private bool Serves() => IsQuorum(Answers);
+    internal bool Serves() => IsQuorum(Answers);
 
     private bool IsQuorum(Func<string, bool> counts)
     {
-        MemberListItem[] voters = [.. _members.Where(line => !line.IsLearner)];
+        MemberListItem[] voters = [.. Lines.Where(line => !line.IsLearner)];
         return voters.Length > 0 && voters.Count(line => counts(HostOf(line))) >= (voters.Length / 2) + 1;
     }
 
     /// <summary>Applies a delayed MemberAdd request.</summary>
     public void AddLate(string peerUrl, bool isLearner) =>
-        _members.Add(new MemberListItem(_nextId++, "", peerUrl, isLearner));
+        Lines.Add(new MemberListItem(NextId++, "", peerUrl, isLearner));
 
     /// <summary>Updates every member's view and elects a leader.</summary>
     public void Tick()
     {
-        foreach (MemberListItem line in _members)
+        foreach (MemberListItem line in Lines)
             _views[line.Id] = View();
         Elect();
     }
@@ -245,49 +269,49 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
         {
             if (LearnerRefusal is { } refusal)
                 throw new MemberCallException(refusal);
-            if (_members.Exists(line => line.PeerUrl == peerUrl))
+            if (Lines.Exists(line => line.PeerUrl == peerUrl))
                 throw new MemberCallException("etcdserver: Peer URLs already exists");
-            Demand(!_members.Exists(line => line.IsLearner), "a second learner");
+            Demand(!Lines.Exists(line => line.IsLearner), "a second learner");
             Demand(HasOneView(), "a change of members while another is under way");
-            Demand(_members.TrueForAll(line => IsUp(HostOf(line))), "a member more while one does not serve");
-            _members.Add(new MemberListItem(_nextId++, "", peerUrl, IsLearner: true));
+            Demand(Lines.TrueForAll(line => IsUp(HostOf(line))), "a member more while one does not serve");
+            Lines.Add(new MemberListItem(NextId++, "", peerUrl, IsLearner: true));
         });
 
     public Task PromoteAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken) =>
         Change("promote", () =>
         {
-            int index = _members.FindIndex(line => line.Id == id);
+            int index = Lines.FindIndex(line => line.Id == id);
             if (index < 0)
                 throw new MemberCallException("etcdserver: member not found");
-            if (!_members[index].IsLearner)
+            if (!Lines[index].IsLearner)
                 throw new MemberCallException("etcdserver: can only promote a learner member");
             Demand(HasOneView(), "a promotion while another change is under way");
             bool hadQuorum = HasQuorum(); // voters whose pods were just deleted still serve, but do not count
-            _members[index] = _members[index] with { IsLearner = false };
+            Lines[index] = Lines[index] with { IsLearner = false };
             Demand(!hadQuorum || HasQuorum(), "a promotion that costs the quorum");
 
             // A learner that runs has caught up, also with the writes from before it joined.
-            if (_lastWrite > 0 && HostOf(_members[index]) is var host && Answers(host) && ClaimOf(host) is { } claim)
-                _writes[claim.Uid()] = (_clusterId, _lastWrite);
+            if (_lastWrite > 0 && HostOf(Lines[index]) is var host && Answers(host) && ClaimOf(host) is { } claim)
+                _writes[claim.Uid()] = (ClusterId, _lastWrite);
         });
 
     public Task RemoveAsync(MemberEndpoint member, ulong id, CancellationToken cancellationToken) =>
         Change("remove", () =>
         {
-            MemberListItem line = _members.Find(line => line.Id == id)
+            MemberListItem line = Lines.Find(line => line.Id == id)
                 ?? throw new MemberCallException("etcdserver: member not found");
             Demand(HasOneView(), "a removal while another change is under way");
             if (_etcds.Contains(HostOf(line)))
                 DemandFinal(line);
             else
                 DemandReplacement(line);
-            _members.Remove(line);
+            Lines.Remove(line);
             Demand(HasQuorum(), "a removal that costs the quorum");
             Alarms.RemoveAll(alarm => alarm.MemberId == id);
         });
 
     public Task UpdateAsync(MemberEndpoint member, ulong id, string peerUrl, CancellationToken cancellationToken) =>
-        Change("update", () => _members = [.. _members.Select(m => m.Id == id ? m with { PeerUrl = peerUrl } : m)]);
+        Change("update", () => Lines = [.. Lines.Select(m => m.Id == id ? m with { PeerUrl = peerUrl } : m)]);
 
     public Task MoveLeaderAsync(MemberEndpoint leader, ulong to, CancellationToken cancellationToken) =>
         Change("move leader", () => Leader = to);
@@ -312,7 +336,7 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
         V1KvCluster cluster = api.All<V1KvCluster>().Single();
         Demand(cluster.Spec.Bootstrap?.FromEtcd?.Finalize == true, "a removal that nobody asked for");
         Demand(
-            _members.Count(each => !_etcds.Contains(HostOf(each)) && IsUp(HostOf(each))) == cluster.Spec.Replicas,
+            Lines.Count(each => !_etcds.Contains(HostOf(each)) && IsUp(HostOf(each))) == cluster.Spec.Replicas,
             "a removal before all of ours serve");
         Demand(line.Id != Leader, "a removal of the leader");
     }
@@ -328,29 +352,35 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
         Demand(!isReplaced || !serves || VoterCount > cluster.Spec.Replicas, "a removal before the replacement votes");
     }
 
+    internal void Discard(long revision)
+    {
+        Demand(revision > Revision, $"a revision that goes from {Revision} to {revision}");
+        (Revision, Discards) = (revision, Discards + 1);
+    }
+
     private static Call CallOf(string what) => new(what) { IsToMember = true };
 
-    private static void Demand(bool isLawful, string what)
+    internal static void Demand(bool isLawful, string what)
     {
         if (!isLawful)
             throw new UnsafeActionException(what);
     }
 
-    private static bool IsReady(V1Pod pod) =>
+    internal static bool IsReady(V1Pod pod) =>
         pod.Status.Conditions?.Any(condition => condition is { Type: "Ready", Status: "True" }) == true;
 
     private MemberReport? Report(string member)
     {
-        FollowSwitch();
+        Starts.FollowSwitch();
         if (!Answers(member))
-            return ReportOfSuccessor(member);
+            return Starts.ReportOfSuccessor(member);
 
         Elect();
         bool isEtcd = _etcds.Contains(member);
-        ulong id = isEtcd ? _members.First(line => HostOf(line) == member).Id : MemberOn(member)!.Value;
-        bool isLearner = _members.First(line => line.Id == id).IsLearner;
+        ulong id = isEtcd ? Lines.First(line => HostOf(line) == member).Id : MemberOn(member)!.Value;
+        bool isLearner = Lines.First(line => line.Id == id).IsLearner;
         bool serves = !isLearner && Serves();
-        var answer = new ObservedMemberStatus(member, id, isEtcd ? EtcdClusterId : _clusterId)
+        var answer = new ObservedMemberStatus(member, id, isEtcd ? EtcdClusterId : ClusterId)
         {
             LeaderId = Leader,
             IsLearner = isLearner,
@@ -367,7 +397,7 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
             Release = isEtcd ? "" : ReleaseOf(member),
             PortUsers = isEtcd ? null : [],
         };
-        return new MemberReport(answer, serves ? [.. _members] : null, Alarms.Count > 0) { IsAuthEnabled = NeedsLogin };
+        return new MemberReport(answer, serves ? [.. Lines] : null, Alarms.Count > 0) { IsAuthEnabled = NeedsLogin };
     }
 
     /// <summary>The version in the pod's image tag, unless overridden.</summary>
@@ -404,23 +434,23 @@ public sealed partial class SimulatedMembers(MemoryApi api, CallFaultInjector fa
 
     private void Elect()
     {
-        MemberListItem[] up = [.. _members.Where(line => !line.IsLearner && Answers(HostOf(line)))];
+        MemberListItem[] up = [.. Lines.Where(line => !line.IsLearner && Answers(HostOf(line)))];
         if (!Serves())
             Leader = 0;
         else if (Array.TrueForAll(up, line => line.Id != Leader))
             Leader = up[0].Id;
     }
 
-    private string View() => string.Join(' ', _members.Select(line => $"{line.Id:x}{line.IsLearner}"));
+    private string View() => string.Join(' ', Lines.Select(line => $"{line.Id:x}{line.IsLearner}"));
 
     private string ViewOf(ulong id) => _views.GetValueOrDefault(id, View());
 
-    private bool HasOneView() => _members.Where(line => !line.IsLearner && IsUp(HostOf(line)))
+    private bool HasOneView() => Lines.Where(line => !line.IsLearner && IsUp(HostOf(line)))
         .Select(line => ViewOf(line.Id)).Distinct(StringComparer.Ordinal).Count() <= 1;
 
     private ulong? MemberOn(string member) =>
-        ClaimOf(member) is { } claim && _data.TryGetValue(claim.Uid(), out ulong id) ? id : null;
+        ClaimOf(member) is { } claim && Data.TryGetValue(claim.Uid(), out ulong id) ? id : null;
 
-    private V1PersistentVolumeClaim? ClaimOf(string member) =>
+    internal V1PersistentVolumeClaim? ClaimOf(string member) =>
         api.All<V1PersistentVolumeClaim>().FirstOrDefault(claim => claim.Name() == $"data-{member}");
 }

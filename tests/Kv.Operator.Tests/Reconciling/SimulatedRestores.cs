@@ -90,7 +90,7 @@ public sealed class SimulatedRestores(Harness world)
         Ran.Add(job);
         bool inspects = pod.Containers![0].Args![0] == "data";
         if (Failure is null && !inspects)
-            world.Members.Fill(claim, RevisionAfter(pod.Containers[0], SourceRevision));
+            world.Members.Starts.Fill(claim, RevisionAfter(pod.Containers[0], SourceRevision));
         string message = Failure ?? (inspects
             ? world.Members.Inspect(member, world.Kubelet.LastEntries.GetValueOrDefault(member))
             : $$"""{"timeline":1,"revision":{{SourceRevision}},"keys":7,"leases":2}""");

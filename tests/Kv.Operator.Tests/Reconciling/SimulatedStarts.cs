@@ -2,31 +2,25 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Planning;
+using static Kv.Operator.Tests.Reconciling.SimulatedMembers;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>What a member does with the volume that it finds at its start. A restored cluster first runs beside the
 /// simulated one, and takes its place once the operator has given that up.</summary>
-public sealed partial class SimulatedMembers
+public sealed class SimulatedStarts(MemoryApi api, SimulatedMembers cluster)
 {
     private Dictionary<string, long> _filled = []; // claim UID to the revision that a restore has left on it
     private (string Member, ulong ClusterId, long Revision)? _successor;
 
-    /// <summary>The revision of the simulated cluster.</summary>
-    public long Revision { get; private set; } = 1;
+    public void CopyFrom(SimulatedStarts other) => _filled = new Dictionary<string, long>(other._filled);
 
-    /// <summary>The last log entry that a member reports, if it is not the same as the others'.</summary>
-    public Dictionary<string, (ulong Term, ulong Index)> LastEntries { get; } = [];
-
-    /// <summary>How often the cluster's data was replaced, or cut back to one member's.</summary>
-    public int Discards { get; private set; }
-
-    public bool IsFilled(string member) => _filled.ContainsKey(ClaimOf(member)?.Uid() ?? "");
+    public bool IsFilled(string member) => _filled.ContainsKey(cluster.ClaimOf(member)?.Uid() ?? "");
 
     /// <summary>Puts restored data on a volume.</summary>
     public void Fill(V1PersistentVolumeClaim claim, long revision)
     {
-        Demand(!_data.ContainsKey(claim.Uid()), "a restore onto a member's data");
+        Demand(!cluster.Data.ContainsKey(claim.Uid()), "a restore onto a member's data");
         _filled[claim.Uid()] = revision;
     }
 
@@ -37,24 +31,24 @@ public sealed partial class SimulatedMembers
         FollowSwitch();
         if (TryStartSuccessor(pod, claim))
             return true;
-        if (_copies.Remove(claim.Uid()))
+        if (cluster.Copies.Remove(claim.Uid()))
         {
             Demand(pod.Spec.InitContainers is [{ Name: "detach" }], "a member that starts from a copy");
-            Demand(_data.Remove(claim.Uid()), "a new cluster from an empty copy");
-            Abandon();
+            Demand(cluster.Data.Remove(claim.Uid()), "a new cluster from an empty copy");
+            cluster.Abandon();
         }
 
-        if (!_data.TryGetValue(claim.Uid(), out ulong id) && !TryStartEmpty(pod, claim, out id))
+        if (!cluster.Data.TryGetValue(claim.Uid(), out ulong id) && !TryStartEmpty(pod, claim, out id))
             return false;
 
-        int index = _members.FindIndex(line => line.Id == id);
+        int index = cluster.Lines.FindIndex(line => line.Id == id);
         if (index < 0)
             return false;
         if (pod.Spec.Containers![0].Args!.Contains("--force-new-cluster=true"))
             index = ForceAlone(pod, id);
-        _ran.Add(pod.Uid());
-        if (HasQuorum())
-            _members[index] = _members[index] with { Name = pod.Name() };
+        cluster.Ran.Add(pod.Uid());
+        if (cluster.HasQuorum())
+            cluster.Lines[index] = cluster.Lines[index] with { Name = pod.Name() };
         return true;
     }
 
@@ -64,7 +58,7 @@ public sealed partial class SimulatedMembers
     {
         id = 0;
         IList<string> args = pod.Spec.Containers![0].Args!;
-        bool isMarked = _ran.Contains(pod.Uid()) &&
+        bool isMarked = cluster.Ran.Contains(pod.Uid()) &&
             args.Any(arg => arg.StartsWith("--data-marker=", StringComparison.Ordinal));
         if (isMarked)
             return false;
@@ -73,25 +67,26 @@ public sealed partial class SimulatedMembers
         {
             bool isAgain = pod.Spec.InitContainers is { Count: > 0 } && api.All<V1KvCluster>().Single()
                 .Status.Recovery?.Step == nameof(RecoveryStep.Seeding);
-            Demand(_members.Count == 0 || isAgain, "a second cluster");
+            Demand(cluster.Lines.Count == 0 || isAgain, "a second cluster");
             Demand(!isAgain || IsOnlyLiveMember(pod), "a second cluster beside the old one");
-            _clusterId += _members.Count == 0 ? 0UL : 1UL;
-            _members.Clear();
-            Alarms.Clear();
-            id = _nextId++;
-            _members.Add(
+            cluster.ClusterId += cluster.Lines.Count == 0 ? 0UL : 1UL;
+            cluster.Lines.Clear();
+            cluster.Alarms.Clear();
+            id = cluster.NextId++;
+            cluster.Lines.Add(
                 new MemberListItem(id, pod.Name(), reported[(reported.LastIndexOf('=') + 1)..], IsLearner: false));
         }
         else
         {
-            MemberListItem? self = _members.Find(line => HostOf(line) == pod.Name());
-            bool mayJoin = self is { IsLearner: true } && HasQuorum() && reported.Split(',').Length == _members.Count;
+            MemberListItem? self = cluster.Lines.Find(line => HostOf(line) == pod.Name());
+            bool mayJoin = self is { IsLearner: true } && cluster.HasQuorum() &&
+                reported.Split(',').Length == cluster.Lines.Count;
             if (!mayJoin)
                 return false;
             id = self!.Id;
         }
 
-        _data[claim.Uid()] = id;
+        cluster.Data[claim.Uid()] = id;
         return true;
     }
 
@@ -99,10 +94,10 @@ public sealed partial class SimulatedMembers
     private int ForceAlone(V1Pod pod, ulong id)
     {
         Demand(IsOnlyLiveMember(pod), "a second majority");
-        long revision = SimulatedRestores.RevisionAfter(pod.Spec.Containers![0], Revision);
+        long revision = SimulatedRestores.RevisionAfter(pod.Spec.Containers![0], cluster.Revision);
         bool isByRestore = api.All<V1KvCluster>().Single().Status.Recovery?.RestoreUid is not null;
-        if (_members.RemoveAll(line => line.Id != id) > 0 && isByRestore)
-            Discard(revision);
+        if (cluster.Lines.RemoveAll(line => line.Id != id) > 0 && isByRestore)
+            cluster.Discard(revision);
         return 0;
     }
 
@@ -120,19 +115,20 @@ public sealed partial class SimulatedMembers
         V1Container? detach = pod.Spec.InitContainers?.FirstOrDefault(each => each.Name == "detach");
         if (_successor?.Member != pod.Name() && detach is not null && claim.GetAnnotation(Names.Fenced) is not null)
         {
-            Demand(_data.Remove(claim.Uid()) || _filled.ContainsKey(claim.Uid()), "a new cluster from an empty volume");
+            bool hasData = cluster.Data.Remove(claim.Uid()) || _filled.ContainsKey(claim.Uid());
+            Demand(hasData, "a new cluster from an empty volume");
             _filled[claim.Uid()] = SimulatedRestores.RevisionAfter(detach, _filled.GetValueOrDefault(claim.Uid()));
         }
 
         if (!_filled.TryGetValue(claim.Uid(), out long revision))
             return false;
-        Demand(api.All<V1KvCluster>().Single().Status.Recovery is null || !Serves(), "two clusters that serve");
+        Demand(api.All<V1KvCluster>().Single().Status.Recovery is null || !cluster.Serves(), "two clusters that serve");
         if (_successor?.Member != pod.Name())
-            _successor = (pod.Name(), _nextId++ << 8, revision);
+            _successor = (pod.Name(), cluster.NextId++ << 8, revision);
         return true;
     }
 
-    private MemberReport? ReportOfSuccessor(string member)
+    public MemberReport? ReportOfSuccessor(string member)
     {
         if (_successor is not { } next || next.Member != member ||
             !api.All<V1Pod>().Any(pod => pod.Name() == member && IsReady(pod)))
@@ -145,9 +141,9 @@ public sealed partial class SimulatedMembers
         return new MemberReport(answer, [new MemberListItem(1, member, PeerUrlOf(member), IsLearner: false)], false);
     }
 
-    private void FollowSwitch()
+    public void FollowSwitch()
     {
-        if (_successor is not { } next || ClaimOf(next.Member) is not { } claim ||
+        if (_successor is not { } next || cluster.ClaimOf(next.Member) is not { } claim ||
             api.All<V1KvCluster>().SingleOrDefault()?.Status.ClusterId != $"{next.ClusterId:x}")
         {
             return;
@@ -155,16 +151,10 @@ public sealed partial class SimulatedMembers
 
         Demand(claim.GetLabel(Names.Retained) is null, "a member on a fenced volume");
         _filled.Remove(claim.Uid());
-        (_clusterId, _successor, _data[claim.Uid()]) = (next.ClusterId, null, _nextId);
-        _members = [new MemberListItem(_nextId++, next.Member, PeerUrlOf(next.Member), IsLearner: false)];
-        Alarms.Clear();
-        Discard(next.Revision);
-    }
-
-    private void Discard(long revision)
-    {
-        Demand(revision > Revision, $"a revision that goes from {Revision} to {revision}");
-        (Revision, Discards) = (revision, Discards + 1);
+        (cluster.ClusterId, _successor, cluster.Data[claim.Uid()]) = (next.ClusterId, null, cluster.NextId);
+        cluster.Lines = [new MemberListItem(cluster.NextId++, next.Member, PeerUrlOf(next.Member), IsLearner: false)];
+        cluster.Alarms.Clear();
+        cluster.Discard(next.Revision);
     }
 
     private string PeerUrlOf(string member) =>
