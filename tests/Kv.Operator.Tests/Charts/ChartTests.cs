@@ -237,9 +237,9 @@ public sealed class ChartTests : IDisposable
         JsonObject[] going =
             [.. (await _helm.RenderAsync(ChartFiles.Operator, "--set", "crds.keep=false")).Where(IsDefinition)];
 
-        Assert.Equal(3, kept.Length);
+        Assert.Equal(4, kept.Length);
         Assert.All(kept, each => Assert.Equal("keep", each.Text("metadata", "annotations", "helm.sh/resource-policy")));
-        Assert.Equal(3, going.Length);
+        Assert.Equal(4, going.Length);
         Assert.All(going, each => Assert.Null(each.Text("metadata", "annotations", "helm.sh/resource-policy")));
     }
 
