@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Kv.Plugin.Commands;
 
 namespace Kv.Plugin;
@@ -7,15 +8,18 @@ internal static class Program
     private static async Task<int> Main(string[] arguments)
     {
         using var interrupted = new CancellationTokenSource();
-        Console.CancelKeyPress += (_, key) =>
-        {
-            // The first Ctrl-C lets the command clean up. The second one ends it.
-            key.Cancel = !interrupted.IsCancellationRequested;
-            interrupted.Cancel();
-        };
+        using var onInterrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
+        using var onTerminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
 
         // kubectl asks a program of this name for completions.
         bool completes = Path.GetFileNameWithoutExtension(Environment.GetCommandLineArgs()[0]) == "kubectl_complete-kv";
         return await new CommandTree(interrupted.Token).RunAsync(completes ? ["__complete", .. arguments] : arguments);
+
+        // The first signal lets the command clean up. The second one ends it.
+        void Interrupt(PosixSignalContext signal)
+        {
+            signal.Cancel = !interrupted.IsCancellationRequested;
+            interrupted.Cancel();
+        }
     }
 }

@@ -18,9 +18,11 @@ public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : 
             ? [new ObjectKey(snapshot.Namespace(), cluster)]
             : [];
 
-    /// <summary>Which snapshots are a cluster's own also depends on its ID and on whether it serves.</summary>
+    /// <summary>Which snapshots are a cluster's own also depends on its ID and on whether it serves. A
+    /// snapshot follows each recovery, also one that keeps the ID.</summary>
     public static bool Matters(EntityChange<V1KvCluster> change) =>
         ChangeFilters.ByIntent(change) || change.Old!.Status.ClusterId != change.New.Status.ClusterId ||
+        change.Old.Status.LastRecovery?.Number != change.New.Status.LastRecovery?.Number ||
         change.Old.Status.Hibernation?.Step != change.New.Status.Hibernation?.Step ||
         SnapshotJob.ReadyMembers(change.Old).Count == 0 != (SnapshotJob.ReadyMembers(change.New).Count == 0);
 }

@@ -41,10 +41,12 @@ internal static class RestoreReader
     public static bool NeedsQuorumLoss(V1KvRestore restore) =>
         restore.Spec.From.Survivor is not null || RequestOf(restore)?.From.Snapshot is not null;
 
+    /// <summary>A confirmation counts once the KvRestore's status shows that it was seen, and the last checks passed.
+    /// </summary>
     public static ObservedRestore[] Confirmed(IEnumerable<V1KvRestore> restores, ClusterLayout layout) =>
     [
         .. restores.Where(each => each.Status.Basis is not null && !IsOver(each) && IsConfirmed(each))
-            .Where(each => IsAsked(each, layout)).Select(Read),
+            .Where(each => each.Status.ObservedGeneration == each.Generation() && IsAsked(each, layout)).Select(Read),
     ];
 
     /// <param name="restore">It must have a basis.</param>

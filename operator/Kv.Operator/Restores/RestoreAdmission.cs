@@ -74,7 +74,13 @@ internal static class RestoreAdmission
         bool IsInTheWay(V1KvRestore other) =>
             other.Status.Phase != RestorePhase.Switching || !RestoreChecks.IsReplaceable(view);
         if (earlier.FirstOrDefault(IsInTheWay) is { } first)
-            return $"the KvRestore {first.Name()} to end or be deleted";
+        {
+            bool isUnconfirmed = first is { Status.Plan: not null, Spec.Confirm: null };
+            return $"the KvRestore {first.Name()} to end or be deleted" + (isUnconfirmed
+                ? $". Its plan is not confirmed. If it is not wanted, run kubectl delete kvr {first.Name()}"
+                : "");
+        }
+
         return age < CleanupMax && view.Observed.Volumes.Any(each => each is { IsOurs: true, PreparedFor: not null })
             ? "the volume of an earlier KvRestore to be deleted"
             : RestoreChecks.Awaited(view, RestoreReader.SourceOf(restore), RestoreReader.NeedsQuorumLoss(restore));

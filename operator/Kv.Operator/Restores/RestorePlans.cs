@@ -108,8 +108,9 @@ internal static class RestorePlans
     // Revisions can be counted only within one cluster, because a restore raises them.
     private static string LossOf(RestoreContext context, long? revision, string? clusterId)
     {
-        string count = clusterId == context.Layout.Cluster.Status.ClusterId && context.ClusterRevision >= revision
-            ? $" ({context.ClusterRevision - revision} revisions so far)"
+        long? lost = context.ClusterRevision - revision;
+        string count = clusterId == context.Layout.Cluster.Status.ClusterId && lost >= 0
+            ? $" ({lost} revision{(lost == 1 ? "" : "s")} so far)"
             : "";
         return $"{StateOf(context)} All writes after {(revision is null ? "the snapshot" : $"revision {revision}")} " +
             $"will be lost{count}. The old volumes are kept, so the cluster needs storage for as many new ones." +

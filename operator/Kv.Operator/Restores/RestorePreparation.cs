@@ -25,17 +25,37 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             RestoreStep step = context.From.OldVolumes is null
                 ? await FillAsync(context, context.Restore.Status.Basis!.Member!, cancellationToken)
                 : await InspectAsync(context, cancellationToken);
-            if (step.Plan is not null)
-                await TryPodAsync(context, (step.Basis ?? context.Restore.Status.Basis)!.Member!, cancellationToken);
-            return step;
+            string? member = (step.Basis ?? context.Restore.Status.Basis)!.Member;
+            return step.Plan is null ? step : await TryPodAsync(context, member!, cancellationToken) ?? step;
         }
         catch (KubernetesException refused) when (refused.IsRefusal)
         {
-            return RestoreStep.Fail($"The API server rejected an object of the restore: {refused.Status.Message}");
+            return Rejected(refused);
         }
         catch (ObstacleException obstacle)
         {
             return RestoreStep.Fail(obstacle.Message);
+        }
+    }
+
+    /// <summary>If the API server rejects members' pods, the old ones could not come back either. Stopping them frees
+    /// their share of a quota, which is enough unless the new pod differs from them.</summary>
+    /// <returns>Null if the pod would be accepted.</returns>
+    public async Task<RestoreStep?> TryPodAsync(RestoreContext context, string member, CancellationToken token)
+    {
+        V1Pod trial = MemberPod.Build(context.Layout, member, PodStart.Succeed, "", isServing: false);
+        (trial.Metadata.Name, trial.Metadata.GenerateName) = (null, member + "-");
+        try
+        {
+            IReadOnlyList<ObservedVolume> volumes = context.View.Observed.Volumes;
+            trial = await new DefaultMemory(client).AddAsync(trial, context.Layout, volumes, token);
+            await client.CreateAsync(
+                trial, new WriteOptions { DryRun = true, FieldManager = Names.FieldManager }, token);
+            return null;
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal)
+        {
+            return refused.IsOverQuota && !context.View.Members.Any(each => each.IsOutdated) ? null : Rejected(refused);
         }
     }
 
@@ -164,24 +184,11 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
 
         return delay is not null ? new RestoreStep(RestorePhase.Preparing, $"Jobs read the old volumes{delay}.")
             : usable.Count > 0 ? RestorePlans.OfOldVolumes(context, recovery!.Value, usable)
-            : problems.Length > 0 ? RestoreStep.Fail($"No old volume has usable data.{problems}")
+            : problems.Length > 0 ? RestoreStep.Fail(
+                $"No volume of recovery {recovery} has usable data.{problems} status.oldVolumes lists the others")
             : RestoreStep.Refuse("The cluster has no such old volumes. Its status.oldVolumes lists those that it has.");
     }
 
-    /// <summary>If the API server rejects members' pods, the old ones could not come back either. Stopping them frees
-    /// their share of a quota, which is enough unless the new pod differs from them.</summary>
-    private async Task TryPodAsync(RestoreContext context, string member, CancellationToken token)
-    {
-        V1Pod trial = MemberPod.Build(context.Layout, member, PodStart.Succeed, "", isServing: false);
-        (trial.Metadata.Name, trial.Metadata.GenerateName) = (null, member + "-");
-        trial = await new DefaultMemory(client).AddAsync(trial, context.Layout, context.View.Observed.Volumes, token);
-        try
-        {
-            await client.CreateAsync(
-                trial, new WriteOptions { DryRun = true, FieldManager = Names.FieldManager }, token);
-        }
-        catch (KubernetesException full) when (full.IsOverQuota && !context.View.Members.Any(each => each.IsOutdated))
-        {
-        }
-    }
+    private static RestoreStep Rejected(KubernetesException refused) =>
+        RestoreStep.Fail($"The API server rejected an object of the restore: {refused.Status.Message}");
 }

@@ -102,7 +102,8 @@ public sealed class RestoreReconciler(
             if (step.Phase != restore.Status.Phase)
                 return AtOnce; // The cluster's status may have changed too.
             earlier.Add(restore);
-            again = step.Phase == RestorePhase.AwaitingConfirmation ? again : Recheck;
+            if (step.Phase != RestorePhase.AwaitingConfirmation || RestoreReader.IsConfirmed(restore))
+                again = restore.Status.ObservedGeneration == restore.Generation() ? again ?? Recheck : AtOnce;
         }
 
         return again;
@@ -132,6 +133,12 @@ public sealed class RestoreReconciler(
             null or { Metadata.DeletionTimestamp: not null })
         {
             return RestoreStep.Fail($"The claim {claim}, which has the restored data, was deleted");
+        }
+
+        if (RestoreReader.IsConfirmed(restore) && context.From.Survivor is null &&
+            await _preparation.TryPodAsync(context, observed.Recovery.Member, token) is { } rejected)
+        {
+            return rejected;
         }
 
         string awaited = RestoreChecks.Awaited(context.View, observed.Recovery.Source, observed.NeedsQuorumLoss) ??

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
@@ -20,6 +21,13 @@ internal static class RecoveryCommands
     private static readonly Option<int?> Old = new("--old-volumes")
     {
         Description = "return to the volumes that the recovery with this number has set aside",
+        CustomParser = given =>
+        {
+            if (int.TryParse(given.Tokens[0].Value, CultureInfo.InvariantCulture, out int number))
+                return number;
+            given.AddError("--old-volumes needs the number of a recovery, which kubectl kv status shows");
+            return null;
+        },
     };
 
     private static readonly Option<string?> Into = Text("--into", "create this new cluster instead");

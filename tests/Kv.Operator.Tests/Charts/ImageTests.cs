@@ -141,7 +141,7 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
             BuiltImages.Command(await images.MountAsync("operator"), null, "/app/kv-operator", "crds"),
             TimeSpan.FromSeconds(20));
 
-        Assert.Equal(3, YamlReader.Read(written).Count);
+        Assert.Equal(4, YamlReader.Read(written).Count);
     }
 
     /// <summary>Without time zone data, a schedule with a time zone never runs.</summary>

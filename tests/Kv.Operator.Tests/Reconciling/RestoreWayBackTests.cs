@@ -1,5 +1,8 @@
 using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Informers;
 using Kv.Operator.Api;
+using Kv.Operator.Hosting;
 using Kv.Operator.Planning;
 using static Kv.Operator.Api.RestorePhase;
 
@@ -22,6 +25,30 @@ public sealed class RestoreWayBackTests
         await world.Restores.UntilAsync("one", Done);
 
         Assert.Single(world.Cluster!.Status.OldVolumes!);
+    }
+
+    [Fact]
+    public async Task A_rule_that_rejects_pods_after_the_plan_keeps_the_members_running()
+    {
+        using Harness world = await StartAsync();
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.Restores.UntilAsync("one", AwaitingConfirmation);
+
+        world.Api.Forbids = made => made is V1Pod ? "failed quota: q: must specify requests.cpu" : null;
+        world.Restores.Confirm("one");
+        await world.Restores.UntilAsync("one", Failed);
+
+        Assert.Equal(0, world.CallFaultInjector.CountOf("delete V1Pod"));
+    }
+
+    [Fact]
+    public void The_end_of_a_recovery_that_keeps_the_ID_wakes_the_schedule()
+    {
+        var recovered = new V1KvCluster { Metadata = new(), Status = new() { LastRecovery = new() { Number = 1 } } };
+        var change = new EntityChange<V1KvCluster>(
+            WatchEventType.Modified, new V1KvCluster { Metadata = new() }, recovered);
+
+        Assert.True(SnapshotScheduleController.Matters(change));
     }
 
     [Fact]
