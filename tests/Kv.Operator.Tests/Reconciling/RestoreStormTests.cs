@@ -114,7 +114,7 @@ public sealed class RestoreStormTests
             foreach (V1KvRestore restore in _world.Api.All<V1KvRestore>())
             {
                 string? annotation = restore.GetAnnotation(Names.Recover);
-                if (restore.Status.EndedAt is not null)
+                if (restore.Status.Phase >= RestorePhase.Done)
                     _consents.Remove(annotation ?? $"kvr/{restore.Name()}");
                 bool awaits = restore is { Spec.Confirm: null, Status.Phase: RestorePhase.AwaitingConfirmation };
                 if (annotation is null && awaits && _random.Next(3) == 0)
@@ -128,7 +128,17 @@ public sealed class RestoreStormTests
 
         public async Task EndAsync()
         {
-            (_world.CallFaultInjector.Strike, _world.Cache.Lag) = (null, 0);
+            _world.CallFaultInjector.Strike = null;
+
+            // What has failed could succeed now, and then a request that Git puts back meets an outage.
+            foreach (Action next in new Action[] { Mend, StopMembers, ApplyOldAnnotation })
+            {
+                next();
+                for (int step = 0; step < 12; step++)
+                    await StepAsync();
+            }
+
+            _world.Cache.Lag = 0;
             Mend();
             Withdraw();
             EndAdoption();
