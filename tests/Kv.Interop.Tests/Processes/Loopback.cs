@@ -17,8 +17,10 @@ public static class Loopback
         int host = 2 + (Interlocked.Increment(ref _last) % HostsMax);
         int process = Environment.ProcessId;
         var address = IPAddress.Parse($"127.{100 + (process % 100)}.{process / 100 % 250}.{host}");
-        using var probe = new TcpListener(address, 0);
-        probe.Start();
-        return probe.LocalEndpoint.ToString()!;
+
+        // It must not listen: a child process that is just starting holds a copy, which would block the port.
+        using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        probe.Bind(new IPEndPoint(address, 0));
+        return probe.LocalEndPoint!.ToString()!;
     }
 }
