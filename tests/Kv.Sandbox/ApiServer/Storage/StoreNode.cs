@@ -57,9 +57,10 @@ internal sealed class StoreNode : IAsyncDisposable
 
     public static int FreePort(IPAddress address)
     {
-        using var probe = new TcpListener(address, port: 0);
-        probe.Start();
-        return ((IPEndPoint)probe.LocalEndpoint).Port;
+        // It must not listen: a child process that is just starting holds a copy, which would block the port.
+        using var probe = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        probe.Bind(new IPEndPoint(address, 0));
+        return ((IPEndPoint)probe.LocalEndPoint!).Port;
     }
 
     public ValueTask DisposeAsync() => _process.DisposeAsync();
