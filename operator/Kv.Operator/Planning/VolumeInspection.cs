@@ -37,9 +37,6 @@ public sealed record VolumeContents
     /// <summary>The index of the last log entry.</summary>
     public ulong Index { get; init; }
 
-    /// <summary>The revision in its database; null if the image does not report it.</summary>
-    public long? Revision { get; init; }
-
     /// <summary>Whether the image follows <see cref="RevisionFloor"/>.</summary>
     public bool RaisesRevision { get; init; }
 
