@@ -62,6 +62,8 @@ public sealed class ClusterReconciler(
         // A new cluster must not resume from volumes that are about to be deleted.
         if (Deletions?.IsPending(cluster) == true)
             return Times.Recheck;
+        if (!await IsCurrentAsync(cluster, cancellationToken))
+            return null; // The watch has yet to report the deletion.
         ClusterAction action = await PassAsync(cached, cluster, cancellationToken);
         if (!action.IsPassive && cached is not LiveObjects)
         {
@@ -92,6 +94,25 @@ public sealed class ClusterReconciler(
         _states.GetValueOrDefault($"{cluster.Namespace()}/{cluster.Name()}") is { } state && state.Uid == cluster.Uid()
             ? state
             : null;
+
+    /// <summary>A cache may show a cluster's former object beside what a backup tool has restored for the next one.
+    /// A pass would take all that for its own, so the API server is asked at first, and whenever the claims differ.
+    /// </summary>
+    private async Task<bool> IsCurrentAsync(V1KvCluster cluster, CancellationToken cancellationToken)
+    {
+        if (cached is LiveObjects)
+            return true;
+        (string @namespace, string name) = (cluster.Namespace() ?? "", cluster.Name());
+        string[] claims =
+            [.. (await cached.VolumesOfAsync(@namespace, name, cancellationToken)).Select(each => each.Uid())];
+        ReconcileState state = MemoryOf(cluster);
+        if (state.ConfirmedClaims?.SetEquals(claims) == true)
+            return true;
+        if ((await _live.FindAsync(@namespace, name, cancellationToken))?.Uid() != cluster.Uid())
+            return false;
+        state.ConfirmedClaims = [.. claims];
+        return true;
+    }
 
     private async Task<ClusterAction> PassAsync(
         IClusterObjects objects, V1KvCluster cluster, CancellationToken cancellationToken)

@@ -26,6 +26,9 @@ public sealed class ReconcileState
     /// <summary>The UID of the KvCluster.</summary>
     public string Uid { get; init; } = "";
 
+    /// <summary>The UIDs of the cached claims when the API server last had this object; null before that.</summary>
+    public HashSet<string>? ConfirmedClaims { get; set; }
+
     public int LeaderMoveFailures { get; set; }
 
     public CrashWindow Crashes { get; } = new();

@@ -36,6 +36,22 @@ public sealed class CopyTests : IDisposable
     }
 
     [Fact]
+    public async Task A_cache_that_still_shows_the_former_cluster_leads_to_no_write()
+    {
+        using var world = new Harness(isCacheBehind: true);
+        await world.SettleAsync();
+        world.Cache.Relist();
+        world.Cache.IsCut = true;
+        new SimulatedBackupTool(world).RestoreInPlace();
+        world.RestartOperator();
+        int writes = world.Api.Journal.Count;
+
+        await world.PassAsync();
+
+        Assert.Equal(writes, world.Api.Journal.Count);
+    }
+
+    [Fact]
     public async Task A_restored_cluster_resumes_despite_the_bootstrap_that_formed_it_but_not_despite_another()
     {
         Disasters.AddSnapshot(_world);
