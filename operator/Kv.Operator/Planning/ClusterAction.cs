@@ -166,7 +166,7 @@ public abstract record ClusterAction(string Why)
             return Step switch
             {
                 // The survivor becomes a regular voter, regardless of its previous phase.
-                RecoveryStep.Forcing => next.Change(
+                RecoveryStep.Forcing => next.ExpectingChange().Change(
                     recovery.Member,
                     member => member with { Phase = MemberPhase.Ready, Cause = null, Since = now, Reason = Why }),
 

@@ -70,6 +70,24 @@ public sealed class RestoreWayBackTests
     }
 
     [Fact]
+    public async Task A_recovery_during_a_rollout_is_no_change_from_outside()
+    {
+        using Harness world = await StartAsync();
+        world.Change(cluster => cluster.Spec.Image = "kv-node:3.7.2");
+        await world.StepUntilAsync(() => world.Cluster!.Status.MembersBeforeRoll is not null);
+        foreach (string lost in Old[1..])
+            world.Kubelet.Troubles[lost] = PodProblem.NotStarting;
+        await world.RunAsync(minutes: 3);
+
+        world.Restores.Confirms = true;
+        world.Restores.Ask("one", new RestoreOrigin { Survivor = new() { Member = "demo-0" } });
+        await world.Restores.UntilAsync("one", Done);
+        await world.SettleAsync();
+
+        Assert.DoesNotContain(world.Reasons, each => each.Reason == "MembersChanged");
+    }
+
+    [Fact]
     public async Task Old_volumes_are_those_of_the_last_restore_after_a_lost_status()
     {
         using Harness world = await StartAsync();
