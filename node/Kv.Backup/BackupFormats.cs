@@ -33,5 +33,6 @@ public sealed class BackupFormats : IBackupFormats
         Stream content, string name, string? identities, CancellationToken cancellationToken) =>
         await AgeReader.OpenAsync(content, name, AgeKeys.ParseIdentities(identities), cancellationToken);
 
-    public Stream Decompress(Stream content, string name) => new ZstdReader(content, name);
+    public Stream Decompress(Stream content, string name, bool isGzip) =>
+        new DecompressingReader(content, name, isGzip);
 }

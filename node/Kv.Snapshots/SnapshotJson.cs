@@ -11,6 +11,7 @@ namespace Kv.Snapshots;
 [JsonSerializable(typeof(AccessCheck))]
 [JsonSerializable(typeof(CatalogPage))]
 [JsonSerializable(typeof(SnapshotError))]
+[JsonSerializable(typeof(SnapshotKept))]
 [JsonSerializable(typeof(SnapshotLock))]
 [JsonSerializable(typeof(ArchiveStatus))]
 [JsonSerializable(typeof(RestorePoint))]
@@ -29,6 +30,10 @@ public sealed partial class SnapshotJson : JsonSerializerContext
 
 /// <summary>The result of a command that has failed.</summary>
 public sealed record SnapshotError(string Error);
+
+/// <summary>The result of <c>snapshot delete</c> if it has left the file alone.</summary>
+/// <param name="Kept">The reason.</param>
+public sealed record SnapshotKept(string Kept);
 
 /// <summary>The result of <c>snapshot delete</c> if the bucket still protects the snapshot.</summary>
 public sealed record SnapshotLock(bool Locked, DateTime? LockedUntil);

@@ -11,6 +11,8 @@ internal static class AgeKeys
     private const string RecipientPrefix = "age";
     private const string IdentityPrefix = "age-secret-key-";
 
+    private static readonly string[] OtherIdentities = ["AGE-PLUGIN-", "AGE-SECRET-KEY-PQ-"];
+
     public static byte[] ParseRecipient(string text)
     {
         if (text.Contains("AGE-SECRET-KEY-", StringComparison.OrdinalIgnoreCase))
@@ -22,16 +24,27 @@ internal static class AgeKeys
                 $"the recipient '{text}' is mistyped, or is not an X25519 public key of age (age1 and 58 characters)");
     }
 
-    /// <summary>Reads the keys of an identity file. Errors never quote it.</summary>
-    public static IReadOnlyList<byte[]> ParseIdentities(string? text) =>
-    [
-        .. (text ?? "").Split('\n', StringSplitOptions.TrimEntries).Index()
-            .Where(line => line.Item is not ("" or ['#', ..]))
-            .Select(line => Bech32.Decode(line.Item, IdentityPrefix) is { Length: Bytes } key
-                ? key
-                : throw new CommandFailedException(
-                    $"line {line.Index + 1} of the identity is not a private key of age (AGE-SECRET-KEY-1...)")),
-    ];
+    /// <summary>Reads the keys of an identity file, and skips those of plugins. Errors never quote it.</summary>
+    public static IReadOnlyList<byte[]> ParseIdentities(string? text)
+    {
+        (int Index, string Item)[] lines =
+        [
+            .. (text ?? "").TrimStart('\uFEFF').Split('\n', StringSplitOptions.TrimEntries).Index()
+                .Where(line => line.Item is not ("" or ['#', ..])),
+        ];
+        byte[][] keys =
+        [
+            .. lines.Where(line => !OtherIdentities.Any(each => line.Item.StartsWith(each, StringComparison.Ordinal)))
+                .Select(line => Bech32.Decode(line.Item, IdentityPrefix) is { Length: Bytes } key
+                    ? key
+                    : throw new CommandFailedException(
+                        $"line {line.Index + 1} of the identity is not a private key of age (AGE-SECRET-KEY-1...)")),
+        ];
+        return keys.Length == 0 && lines.Length > 0
+            ? throw new CommandFailedException(
+                "the identity has no X25519 key (AGE-SECRET-KEY-1...); with another kind, decrypt the file with age")
+            : keys;
+    }
 
     public static string RecipientOf(byte[] identity) => Bech32.Encode(PublicKeyOf(identity), RecipientPrefix);
 

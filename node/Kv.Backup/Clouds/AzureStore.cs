@@ -190,7 +190,7 @@ public sealed class AzureStore : IObjectStore
         }
         catch (Exception fault) when (!cancellationToken.IsCancellationRequested && fault is RequestFailedException
             or AggregateException or AuthenticationFailedException or AuthenticationException or HttpRequestException
-            or IOException or OperationCanceledException)
+            or IOException or OperationCanceledException or System.Xml.XmlException)
         {
             throw new IOException($"could not {verb} {UrlOf(key)}: {CauseOf(fault)}", fault);
         }

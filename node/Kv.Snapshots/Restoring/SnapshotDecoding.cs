@@ -10,6 +10,9 @@ public sealed class SnapshotDecoding(IBackupFormats? formats, Func<string?> iden
 {
     public const int StartBytes = 4;
 
+    // The file may be a pipe, which can be read only once.
+    private readonly Lazy<string?> _identities = new(identities);
+
     public static bool IsEncoded(ReadOnlySpan<byte> start) => IsEncrypted(start) || IsCompressed(start);
 
     /// <summary>The result reads <paramref name="content"/> to its end, and does not own it.</summary>
@@ -23,16 +26,21 @@ public sealed class SnapshotDecoding(IBackupFormats? formats, Func<string?> iden
         if (IsEncrypted(start))
         {
             (content, start) = await PeekAsync(
-                await formats.DecryptAsync(content, name, identities(), cancellationToken), cancellationToken);
+                await formats.DecryptAsync(content, name, _identities.Value, cancellationToken), cancellationToken);
         }
 
-        return IsCompressed(start) ? formats.Decompress(content, name) : content;
+        if (start is [0xFD, (byte)'7', (byte)'z', ..] or [(byte)'B', (byte)'Z', (byte)'h', ..])
+            throw new IOException($"{name} is compressed with xz or bzip2; decompress it first");
+        return IsCompressed(start) ? formats.Decompress(content, name, isGzip: start[0] == 0x1F) : content;
     }
 
     private static bool IsEncrypted(ReadOnlySpan<byte> start) =>
         start.StartsWith("age-"u8) || start.StartsWith("----"u8);
 
-    private static bool IsCompressed(ReadOnlySpan<byte> start) => start is [0x28, 0xB5, 0x2F, 0xFD, ..];
+    // zstd, which may begin with a frame to skip as pzstd's files do, then gzip, xz and bzip2.
+    private static bool IsCompressed(ReadOnlySpan<byte> start) =>
+        start is [0x28, 0xB5, 0x2F, 0xFD, ..] or [>= 0x50 and <= 0x5F, 0x2A, 0x4D, 0x18, ..] or [0x1F, 0x8B, ..]
+        || start is [0xFD, (byte)'7', (byte)'z', ..] || start.StartsWith("BZh"u8);
 
     private static async Task<(Stream Whole, byte[] Start)> PeekAsync(
         Stream content, CancellationToken cancellationToken)

@@ -6,11 +6,15 @@ namespace Kv.Snapshots;
 /// <summary>Computes the SHA-256 of the bytes read from a stream, which the caller owns.</summary>
 /// <param name="atEnd">Gets the hash in lower-case hex and the length. The reader sees the end only after this has
 /// succeeded.</param>
-internal sealed class HashedStream(Stream content, Func<string, long, Task> atEnd) : ForwardStream
+internal sealed class HashedStream(Stream content, Func<string, long, Task> atEnd) : ForwardStream, ISizedContent
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private long _length;
     private Task? _ending;
+
+    public Func<long>? Expected { get; init; }
+
+    public long ExpectedBytes => Expected?.Invoke() ?? 0;
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {

@@ -15,5 +15,6 @@ public interface IBackupFormats
     /// <param name="identities">The text of an identity file; null if none was given.</param>
     Task<Stream> DecryptAsync(Stream content, string name, string? identities, CancellationToken cancellationToken);
 
-    Stream Decompress(Stream content, string name);
+    /// <param name="isGzip">Otherwise it is zstd.</param>
+    Stream Decompress(Stream content, string name, bool isGzip);
 }

@@ -19,7 +19,7 @@ public static class SnapshotCopier
         SnapshotLabel label = original.Label
             ?? throw new IOException($"{source.Location} has no label that fits it, so a copy could not be verified");
         await using Stream content = await source.OpenAsync(original, cancellationToken);
-        return await target.PutAsync(ownerUid, content, Describe, cancellationToken);
+        return await target.PutAsync(ownerUid, content, Describe, cancellationToken, () => original.File.Size);
 
         SnapshotLabel Describe(string sha256, long size) => sha256 == label.Sha256
             ? label with { OwnerUid = ownerUid, Time = label.Time ?? original.File.Time }

@@ -83,15 +83,20 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
     /// <summary>Stores a snapshot durably. If this owner's snapshot already exists, it is kept.</summary>
     /// <param name="describe">Called with the hash and size of the content when it has ended. It may throw to keep the
     /// snapshot from appearing.</param>
+    /// <param name="expectedBytes">See <see cref="ISizedContent"/>.</param>
     public async Task<StoredSnapshotInfo> PutAsync(
         string ownerUid,
         Stream content,
         Func<string, long, SnapshotLabel> describe,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken,
+        Func<long>? expectedBytes = null)
     {
         string? id = store.KeepsMetadata ? RandomNumberGenerator.GetHexString(IdLength, lowercase: true) : null;
         await using var hashed = new HashedStream(
-            content, (sha256, size) => WriteLabelAsync(LabelKeyOf(id), describe(sha256, size), cancellationToken));
+            content, (sha256, size) => WriteLabelAsync(LabelKeyOf(id), describe(sha256, size), cancellationToken))
+        {
+            Expected = expectedBytes,
+        };
         var metadata = new Dictionary<string, string> { [OwnerName] = ownerUid, [LabelName] = id ?? "" };
         await store.CreateAsync(key, metadata, hashed, cancellationToken);
 
@@ -114,12 +119,13 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
 
     /// <summary>Deletes this owner's snapshot and any leftovers of failed attempts. Succeeds if there is nothing to
     /// delete. Never deletes another owner's snapshot.</summary>
+    /// <returns>False if the location holds a file that is not known to be this owner's.</returns>
     /// <exception cref="ObjectLockedException">The bucket does not allow that yet.</exception>
-    public async Task DeleteAsync(string ownerUid, CancellationToken cancellationToken)
+    public async Task<bool> DeleteAsync(string ownerUid, CancellationToken cancellationToken)
     {
         StoredSnapshotInfo? info = await FindAsync(cancellationToken);
-        if (info is not null && info.OwnerUid != ownerUid)
-            return; // the leftovers may belong to the other owner too
+        if (info is not null && info.OwnerUid != ownerUid && !await HasLabelOfAsync(info, ownerUid, cancellationToken))
+            return false; // the leftovers may belong to the other owner too
         if (info is not null)
             await store.DeleteAsync(info.File, cancellationToken);
         await store.CleanAsync(key, cancellationToken);
@@ -130,6 +136,29 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
             if (await ReadLabelAsync(name, cancellationToken) is ({ } file, { } label) && label.OwnerUid == ownerUid)
                 await store.DeleteAsync(file, cancellationToken);
         }
+
+        return true;
+    }
+
+    // A copied bucket has lost its metadata. Only the hash tells the file's label from that of a failed attempt.
+    private async Task<bool> HasLabelOfAsync(StoredSnapshotInfo info, string ownerUid, CancellationToken token)
+    {
+        if (info.OwnerUid is not null || !store.KeepsMetadata)
+            return false;
+        HashSet<string> hashes = [];
+        foreach (string name in await ListLabelsAsync(info, token))
+        {
+            if ((await ReadLabelAsync(name, token)).Label is { } label
+                && (label.OwnerUid, label.Size) == (ownerUid, info.File.Size))
+            {
+                hashes.Add(label.Sha256);
+            }
+        }
+
+        if (hashes.Count == 0)
+            return false;
+        await using var content = new BufferedStream(await OpenAsync(info, token), ReadBufferBytes);
+        return hashes.Contains(Convert.ToHexStringLower(await SHA256.HashDataAsync(content, token)));
     }
 
     private string LabelKeyOf(string? id) => id is null ? key + LabelEnding : $"{key}.{id}{LabelEnding}";

@@ -28,8 +28,21 @@ public sealed record StoreLocation(string Scheme, string Bucket, string Key)
         _ => formats?.OpenStore(Scheme, Bucket, settings) ?? throw new BackupProgramNeededException($"{Scheme}://"),
     };
 
-    private static StoreLocation Parse(string text) => Uri.TryCreate(text, UriKind.Absolute, out Uri? url)
-        && url is { Scheme: "file", Host.Length: 0 } or { Scheme: "s3" or "gs" or "azblob", Host.Length: > 0 }
-            ? new StoreLocation(url.Scheme, url.Host, Uri.UnescapeDataString(url.AbsolutePath)[1..])
-            : throw new CommandFailedException($"'{text}' is not a valid location; use {Forms}");
+    // A URL would lower the bucket's name, and give other meanings to three characters that names may have.
+    private static StoreLocation Parse(string text)
+    {
+        (string bucket, string escaped) = ("", text);
+        if (text.Split("://", 2) is [var scheme, var rest])
+        {
+            bucket = rest.Split('/')[0];
+            escaped = $"{scheme}://{(bucket.Length > 0 ? "bucket" : "")}" + string.Concat(
+                rest[bucket.Length..].Select(each => each is '#' or '?' or '\\' ? Uri.HexEscape(each) : $"{each}"));
+        }
+
+        return Uri.TryCreate(escaped, UriKind.Absolute, out Uri? url)
+            && url is { Scheme: "file", Host.Length: 0 } or { Scheme: "s3" or "gs" or "azblob", Host.Length: > 0 }
+            && bucket.All(each => char.IsAsciiLetterOrDigit(each) || each is '-' or '_' or '.' or '$')
+                ? new StoreLocation(url.Scheme, bucket, Uri.UnescapeDataString(url.AbsolutePath)[1..])
+                : throw new CommandFailedException($"'{text}' is not a valid location; use {Forms}");
+    }
 }

@@ -4,10 +4,14 @@ using Kv.Primitives;
 
 namespace Kv.Snapshots;
 
-/// <summary>Reads S3 credentials from the environment: keys, a web identity (IRSA), or a container credentials
-/// endpoint (EKS Pod Identity). The SDK's own search is not used, because it falls back to the host's role.</summary>
+/// <summary>Reads S3 credentials from the environment: keys, a web identity (IRSA), a container credentials
+/// endpoint (EKS Pod Identity), or the keys of a profile. The SDK's own search is not used, because it falls back to
+/// the host's role.</summary>
 internal static class S3Credentials
 {
+    public static bool HasWorkloadIdentity =>
+        (Variable("AWS_WEB_IDENTITY_TOKEN_FILE") ?? Variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")) is not null;
+
     public static AWSCredentials Find(StoreSettings settings, string region, StoreConnections connections)
     {
         if (settings.Variable("AWS_ACCESS_KEY_ID") is { } id
@@ -20,11 +24,11 @@ internal static class S3Credentials
 
         if (Variable("AWS_ROLE_ARN") is { } role && Variable("AWS_WEB_IDENTITY_TOKEN_FILE") is { } file)
             return new WebIdentity(StsOf(Variable("AWS_REGION") ?? region), role, file, connections);
-        return Variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") is not null
-            ? new GenericContainerCredentials()
-            : throw new CommandFailedException(
-                "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (credentialsSecret in " +
-                "Kubernetes), or use a service account that has a workload identity");
+        if (Variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") is not null)
+            return new GenericContainerCredentials();
+        var keys = new ProfileKeys(new AwsProfile(settings));
+        _ = keys.GetCredentials();
+        return keys;
     }
 
     private static string? Variable(string name) =>
@@ -37,6 +41,18 @@ internal static class S3Credentials
         return Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
             ? url
             : throw new CommandFailedException($"the STS endpoint '{text}' is not an HTTP or HTTPS URL");
+    }
+
+    private sealed class ProfileKeys(AwsProfile profile) : AWSCredentials
+    {
+        public override ImmutableCredentials GetCredentials() => profile.Read() is var values
+            && values.TryGetValue("aws_access_key_id", out string? id)
+            && values.TryGetValue("aws_secret_access_key", out string? secret)
+                ? new ImmutableCredentials(id, secret, values.GetValueOrDefault("aws_session_token"))
+                : throw new CommandFailedException(
+                    "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (credentialsSecret in "
+                    + $"Kubernetes), put keys in the AWS profile {profile.Name}, or use a service account that has a "
+                    + "workload identity");
     }
 
     /// <summary>Exchanges a service account token for temporary keys. The SDK's class for this loads another package

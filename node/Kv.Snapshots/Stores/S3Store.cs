@@ -21,16 +21,8 @@ public sealed class S3Store(string name, StoreSettings settings) : IObjectStore
     public async IAsyncEnumerable<StoredObject> ListAsync(
         string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var request = new ListObjectsV2Request { BucketName = name, Prefix = prefix };
-        do
-        {
-            ListObjectsV2Response page = await _bucket.CallAsync(
-                "list", "s3:ListBucket", prefix, () => _bucket.Client.ListObjectsV2Async(request, cancellationToken));
-            foreach (S3Object stored in page.S3Objects ?? [])
-                yield return new StoredObject(stored.Key, stored.Size ?? 0, TimeOf(stored.LastModified));
-            request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
-        }
-        while (request.ContinuationToken is not null);
+        await foreach (S3Object stored in new S3Listing(_bucket, prefix).ReadAsync(cancellationToken))
+            yield return new StoredObject(stored.Key, stored.Size ?? 0, TimeOf(stored.LastModified));
     }
 
     /// <summary>Without s3:ListBucket, S3 denies access to a missing object. An unreadable object must not pass for a
@@ -119,8 +111,7 @@ public sealed class S3Store(string name, StoreSettings settings) : IObjectStore
         {
             try
             {
-                StoredObject found =
-                    Describe(key, await _bucket.Client.GetObjectMetadataAsync(name, key, cancellationToken));
+                StoredObject found = Describe(key, await HeadAsync(key, cancellationToken));
                 _canRead = true;
                 return found;
             }
@@ -129,14 +120,22 @@ public sealed class S3Store(string name, StoreSettings settings) : IObjectStore
             {
                 return null;
             }
-            catch (AmazonS3Exception fault) when (fault.StatusCode == HttpStatusCode.Forbidden)
-            {
-                // A HEAD response has no body, so only a GET tells a missing permission from invalid credentials.
-                var request = new GetObjectRequest { BucketName = name, Key = key, ByteRange = new ByteRange(0, 0) };
-                (await _bucket.Client.GetObjectAsync(request, cancellationToken)).Dispose();
-                throw;
-            }
         });
+
+    private async Task<GetObjectMetadataResponse> HeadAsync(string key, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _bucket.Client.GetObjectMetadataAsync(name, key, cancellationToken);
+        }
+        catch (AmazonS3Exception fault) when ((int)fault.StatusCode is 301 or 400 or 401 or 403)
+        {
+            // A HEAD response has no body, so only a GET names the cause. If that is the clock, the SDK corrects it.
+            var request = new GetObjectRequest { BucketName = name, Key = key, ByteRange = new ByteRange(0, 0) };
+            (await _bucket.Client.GetObjectAsync(request, cancellationToken)).Dispose();
+            return await _bucket.Client.GetObjectMetadataAsync(name, key, cancellationToken);
+        }
+    }
 
     private async Task ConfirmReadingAsync(string key, CancellationToken cancellationToken)
     {

@@ -3,13 +3,13 @@ namespace Kv.Snapshots;
 /// <summary>How to reach a cloud's store. Credentials come from <see cref="Variable"/>.</summary>
 public sealed record StoreSettings
 {
-    /// <summary>An upload is sent in parts of this size, and holds one part in memory.</summary>
+    /// <summary>An upload is sent in parts of at least this size, and holds one part in memory.</summary>
     public const int PartBytes = 8 << 20;
 
     /// <summary>The service's URL; null for the cloud's own.</summary>
     public string? Endpoint { get; init; }
 
-    /// <summary>The S3 region; null for us-east-1.</summary>
+    /// <summary>The S3 region; null for the one that the AWS CLI would use, or else us-east-1.</summary>
     public string? Region { get; init; }
 
     /// <summary>Whether an S3 bucket is part of the host name; null if only on AWS.</summary>

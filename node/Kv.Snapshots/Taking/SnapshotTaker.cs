@@ -22,6 +22,8 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
         minimumSegmentSize: 64 << 10,
         useSynchronizationContext: false);
 
+    private long _plainBytes;
+
     /// <exception cref="CommandFailedException">No member is a suitable source.</exception>
     /// <exception cref="IOException">The snapshot could not be downloaded, verified or stored.</exception>
     public async Task<TakenSnapshot> RunAsync(CancellationToken cancellationToken)
@@ -74,7 +76,8 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
                 options.OwnerUid,
                 pipe.Reader.AsStream(),
                 (sha256, size) => facts! with { Sha256 = sha256, Size = size },
-                cancellationToken);
+                cancellationToken,
+                () => Volatile.Read(ref _plainBytes));
         }
         finally
         {
@@ -138,6 +141,7 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
                 silence.CancelAfter(Timeout.InfiniteTimeSpan); // Waiting for the store is not the member's silence.
                 SnapshotResponse piece = call.ResponseStream.Current;
                 scan.Append(piece.Blob.Span);
+                Volatile.Write(ref _plainBytes, scan.Length + (long)piece.RemainingBytes);
                 await output.WriteAsync(piece.Blob.Memory, cancellationToken);
                 left = piece.RemainingBytes;
                 silence.CancelAfter(options.WaitTimeout);

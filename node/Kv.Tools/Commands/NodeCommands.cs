@@ -95,7 +95,8 @@ public sealed class NodeCommands
         }
 
         IEnumerable<string> words = arguments is ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments;
-        ParseResult? parsed = GoCommandLine.Parse(root, InvokedName.Etcdutl, words, _error);
+        string program = words.FirstOrDefault() == "archive" ? InvokedName.Own : InvokedName.Etcdutl;
+        ParseResult? parsed = GoCommandLine.Parse(root, program, words, _error);
         var configuration = new InvocationConfiguration
         {
             Output = _output,

@@ -87,8 +87,9 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats)
             using IObjectStore store = Open(parsed, at, _store, out SnapshotStorage storage);
             try
             {
-                await storage.DeleteAsync(ReadOwner(parsed), cancellationToken);
-                return "{}";
+                return await storage.DeleteAsync(ReadOwner(parsed), cancellationToken)
+                    ? "{}"
+                    : SnapshotJson.Of(new SnapshotKept($"{storage.Location} is not known to belong to this owner"));
             }
             catch (ObjectLockedException locked) when (Environment.GetEnvironmentVariable(LockIsResult) == "true")
             {

@@ -11,10 +11,10 @@ internal sealed class StoreOptions(string? role = null)
     private readonly Option<string?> _s3Endpoint = Text(
         role,
         "s3-endpoint",
-        "URL of an S3-compatible service (default: AWS); credentials are read from AWS_ACCESS_KEY_ID and "
-        + "AWS_SECRET_ACCESS_KEY");
+        "URL of an S3-compatible service (default: AWS_ENDPOINT_URL, or AWS); credentials are read from "
+        + "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
 
-    private readonly Option<string?> _region = Text(role, "s3-region", "S3 region (default: us-east-1)");
+    private readonly Option<string?> _region = Text(role, "s3-region", "S3 region (default: AWS_REGION, or us-east-1)");
 
     private readonly Option<string?> _addressing = Text(
         role, "s3-addressing", "path or virtual-host (default: path with --s3-endpoint, otherwise virtual-host)");
@@ -48,12 +48,15 @@ internal sealed class StoreOptions(string? role = null)
             "azblob" => _azureEndpoint,
             _ => _s3Endpoint,
         };
-        string? endpoint = parsed.GetValue(option);
+        string prefix = role is null ? "" : role.ToUpperInvariant() + "_";
+        var settings = new StoreSettings { Variables = name => Environment.GetEnvironmentVariable(prefix + name) };
+        string? endpoint = parsed.GetValue(option) ?? (location.Scheme == "s3"
+            ? settings.Variable("AWS_ENDPOINT_URL_S3") ?? settings.Variable("AWS_ENDPOINT_URL")
+            : null);
         bool isUrl = Uri.TryCreate(endpoint, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https";
         if (endpoint is not null && !isUrl && location.Scheme != "file")
             throw new CommandFailedException($"{option.Name}: '{endpoint}' is not an HTTP or HTTPS URL");
-        string prefix = role is null ? "" : role.ToUpperInvariant() + "_";
-        return new StoreSettings
+        return settings with
         {
             Endpoint = endpoint,
             Region = parsed.GetValue(_region),
@@ -66,7 +69,6 @@ internal sealed class StoreOptions(string? role = null)
             },
             KmsKey = parsed.GetValue(_kmsKey),
             Account = parsed.GetValue(_account),
-            Variables = name => Environment.GetEnvironmentVariable(prefix + name),
         };
     }
 

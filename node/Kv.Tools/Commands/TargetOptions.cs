@@ -67,14 +67,7 @@ internal sealed class TargetOptions
             : throw new CommandFailedException($"{option.Name} must be a number from 1 to {most}, not '{text}'");
     }
 
-    // Without a zone, the same command would restore different data on different machines.
-    private static DateTime ReadTime(string text) => DateTimeOffset.TryParseExact(
-        text.EndsWith('Z') ? $"{text[..^1]}+00:00" : text,
-        "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz",
-        CultureInfo.InvariantCulture,
-        DateTimeStyles.None,
-        out DateTimeOffset time)
-        ? time.UtcDateTime
-        : throw new CommandFailedException(
+    private static DateTime ReadTime(string text) => TimeText.ParseTime(text)
+        ?? throw new CommandFailedException(
             $"--to-time must be a time with its zone, such as 2026-01-31T12:00:00Z, not '{text}'");
 }

@@ -34,10 +34,8 @@ internal sealed record ArchiveMoment(string? Time, long? Revision, string? Delet
         ("latest", _) => new(null, null, null, run.Of(Line)),
         (var text, _) when long.TryParse(text, NumberStyles.None, null, out long revision) && revision > 0 =>
             new(null, revision, null, run.Of(Line)),
-        ([.., 'Z'] or [.., '+' or '-', _, _, ':', _, _], _) and (var text, _)
-            when text.Contains('T') && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time) =>
-            new(TextOf(time), null, null, run.Of(Line)),
-        ({ } text, _) when GoDuration.TryParse(text, out TimeSpan age) && age > TimeSpan.Zero =>
+        ({ } text, _) when TimeText.ParseTime(text) is { } time => new(TextOf(time), null, null, run.Of(Line)),
+        ({ } text, _) when TimeText.ParseSpan(text) is { Ticks: > 0 } age =>
             new(TextOf(DateTimeOffset.UtcNow - age), null, null, run.Of(Line)),
         _ => throw new PluginException(
             "--to must be latest, a revision, an age such as 10m, or a time with a zone: 2026-01-31T12:00:00Z"),
