@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using Google.Protobuf;
 using Kv.Raft;
 using Kv.Storage;
@@ -34,6 +35,7 @@ public sealed class LogFeedCursor(IDisk disk, MemberFiles files, ulong first, Ti
             PackedEntries.Write(_packed, type, term, data);
             return _packed.WrittenCount < BatchBytes;
         });
+        LoginEntry.Blank(MemoryMarshal.AsMemory(_packed.WrittenMemory).Span);
         var batch = new LogBatch
         {
             Entries = UnsafeByteOperations.UnsafeWrap(_packed.WrittenMemory),
@@ -41,12 +43,8 @@ public sealed class LogFeedCursor(IDisk disk, MemberFiles files, ulong first, Ti
             IsMissing = !isThere,
         };
         IReadOnlyList<TimeMark> due = marks.After(_markedUntil, Math.Min(_tail.Next - 1, applied.Index), MarksMax);
-        foreach ((ulong index, long revision, long time) in due)
-        {
-            batch.Marks.Add(new LogMark { Index = index, Revision = revision, UnixMilliseconds = time });
-            _markedUntil = time;
-        }
-
+        batch.Marks.AddRange(due.Select(TimeMarks.ToMessage));
+        _markedUntil = due.Count > 0 ? due[^1].Time : _markedUntil;
         IsCaughtUp = _tail.Next > applied.Index && due.Count < MarksMax;
         return batch;
     }

@@ -1,9 +1,14 @@
+using Kvoperator;
+
 namespace Kv.Replication;
 
 /// <summary>At this time, a member had applied its log up to exactly this entry.</summary>
 /// <param name="Time">In Unix milliseconds.</param>
 public readonly record struct TimeMark(ulong Index, long Revision, long Time)
 {
+    /// <summary>Times that differ by no more milliseconds count as the same.</summary>
+    public const long Tolerance = 1000;
+
     /// <summary>Appends this mark. An entry needs only its first and its last mark.</summary>
     public void AddTo(List<TimeMark> marks)
     {
@@ -27,7 +32,9 @@ public sealed class TimeMarks(int countMax = 32_768)
     {
         lock (_lock)
         {
-            // Readers continue by time, so it must rise even if the clock is set back.
+            // Readers continue by time, so it must rise. Times that a clock has taken back are not kept.
+            if (_marks.Count > 0 && _marks[^1].Time - mark.Time > TimeMark.Tolerance)
+                _marks.RemoveAll(each => each.Time >= mark.Time);
             if (_marks.Count > 0)
                 mark = mark with { Time = Math.Max(mark.Time, _marks[^1].Time + 1) };
             mark.AddTo(_marks);
@@ -47,6 +54,12 @@ public sealed class TimeMarks(int countMax = 32_768)
             return [.. _marks.Skip(first).TakeWhile(each => each.Index <= lastIndex).Take(most)];
         }
     }
+
+    /// <summary>All marks, as the feed sends them.</summary>
+    public IEnumerable<LogMark> All() => After(long.MinValue, ulong.MaxValue, int.MaxValue).Select(ToMessage);
+
+    internal static LogMark ToMessage(TimeMark mark) =>
+        new() { Index = mark.Index, Revision = mark.Revision, UnixMilliseconds = mark.Time };
 
     // Both ends of a long pause stay.
     private List<TimeMark> Thin(long spacing)

@@ -4,7 +4,9 @@ using Kv.Replication;
 using Kv.Server.Boot;
 using Kv.Server.Consensus;
 using Kv.Server.Tokens;
+using Kv.Store;
 using Kvoperator;
+using static Google.Protobuf.UnsafeByteOperations;
 
 namespace Kv.Server.Calls;
 
@@ -14,6 +16,7 @@ internal sealed class LogFeedGrpcService(
     : LogFeed.LogFeedBase
 {
     private const int StreamsMax = 8;
+    private const int PieceBytes = 128 * 1024;
 
     private static readonly TimeSpan MarkInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ConfirmLimit = TimeSpan.FromSeconds(1);
@@ -24,7 +27,7 @@ internal sealed class LogFeedGrpcService(
 
     public override Task<HoldResponse> Hold(HoldRequest request, ServerCallContext context)
     {
-        authorizer.RequireRoot(context);
+        RequireLogin(context);
         if (request.BytesMax is <= 0 or > LogHolds.BytesMax)
             throw new RpcException(new Status(StatusCode.InvalidArgument, "bytes_max must be between 1 and 1 TiB"));
         member.Holds.Renew(request.Holder, request.Index, request.BytesMax, time.GetUtcNow());
@@ -38,13 +41,16 @@ internal sealed class LogFeedGrpcService(
             {
                 member.Store.Members.Members.Where(each => !each.IsLearner).SelectMany(each => each.ClientUrls),
             },
+            MemberIds = { member.Store.Members.Members.Select(each => each.Id) },
+            Marks = { request.WantsMarks ? _marks.All() : [] },
+            UnixMilliseconds = time.GetUtcNow().ToUnixTimeMilliseconds(),
         });
     }
 
     public override async Task Follow(
         FollowRequest request, IServerStreamWriter<LogBatch> responseStream, ServerCallContext context)
     {
-        string user = authorizer.RequireRoot(context).UserName;
+        RequireLogin(context);
         if (request.ClusterId != member.ClusterId || request.Index == 0)
         {
             throw new RpcException(new Status(
@@ -55,7 +61,7 @@ internal sealed class LogFeedGrpcService(
         {
             if (Interlocked.Increment(ref _streams) > StreamsMax)
                 throw new RpcException(new Status(StatusCode.ResourceExhausted, "too many archivers follow the log"));
-            await SendAsync(member.OpenFeed(request.Index, _marks), user, responseStream, context);
+            await SendAsync(member.OpenFeed(request.Index, _marks), request.TakesPieces, responseStream, context);
         }
         finally
         {
@@ -85,7 +91,7 @@ internal sealed class LogFeedGrpcService(
     }
 
     private async Task SendAsync(
-        LogFeedCursor cursor, string user, IServerStreamWriter<LogBatch> stream, ServerCallContext call)
+        LogFeedCursor cursor, bool takesPieces, IServerStreamWriter<LogBatch> stream, ServerCallContext call)
     {
         bool isConfirmed = await TryConfirmAsync();
         using var timer = new PeriodicTimer(LogFeedPace.PauseMax, time);
@@ -93,21 +99,35 @@ internal sealed class LogFeedGrpcService(
         do
         {
             EntryId applied = (await LookAsync(call.CancellationToken)).Applied;
-
-            // The call may outlast the user's role, and authentication may be enabled during it.
-            GrpcErrors.ThrowIfRefused(member.Store.Auth.CheckRoot(user));
             long bytes = 0;
             do
             {
+                // The call may outlast the user's password or role, and authentication may be enabled during it.
+                RequireLogin(call);
                 batch = cursor.Read(applied);
                 bytes += batch.Entries.Length;
-                batch.IsConfirmed = isConfirmed;
+                while (takesPieces && batch.Entries.Memory is { Length: > PieceBytes } entries)
+                {
+                    var piece = new LogBatch { Entries = UnsafeWrap(entries[..PieceBytes]), IsPiece = true };
+                    await stream.WriteAsync(piece, call.CancellationToken);
+                    batch.Entries = UnsafeWrap(entries[PieceBytes..]);
+                }
+
+                (batch.IsConfirmed, batch.UnixMilliseconds) = (isConfirmed, time.GetUtcNow().ToUnixTimeMilliseconds());
                 await stream.WriteAsync(batch, call.CancellationToken);
             }
             while (!batch.IsMissing && !cursor.IsCaughtUp);
             timer.Period = LogFeedPace.PauseAfter(timer.Period, bytes);
         }
         while (!batch.IsMissing && await timer.WaitForNextTickAsync(call.CancellationToken));
+    }
+
+    // A JWT cannot be revoked, so it counts only until users or roles change.
+    private void RequireLogin(ServerCallContext call)
+    {
+        ulong revision = member.Store.Auth.Revision;
+        if (authorizer.RequireRoot(call) is { IsAnonymous: false } caller && caller.AuthRevision < revision)
+            throw GrpcErrors.ToException(KvError.AuthOldRevision);
     }
 
     // A member without a quorum still sends what it has: those may be the last writes of a dying cluster.

@@ -9,12 +9,14 @@ namespace Kv.Snapshots;
 public sealed partial class ArchiveContents
 {
     private const int RecordsMax = 20_000;
+    private const int SegmentsMax = 4_000_000;
 
     private readonly ArchiveFolder _folder;
     private readonly Dictionary<string, Timeline> _timelines = [];
-    private readonly List<int> _numbers = [];
-    private readonly List<(Timeline Timeline, string Name)> _bases = [];
-    private readonly List<ArchiveDamagedException> _damage = [];
+    private readonly SortedSet<int> _numbers = [];
+    private readonly Dictionary<int, ArchiveDamagedException> _unreadable = [];
+    private int _recordCount;
+    private int _segmentCount;
 
     private ArchiveContents(ArchiveFolder folder) => _folder = folder;
 
@@ -24,38 +26,41 @@ public sealed partial class ArchiveContents
     /// <summary>Also has the folders of attempts that never became a timeline.</summary>
     public IEnumerable<Timeline> All => _timelines.Values;
 
-    /// <summary>The records that are missing or cannot be read.</summary>
-    public IReadOnlyList<ArchiveDamagedException> Damage => _damage;
+    /// <summary>Why the newest timeline is not among the restorable ones; null if it is.</summary>
+    public ArchiveDamagedException? NewestLoss { get; private set; }
 
     /// <summary>The key of a file that no archiver has written; null if there is none.</summary>
     public string? Stray { get; private set; }
+
+    /// <summary>When the newest listed file was written, by the store's clock.</summary>
+    public DateTime NewestFile { get; private set; }
 
     public int NextNumber { get; private set; } = 1;
 
     public static async Task<ArchiveContents> ReadAsync(ArchiveFolder folder, CancellationToken cancellationToken)
     {
         var contents = new ArchiveContents(folder);
-        await foreach (StoredObject found in folder.Store.ListAsync(folder.Prefix, cancellationToken))
-            contents.Add(found);
-        foreach (int number in contents._numbers)
-            await contents.ReadTimelineAsync(number, cancellationToken);
-        foreach ((Timeline timeline, string name) in contents._bases)
-            await contents.ReadBaseAsync(timeline, name, cancellationToken);
+        await contents.ListAsync(folder.Prefix, cancellationToken);
+        foreach (int number in contents._numbers.ToList())
+            await contents.ReadRecordAsync(number, cancellationToken);
 
-        // Log without any base is no loss: an archiver that was cut off wrote it after retention deleted the timeline.
-        foreach (Timeline timeline in contents.All.Where(each => each is { Record: null, Attempts.Count: > 0 }))
+        // The listing may lack the newest timelines, or may have passed a folder just before its first base appeared.
+        for (int next = 0; next != contents.NextNumber && contents._timelines.Count <= RecordsMax;)
+            await contents.ReadRecordAsync(next = contents.NextNumber, cancellationToken);
+        foreach (Timeline timeline in contents.All.ToList())
         {
-            if (timeline.Segments.Last > 0)
-                await contents.ReadTimelineAsync(NumberOf(timeline.Id), cancellationToken, timeline);
+            if (timeline.Number == contents.NextNumber - 1 && !timeline.BaseFiles.Values.Any(HasRecord))
+                await contents.ListAsync(folder.BaseKey(timeline.Id, "", ""), cancellationToken);
+            await contents.ReadBasesAsync(timeline, cancellationToken);
         }
 
-        // An older timeline has no base while retention deletes it. The newest always has one.
-        if (contents.All.MaxBy(each => each.Number) is { Record: not null, Bases.Count: 0, Damage: null } newest)
-            await contents.ReadBasesAgainAsync(newest, cancellationToken);
+        foreach (Timeline timeline in contents.All.Where(each => each is { Record: null, Segments.Last: > 0 }))
+            timeline.Record = await contents.FindCopyAsync(timeline, cancellationToken);
         contents.Restorable =
         [
             .. contents.All.Where(each => each is { Record: not null, Bases.Count: > 0 }).OrderBy(each => each.Number),
         ];
+        contents.NewestLoss = contents.FindNewestLoss();
         return contents;
     }
 
@@ -74,98 +79,137 @@ public sealed partial class ArchiveContents
         return [.. related.OrderBy(each => each.Number)];
     }
 
-    private static int NumberOf(string text) => int.Parse(text.AsSpan(0, 8), CultureInfo.InvariantCulture);
+    private static bool HasRecord(List<StoredObject> files) =>
+        files.Exists(file => file.Key.EndsWith(ArchiveFolder.RecordEnding, StringComparison.Ordinal));
 
-    private void Add(StoredObject found)
+    private async Task ListAsync(string prefix, CancellationToken cancellationToken)
     {
-        Match match = FileName().Match(found.Key[_folder.Prefix.Length..]);
-        if (!match.Success)
+        await foreach (StoredObject found in _folder.Store.ListAsync(prefix, cancellationToken))
         {
-            if (!found.Key.EndsWith(".access-check", StringComparison.Ordinal) && !found.Key.EndsWith('/'))
+            Match match = FileName().Match(found.Key[Math.Min(_folder.Prefix.Length, found.Key.Length)..]);
+            if (match.Success)
+                Add(found, match);
+            else if (!Harmless().IsMatch(found.Key))
                 Stray ??= found.Key;
-            return;
+            if (_recordCount > 4 * RecordsMax || _segmentCount > SegmentsMax)
+                throw new CommandFailedException($"{_folder.Url} holds too many files for one archive");
         }
+    }
 
-        if (_numbers.Count + _bases.Count + _timelines.Count > RecordsMax)
-            throw new CommandFailedException($"{_folder.Url} holds too many timelines and bases for one archive");
-        if (match.Groups["number"] is { Success: true, Value: var number })
+    private void Add(StoredObject found, Match match)
+    {
+        NewestFile = found.Time > NewestFile ? found.Time : NewestFile;
+        if (match.Groups["number"] is { Success: true } number)
         {
-            _numbers.Add(NumberOf(number));
-            NextNumber = Math.Max(NextNumber, NumberOf(number) + 1);
+            _numbers.Add(int.Parse(number.ValueSpan, CultureInfo.InvariantCulture));
+            _recordCount++;
             return;
         }
 
         Timeline timeline = Get(match.Groups["id"].Value);
+        _numbers.Add(timeline.Number);
         if (match.Groups["name"] is { Success: true, Value: var name })
         {
-            timeline.Attempts[name] = new[] { timeline.Attempts.GetValueOrDefault(name), found.Time }.Max();
-            if (match.Groups["ending"].Value == ArchiveFolder.RecordEnding)
-                _bases.Add((timeline, name));
+            timeline.BaseFiles[name] = [.. timeline.BaseFiles.GetValueOrDefault(name) ?? [], found];
+            _recordCount++;
             return;
         }
 
-        long sequence = long.Parse(match.Groups["sequence"].ValueSpan, CultureInfo.InvariantCulture);
-        (long first, long last) = timeline.Segments;
-        timeline.Segments = (first == 0 ? sequence : Math.Min(first, sequence), Math.Max(last, sequence));
-        NextNumber = Math.Max(NextNumber, NumberOf(timeline.Id) + 1);
+        timeline.AddSegment(long.Parse(match.Groups["sequence"].ValueSpan, CultureInfo.InvariantCulture));
+        NextNumber = Math.Max(NextNumber, timeline.Number + 1);
+        _segmentCount++;
     }
 
     private Timeline Get(string id) => _timelines.GetValueOrDefault(id) ?? (_timelines[id] = new Timeline(id));
 
-    /// <param name="needing">A timeline with log, whose record the listing did not show. It may be very new.</param>
-    private async Task ReadTimelineAsync(int number, CancellationToken cancellationToken, Timeline? needing = null)
+    private async Task ReadRecordAsync(int number, CancellationToken cancellationToken)
     {
         string key = _folder.TimelineKey(number);
         try
         {
-            TimelineRecord? record = (await _folder.TryReadAsync<TimelineRecord>(key, cancellationToken))?.Header;
-            if (record is null && needing is not null)
-                throw _folder.Damage(key, "is missing");
-            if (record is not null && (record.Number != number || record.Id != (needing?.Id ?? record.Id)))
+            if ((await _folder.TryReadAsync<TimelineRecord>(key, cancellationToken))?.Header is not { } record)
+                return;
+            if (record.Number != number || !FileName().IsMatch($"{record.Id}/log/{number:d16}.log")
+                || !record.Id.StartsWith($"{number:d8}", StringComparison.Ordinal)
+                || (!_timelines.ContainsKey(record.Id)
+                    && All.Any(each => each.Number == number && each.Segments.Last > 0)))
+            {
                 throw _folder.Damage(key, $"is foreign: it was written for the timeline {record.Id}");
-            if (record is not null)
-                Get(record.Id).Record = record;
+            }
+
+            Get(record.Id).Record = record;
         }
         catch (ArchiveDamagedException damage)
         {
-            _damage.Add(damage);
+            _unreadable[number] = damage;
         }
+
+        NextNumber = Math.Max(NextNumber, number + 1);
     }
 
-    // The listing may have passed the timeline's folder just before its first base appeared.
-    private async Task ReadBasesAgainAsync(Timeline timeline, CancellationToken cancellationToken)
+    private async Task ReadBasesAsync(Timeline timeline, CancellationToken cancellationToken)
     {
-        string bases = _folder.BaseKey(timeline.Id, "", "");
-        await foreach (StoredObject found in _folder.Store.ListAsync(bases, cancellationToken))
+        List<BaseRecord> bases = [];
+        foreach (string name in timeline.BaseFiles.Where(each => HasRecord(each.Value)).Select(each => each.Key))
         {
-            if (found.Key.EndsWith(ArchiveFolder.RecordEnding, StringComparison.Ordinal))
-                await ReadBaseAsync(timeline, Path.GetFileNameWithoutExtension(found.Key), cancellationToken);
+            string key = _folder.BaseKey(timeline.Id, name, ArchiveFolder.RecordEnding);
+            try
+            {
+                if ((await _folder.TryReadAsync<BaseRecord>(key, cancellationToken))?.Header is not { } record)
+                    continue; // Retention has just deleted it.
+                if ((record.Timeline, record.Name) != (timeline.Id, name))
+                    throw _folder.Damage(key, $"is foreign: it was written for {record.Timeline}/bases/{record.Name}");
+                bases.Add(record);
+            }
+            catch (ArchiveDamagedException damage)
+            {
+                timeline.Unreadable[name] = damage;
+            }
         }
 
-        if (timeline is { Bases.Count: 0, Damage: null })
-            _damage.Add(timeline.Damage = _folder.Damage(bases, "has no record of a base: NAME.json is missing"));
+        timeline.Bases = [.. bases.OrderBy(each => (each.Index, each.Time))];
     }
 
-    private async Task ReadBaseAsync(Timeline timeline, string name, CancellationToken cancellationToken)
+    // A base without a copy of the record still has the cluster's ID in its label.
+    private async Task<TimelineRecord?> FindCopyAsync(Timeline timeline, CancellationToken cancellationToken)
     {
-        string key = _folder.BaseKey(timeline.Id, name, ArchiveFolder.RecordEnding);
-        try
+        if (timeline.Bases.LastOrDefault(each => each.Of?.Id == timeline.Id) is { } copy)
+            return copy.Of;
+        foreach (BaseRecord start in timeline.Bases)
         {
-            if ((await _folder.TryReadAsync<BaseRecord>(key, cancellationToken))?.Header is not { } record)
-                return; // Retention has just deleted it.
-            if ((record.Timeline, record.Name) != (timeline.Id, name))
-                throw _folder.Damage(key, $"is foreign: it was written for {record.Timeline}/bases/{record.Name}");
-            timeline.Bases = [.. timeline.Bases.Append(record).OrderBy(each => (each.Index, each.Time))];
+            string key = _folder.BaseKey(timeline.Id, start.Name, ArchiveFolder.BaseEnding);
+            IEnumerable<string> labels = timeline.BaseFiles[start.Name].Select(file => file.Key)
+                .Where(name => SnapshotStorage.SubjectsOf(name).Contains(key));
+            if (await new SnapshotStorage(_folder.Store, key).FindAsync(cancellationToken, labels)
+                is { Label.ClusterId: { } cluster })
+            {
+                return new TimelineRecord(
+                    SealedFile.Version, timeline.Number, timeline.Id, cluster, null, null, default, start.Time);
+            }
         }
-        catch (ArchiveDamagedException damage)
-        {
-            timeline.Damage ??= damage;
-            _damage.Add(damage);
-        }
+
+        return null;
+    }
+
+    private ArchiveDamagedException? FindNewestLoss()
+    {
+        int number = NextNumber - 1;
+        if (number == 0 || (Restorable.Count > 0 && Restorable[^1].Number == number))
+            return null;
+        Timeline? newest = All.Where(each => each.Number == number)
+            .MaxBy(each => (each.Record is not null, each.Segments.Last));
+        return newest is { Bases.Count: 0 }
+            ? newest.Unreadable.Values.FirstOrDefault()
+                ?? _folder.Damage(_folder.BaseKey(newest.Id, "", ""), "has no record of a base: NAME.json is missing")
+            : _unreadable.GetValueOrDefault(number) ?? _folder.Damage(_folder.TimelineKey(number), "is missing");
     }
 
     [GeneratedRegex(
         @"\A(timelines/(?<number>[0-9]{8})\.json|(?<id>[0-9]{8}-[0-9a-f]{8})/(log/(?<sequence>[0-9]{16})\.log|"
-        + @"bases/(?<name>[0-9TZ]{16}-[0-9a-f]{8})(?<ending>\.json|\.begun|\.base(\.[0-9a-f]{12})?(\.label)?)))\z")]
+        + @"bases/(?<name>[0-9TZ]{16}-[0-9a-f]{8})(\.json|\.begun|\.base(\.[0-9a-f]{12})?(\.label)?)))\z")]
     private static partial Regex FileName();
+
+    // Stores with real folders list them as objects, with or without a slash.
+    [GeneratedRegex(@"(\.access-check|/|(\A|/)(timelines|[0-9]{8}-[0-9a-f]{8}(/log|/bases)?))\z")]
+    private static partial Regex Harmless();
 }

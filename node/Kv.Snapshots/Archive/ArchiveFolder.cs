@@ -8,7 +8,8 @@ namespace Kv.Snapshots;
 /// 00000002-1f3a9c7e/                   that timeline's ID
 ///     bases/NAME.begun                 marks an attempt, so that its leftovers can be found
 ///           NAME.base, with a label    a snapshot, as "snapshot take" writes it
-///           NAME.json                  a BaseRecord; written once the snapshot is known to belong to the timeline
+///           NAME.json                  a BaseRecord, with a copy of the timeline's; written once the snapshot is known
+///                                      to belong to the timeline
 ///     log/0000000000000001.log         a SegmentHeader and entries; the numbers have no holes
 /// </code>
 /// Records and segments have the form of a <see cref="SealedFile"/>. Two archivers compete for the next name, and the
@@ -92,8 +93,8 @@ public sealed class ArchiveFolder(IObjectStore store, string prefix)
     public async Task DeleteBaseAsync(string timeline, string name, CancellationToken cancellationToken)
     {
         await DeleteAsync(BaseKey(timeline, name, RecordEnding), cancellationToken);
+        await DeleteAsync(BaseKey(timeline, name, BaseEnding), cancellationToken);
         await new SnapshotStorage(store, BaseKey(timeline, name, BaseEnding)).DeleteAsync(timeline, cancellationToken);
-        await DeleteAsync(BaseKey(timeline, name, BaseEnding), cancellationToken); // in case it has lost its label
         await DeleteAsync(BaseKey(timeline, name, BegunEnding), cancellationToken);
     }
 }

@@ -12,13 +12,13 @@ public interface IArchiveRecord
 /// <summary>Why a timeline began.</summary>
 public enum TimelineCause
 {
-    /// <summary>The archive had no timeline of this cluster ID. A restored cluster has a new ID.</summary>
+    /// <summary>The cluster has a new ID, as after a restore, or it has come back without its data.</summary>
     NewCluster,
 
     /// <summary>The cluster's log stopped being the archived one, as after --force-new-cluster.</summary>
     QuorumRecovery,
 
-    /// <summary>No member had the next entry any more.</summary>
+    /// <summary>No member had the next entry any more, or the leader's clock was set back.</summary>
     Gap,
 
     /// <summary>The end of the previous timeline could not be read.</summary>
@@ -39,6 +39,10 @@ public sealed record TimelineRecord(
     TimelineCause Cause,
     DateTime Began) : IArchiveRecord
 {
+    /// <summary>The number of the last timeline up to this one that began without its parent's data; 0 if there is
+    /// none. A timeline replaces only those of the same origin.</summary>
+    public int Origin { get; init; }
+
     public ulong ParseClusterId() => Convert.ToUInt64(ClusterId, fromBase: 16);
 
     public bool IsRelatedTo(string clusterId, string? owner) =>
@@ -47,7 +51,7 @@ public sealed record TimelineRecord(
 
 /// <summary>A snapshot from which a timeline's log can be replayed.</summary>
 /// <param name="Index">The last entry that the snapshot contains.</param>
-/// <param name="Time">When the snapshot was complete.</param>
+/// <param name="Time">A time at which the cluster had all that the snapshot has.</param>
 /// <param name="Sha256">The hash of the stored snapshot.</param>
 /// <param name="PlainSize">Its size before compression and encryption.</param>
 /// <param name="Segment">The first segment that a restore from it reads. No later entry is in an earlier one.</param>
@@ -63,6 +67,19 @@ public sealed record BaseRecord(
     long PlainSize,
     long Segment) : IArchiveRecord
 {
+    /// <summary>A copy of the timeline's record, which may expire before this base. It and the following fields are
+    /// unset in the records of earlier releases.</summary>
+    public TimelineRecord? Of { get; init; }
+
+    /// <summary>The size of the stored snapshot.</summary>
+    public long Size { get; init; }
+
+    /// <summary>See <see cref="ArchiverOptions.Recipients"/>.</summary>
+    public string? Recipients { get; init; }
+
+    /// <summary>See <see cref="LogEnd.Watched"/>.</summary>
+    public long Watched { get; init; }
+
     [JsonIgnore]
     public TimeMark Mark => new(Index, Revision, ArchiveTime.ToMark(Time));
 }
@@ -91,18 +108,34 @@ public sealed record SegmentHeader(
     LogAnchor Anchor,
     bool IsEncoded,
     int Bytes,
-    IReadOnlyList<TimeMark> Marks) : IArchiveRecord;
+    IReadOnlyList<TimeMark> Marks) : IArchiveRecord
+{
+    /// <summary>See <see cref="LogEnd.Watched"/>.</summary>
+    public long Watched { get; init; }
+
+    /// <summary>How many milliseconds another clock was ahead of the one that made the marks; 0 if they agreed.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Skew { get; init; }
+}
 
 /// <summary>Where a timeline's log ends so far.</summary>
 /// <param name="Segment">The number of the last segment; 0 if there is none yet.</param>
 /// <param name="Sha256">That segment's checksum.</param>
 public sealed record LogEnd(long Segment, string Sha256, ulong Last, ulong Term, LogAnchor Anchor, TimeMark Mark)
 {
+    /// <summary>For how many milliseconds archivers have followed this timeline and its parents. A stopwatch measures
+    /// that, so it never exceeds the true age.</summary>
+    public long Watched { get; init; }
+
     public static LogEnd Of(BaseRecord first) =>
-        new(0, "", first.Index, first.Term, new LogAnchor(first.Index, first.Term, 0), first.Mark);
+        new(0, "", first.Index, first.Term, new(first.Index, first.Term, 0), first.Mark) { Watched = first.Watched };
 
     public static LogEnd Of(SegmentHeader header, string sha256) =>
-        new(header.Sequence, sha256, header.Last, header.Term, header.Anchor, header.Marks[^1]);
+        new(header.Sequence, sha256, header.Last, header.Term, header.Anchor, header.Marks[^1])
+        {
+            Watched = header.Watched,
+        };
 }
 
 internal sealed record AnyRecord(int Version);

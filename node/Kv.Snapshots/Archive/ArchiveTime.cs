@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Primitives;
 
 namespace Kv.Snapshots;
 
@@ -10,6 +11,11 @@ public static class ArchiveTime
     public static DateTime ToTime(long mark) => DateTime.UnixEpoch.AddTicks(mark * TimeSpan.TicksPerMillisecond);
 
     public static DateTime Now(TimeProvider clock) => ToTime(clock.GetUtcNow().ToUnixTimeMilliseconds());
+
+    /// <summary>For example "5s ahead of".</summary>
+    public static string SkewText(long milliseconds) =>
+        GoDuration.Format(TimeSpan.FromSeconds(Math.Round(Math.Abs(milliseconds) / 1000.0)))
+        + (milliseconds > 0 ? " ahead of" : " behind");
 
     /// <summary>The text can be given to --to-time.</summary>
     public static string ToText(long mark) =>

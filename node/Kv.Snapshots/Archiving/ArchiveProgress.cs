@@ -1,5 +1,6 @@
 namespace Kv.Snapshots;
 
 /// <summary>What an archiver has stored of the timeline that it continues.</summary>
-/// <param name="Oldest">The base with which the restorable window begins.</param>
-public sealed record ArchiveProgress(TimelineRecord Timeline, BaseRecord Oldest, BaseRecord Newest, LogEnd End);
+/// <param name="Bases">The bases from which no file is known to be missing, oldest first. The restorable window begins
+/// with the first.</param>
+public sealed record ArchiveProgress(TimelineRecord Timeline, IReadOnlyList<BaseRecord> Bases, LogEnd End);

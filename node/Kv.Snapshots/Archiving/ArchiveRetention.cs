@@ -1,85 +1,160 @@
+using System.Security.Cryptography;
+
 namespace Kv.Snapshots;
 
-/// <summary>Deletes what no restore within the window needs. It touches only timelines that are related to the running
-/// cluster: others may be all that is left of a lost one.</summary>
+/// <summary>Deletes what precedes a base that is old enough, reads back with its hash, and has all the log after it.
+/// It touches only timelines with the running cluster's data: others may be all that is left of a lost one. Ages come
+/// from <see cref="LogEnd.Watched"/>, so no wrong clock can delete anything.</summary>
 internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions options)
 {
-    /// <summary>An attempt to take a base is over by then.</summary>
-    private static readonly TimeSpan AttemptLimit = TimeSpan.FromDays(1);
+    private const int BufferBytes = 128 << 10;
 
-    /// <param name="trimming">Gets the remaining bases of a timeline, before anything of it is deleted.</param>
+    /// <summary>An attempt to take a base is over by then, and a base is read again after it.</summary>
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+
+    private readonly HashSet<string> _damaged = [];
+    private (string Name, long At)? _verified;
+
+    /// <param name="keeping">Gets the usable bases of the current timeline, before anything is deleted.</param>
     public async Task RunAsync(
-        ArchiveProgress progress, Action<BaseRecord, BaseRecord> trimming, CancellationToken cancellationToken)
+        ArchiveContents contents,
+        ArchiveProgress progress,
+        Action<IReadOnlyList<BaseRecord>> keeping,
+        CancellationToken cancellationToken)
     {
-        // A mark has the earlier time of this machine's clock and a member's, so one that jumps ahead deletes nothing.
-        DateTime now = ArchiveTime.ToTime(progress.End.Mark.Time);
-        DateTime start = now - options.KeepFor;
-        ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
-        IReadOnlyList<Timeline> related = contents.RelatedTo(progress.Timeline.ClusterId, options.Owner);
-        foreach (Timeline timeline in contents.All.Where(each => each.Damage is null))
+        TimelineRecord current = progress.Timeline;
+        Timeline[] line =
+        [
+            .. contents.RelatedTo(current.ClusterId, options.Owner)
+                .Where(each => each.Record!.Origin == current.Origin && each.Number <= current.Number),
+        ];
+        _damaged.IntersectWith(line.SelectMany(each => each.Bases).Select(each => each.Name));
+        List<BaseRecord> whole = await SurveyAsync(line, progress, cancellationToken);
+        void Keep() =>
+            keeping([.. whole.Where(each => each.Timeline == current.Id && !_damaged.Contains(each.Name))]);
+        Keep();
+        BaseRecord? start = await FindStartAsync(line, whole, progress.End.Watched, cancellationToken);
+        whole.RemoveRange(0, start is null ? 0 : whole.IndexOf(start));
+        Keep();
+        foreach (Timeline timeline in line)
         {
             try
             {
-                if (related.Contains(timeline))
-                    await TrimAsync(timeline, timeline.Number < progress.Timeline.Number);
-                else if (timeline is { Record: null, Segments.Last: 0 } && contents.Damage.Count == 0)
-                    await DeleteBasesAsync(timeline, [], start - AttemptLimit, cancellationToken);
+                if (start is not null && string.CompareOrdinal(timeline.Id, start.Timeline) <= 0)
+                    await TrimAsync(timeline, start, cancellationToken);
+                if (whole.Exists(each => each.Timeline == timeline.Id))
+                    await DeleteAttemptsAsync(timeline, Day);
             }
-            catch (Exception kept) when (kept is ObjectLockedException or ArchiveDamagedException)
+            catch (ObjectLockedException locked)
             {
-                options.Log($"retention leaves the timeline {timeline.Id} for later: {kept.Message}");
+                options.Log($"retention leaves the timeline {timeline.Id} for later: {locked.Message}");
             }
         }
 
-        async Task TrimAsync(Timeline timeline, bool hasEnded)
+        // An attempt whose number another timeline has got never became one.
+        foreach (Timeline attempt in contents.All.Where(each => each is { Record: null, Segments.Last: 0 }))
         {
-            // Without a base, an earlier deletion was interrupted.
-            if (hasEnded && (timeline.Bases.Count == 0
-                || (await timeline.ReadEndAsync(folder, cancellationToken)).Mark.Time < ArchiveTime.ToMark(start)))
+            if (contents.Restorable.Any(each => each.Number == attempt.Number) || attempt.Bases.Count == 0)
+                await DeleteAttemptsAsync(attempt, options.KeepFor + Day);
+        }
+
+        // Two clocks must agree that the files are old.
+        async Task DeleteAttemptsAsync(Timeline timeline, TimeSpan age)
+        {
+            DateTime now = new[] { contents.NewestFile, ArchiveTime.ToTime(progress.End.Mark.Time) }.Min();
+            foreach ((string name, List<StoredObject> files) in timeline.BaseFiles)
             {
-                await DeleteAsync(timeline, start, cancellationToken);
-                return;
+                string record = folder.BaseKey(timeline.Id, name, ArchiveFolder.RecordEnding);
+                if (files.TrueForAll(file => now - file.Time > age && (timeline.Record is null || file.Key != record))
+                    && (timeline.Record is null || await folder.Store.FindAsync(record, cancellationToken) is null))
+                {
+                    await BaseTaker.TryDeleteAsync(folder, timeline.Id, name, cancellationToken);
+                }
             }
-
-            if (timeline.Bases.Count == 0)
-                return;
-            int oldest = Math.Max(0, timeline.Bases.ToList().FindLastIndex(each => each.Time <= start));
-            BaseRecord[] kept = [.. timeline.Bases.Skip(oldest)];
-            trimming(kept[0], kept[^1]);
-            foreach (BaseRecord expired in timeline.Bases.Take(oldest))
-                await folder.DeleteBaseAsync(timeline.Id, expired.Name, cancellationToken);
-            await DeleteBasesAsync(timeline, timeline.Bases, now - AttemptLimit, cancellationToken);
-
-            // The segment before a base's stays too, because it may be the last.
-            await DeleteSegmentsAsync(timeline, kept.Min(each => each.Segment) - 2, cancellationToken);
         }
     }
 
-    private async Task DeleteAsync(Timeline timeline, DateTime start, CancellationToken cancellationToken)
+    private async Task<List<BaseRecord>> SurveyAsync(
+        Timeline[] line, ArchiveProgress progress, CancellationToken cancellationToken)
     {
-        if (timeline.Attempts.Values.Any(time => time > start) && timeline.Bases.Count == 0)
-            return; // A record was deleted by hand, and the rest may still be wanted.
-        options.Log($"deleting the timeline {timeline.Number}, which ended before {start:u}");
-        foreach (BaseRecord expired in timeline.Bases)
-            await folder.DeleteBaseAsync(timeline.Id, expired.Name, cancellationToken);
-        await DeleteBasesAsync(timeline, timeline.Bases, DateTime.MaxValue, cancellationToken);
-        await DeleteSegmentsAsync(timeline, timeline.Segments.Last, cancellationToken);
-        await folder.DeleteAsync(folder.TimelineKey(timeline.Number), cancellationToken);
-    }
-
-    private async Task DeleteBasesAsync(
-        Timeline timeline, IReadOnlyList<BaseRecord> except, DateTime before, CancellationToken cancellationToken)
-    {
-        foreach ((string name, DateTime time) in timeline.Attempts)
+        List<BaseRecord> whole = [];
+        foreach (Timeline timeline in line.Where(each => each.Bases.Count > 0))
         {
-            if (time < before && except.All(each => each.Name != name))
-                await folder.DeleteBaseAsync(timeline.Id, name, cancellationToken);
+            TimelineWindow window = await TimelineWindow.ReadAsync(folder, timeline, cancellationToken);
+            ArchiveDamagedException? loss = window.Loss;
+            IReadOnlyList<BaseRecord> bases = window.Whole;
+
+            // Only the archiver knows of a last segment that is gone.
+            if (timeline.Id == progress.Timeline.Id && window.End.Segment < progress.End.Segment)
+                (bases, loss) = ([], folder.Damage(folder.SegmentKey(timeline.Id, progress.End.Segment), "is lost"));
+            if (loss is not null && timeline.Id == progress.Timeline.Id && progress.Bases.Except(bases).Any())
+                options.Log($"some moments cannot be restored: {loss.Message}");
+            whole.AddRange(bases);
         }
+
+        return whole;
     }
 
-    private async Task DeleteSegmentsAsync(Timeline timeline, long last, CancellationToken cancellationToken)
+    /// <returns>The base with which the window begins; null if nothing is to be deleted.</returns>
+    private async Task<BaseRecord?> FindStartAsync(
+        Timeline[] line, List<BaseRecord> whole, long now, CancellationToken cancellationToken)
     {
-        for (long sequence = Math.Max(1, timeline.Segments.First); sequence <= last; sequence++)
+        // A base that does not have its age is as old as the one before it.
+        long watched = 0;
+        BaseRecord[] old =
+        [
+            .. line.SelectMany(each => each.Bases).TakeWhile(each =>
+                now - (watched = Math.Max(watched, each.Watched)) >= options.KeepFor.TotalMilliseconds),
+        ];
+        foreach (BaseRecord start in old.Reverse().Where(each => whole.Contains(each) && !_damaged.Contains(each.Name)))
+        {
+            bool isFirst = line[0].Bases is [var first, ..] && first == start
+                && (line[0].Segments.First == 0 || line[0].Segments.First >= start.Segment - 1);
+            if (isFirst)
+                return null;
+            if (await ReadsBackAsync(start, cancellationToken))
+                return start;
+            options.Log($"the base {start.Name} is damaged, so retention keeps what precedes it");
+            _damaged.Add(start.Name);
+        }
+
+        return null;
+    }
+
+    private async Task<bool> ReadsBackAsync(BaseRecord start, CancellationToken cancellationToken)
+    {
+        if (_verified is var (name, at) && name == start.Name && options.Clock.GetElapsedTime(at) < Day)
+            return true;
+        string key = folder.BaseKey(start.Timeline, start.Name, ArchiveFolder.BaseEnding);
+        if (await folder.Store.FindAsync(key, cancellationToken) is not { } file)
+            return false;
+        await using var content =
+            new BufferedStream(await folder.Store.OpenAsync(file, cancellationToken), BufferBytes);
+        if (Convert.ToHexStringLower(await SHA256.HashDataAsync(content, cancellationToken)) != start.Sha256)
+            return false;
+        _verified = (start.Name, options.Clock.GetTimestamp());
+        return true;
+    }
+
+    private async Task TrimAsync(Timeline timeline, BaseRecord start, CancellationToken cancellationToken)
+    {
+        bool isReplaced = timeline.Id != start.Timeline;
+        if (isReplaced)
+            options.Log($"deleting the timeline {timeline.Number}, which a later one has replaced for long enough");
+        BaseRecord[] kept = [.. timeline.Bases.SkipWhile(each => each != start)];
+        DateTime WrittenAt(string name) => timeline.BaseFiles[name].Max(file => file.Time);
+        IEnumerable<string> expired = isReplaced
+            ? timeline.BaseFiles.Keys
+            : timeline.Bases.Except(kept).Select(each => each.Name)
+                .Concat(timeline.Unreadable.Keys.Where(name => WrittenAt(name) < WrittenAt(start.Name)));
+        foreach (string name in expired)
+            await folder.DeleteBaseAsync(timeline.Id, name, cancellationToken);
+
+        // The segment before a base's stays too, because it may be the last.
+        long last = isReplaced ? timeline.Segments.Last : kept.Min(each => each.Segment) - 2;
+        for (long sequence = timeline.Segments.First; sequence > 0 && sequence <= last; sequence++)
             await folder.DeleteAsync(folder.SegmentKey(timeline.Id, sequence), cancellationToken);
+        if (isReplaced)
+            await folder.DeleteAsync(folder.TimelineKey(timeline.Number), cancellationToken);
     }
 }

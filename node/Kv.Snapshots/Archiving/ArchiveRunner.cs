@@ -3,7 +3,7 @@ using Kv.Primitives;
 namespace Kv.Snapshots;
 
 /// <summary>Runs an archiver's jobs side by side, and repeats what fails: storing the log, renewing the holds,
-/// the upkeep, and listing the timelines.</summary>
+/// the upkeep, listing the timelines, and logging delays.</summary>
 public sealed class ArchiveRunner : IAsyncDisposable
 {
     private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(1.5);
@@ -34,10 +34,12 @@ public sealed class ArchiveRunner : IAsyncDisposable
         get
         {
             ArchiveProgress? progress = _archiver.Progress;
-            return ArchiveStatus.Of(progress) with
+            var stored = ArchiveStatus.Of(progress);
+            return stored with
             {
-                Problem = _problem,
-                UpkeepProblem = _upkeepProblem,
+                Problem = _problem ?? _archiver.Delay,
+                UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem,
+                ClockProblem = _archiver.ClockProblem,
                 Timelines = _timelines.With(progress),
             };
         }
@@ -51,7 +53,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
         Task[] jobs =
         [
             ArchiveAsync(stop.Token), HoldAsync(stop.Token), KeepUpAsync(stop.Token), ListAsync(stop.Token),
-            .. beside is null ? [] : new[] { beside(stop.Token) },
+            WatchAsync(stop.Token), .. beside is null ? [] : new[] { beside(stop.Token) },
         ];
         Task first = await Task.WhenAny(jobs);
         await stop.CancelAsync();
@@ -96,6 +98,22 @@ public sealed class ArchiveRunner : IAsyncDisposable
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(5), _options.Clock);
         while (await timer.WaitForNextTickAsync(cancellationToken))
             await TryAsync(_archiver.RenewHoldsAsync, cancellationToken);
+    }
+
+    // A step that hangs cannot report itself.
+    private async Task WatchAsync(CancellationToken cancellationToken)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), _options.Clock);
+        (string? Delay, string? Clocks) told = default;
+        while (await timer.WaitForNextTickAsync(cancellationToken))
+        {
+            (string? delay, string? clocks) = (_archiver.Delay, _archiver.ClockProblem);
+            if (delay is not null && delay != told.Delay)
+                _options.Log(delay);
+            if ((clocks is null) != (told.Clocks is null))
+                _options.Log(clocks is null ? "the clocks agree again" : $"the clocks differ: {clocks}");
+            told = (delay, clocks);
+        }
     }
 
     private async Task KeepUpAsync(CancellationToken cancellationToken)

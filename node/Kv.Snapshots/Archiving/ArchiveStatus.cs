@@ -11,7 +11,8 @@ public sealed record ArchiveStatus
 
     public string? ClusterId { get; init; }
 
-    /// <summary>The first moment of the timeline that can be restored.</summary>
+    /// <summary>The moment from which no file of the timeline is known to be missing. Null while a lost file keeps
+    /// the end from being restored.</summary>
     public DateTime? From { get; init; }
 
     public long? FromRevision { get; init; }
@@ -20,7 +21,7 @@ public sealed record ArchiveStatus
 
     public long? UntilRevision { get; init; }
 
-    /// <summary>When the timeline began, if log was lost before it.</summary>
+    /// <summary>When the timeline began, if log or data was lost before it.</summary>
     public DateTime? GapEnded { get; init; }
 
     /// <summary>Why entries do not reach the destination.</summary>
@@ -28,6 +29,9 @@ public sealed record ArchiveStatus
 
     /// <summary>Why a base cannot be taken, or retention fails.</summary>
     public string? UpkeepProblem { get; init; }
+
+    /// <summary>Which clocks differ from the leader's.</summary>
+    public string? ClockProblem { get; init; }
 
     /// <summary>The newest timelines that can be restored, oldest first. Null until the archive has been listed.
     /// </summary>
@@ -37,11 +41,13 @@ public sealed record ArchiveStatus
     {
         Timeline = progress.Timeline.Number,
         ClusterId = progress.Timeline.ClusterId,
-        From = progress.Oldest.Time,
-        FromRevision = progress.Oldest.Revision,
+        From = progress.Bases is [var oldest, ..] ? oldest.Time : null,
+        FromRevision = progress.Bases is [var first, ..] ? first.Revision : null,
         Until = ArchiveTime.ToTime(progress.End.Mark.Time),
         UntilRevision = progress.End.Mark.Revision,
-        GapEnded = progress.Timeline is { Cause: TimelineCause.Gap or TimelineCause.Damage } after ? after.Began : null,
+        GapEnded = progress.Timeline.Cause is TimelineCause.Gap or TimelineCause.Damage
+            || progress.Timeline.Origin == progress.Timeline.Number ? progress.Timeline.Began : null,
+        UpkeepProblem = progress.Bases.Count == 0 ? "a file is lost, and the base that replaces it is not ready" : null,
     };
 
     /// <summary>The same facts in Prometheus's text format.</summary>
@@ -56,6 +62,7 @@ public sealed record ArchiveStatus
             ("kv_archive_until_revision", "Revision until which it can be restored.", UntilRevision),
             ("kv_archive_gap_timestamp_seconds", "Unix time at which it began after a gap.", Seconds(GapEnded)),
             ("kv_archive_failing", "1 while the archiver has a problem.", (Problem ?? UpkeepProblem) is null ? 0 : 1),
+            ("kv_archive_clocks_differ", "1 while a clock differs from the leader's.", ClockProblem is null ? 0 : 1),
         ];
         var text = new StringBuilder();
         foreach ((string name, string help, double? value) in gauges.Where(each => each.Value is not null))

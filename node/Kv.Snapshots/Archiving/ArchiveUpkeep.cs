@@ -1,11 +1,11 @@
 namespace Kv.Snapshots;
 
-/// <summary>Takes new bases and applies retention. It runs beside the <see cref="LogArchiver"/>, because both can take
-/// much longer than an interval.</summary>
+/// <summary>Looks for lost files, applies retention and takes new bases. It runs beside the <see cref="LogArchiver"/>,
+/// because all that can take much longer than an interval.</summary>
 public sealed class ArchiveUpkeep(
     LogArchiver archiver, ArchiveFolder folder, IArchiveSource source, ArchiverOptions options)
 {
-    private readonly BaseTaker _bases = new(folder, source, options.Clock);
+    private readonly BaseTaker _bases = new(folder, source, options);
     private readonly ArchiveRetention _retention = new(folder, options);
     private ArchiveProgress? _earlier;
     private BaseRecord? _taken;
@@ -28,48 +28,80 @@ public sealed class ArchiveUpkeep(
         LogEnd before = (_earlier?.Timeline.Id == progress.Timeline.Id ? _earlier : progress).End;
         _earlier = progress;
         if (_taken is not null)
-        {
             await RecordAsync(_taken, progress, cancellationToken);
-        }
-        else if (_trimmedAt is not { } last || options.Clock.GetElapsedTime(last) >= TrimInterval)
+        try
         {
             // This comes first, because it also frees space in a full destination, and finds other archivers' bases.
-            _trimmedAt = options.Clock.GetTimestamp();
-            try
-            {
-                await _retention.RunAsync(progress, archiver.NoteBases, cancellationToken);
-            }
-            finally
-            {
-                Interlocked.Increment(ref _trimCount);
-            }
+            if (_trimmedAt is not { } last || options.Clock.GetElapsedTime(last) >= TrimInterval)
+                await TrimAsync(archiver.Progress, cancellationToken);
         }
-        else if (ArchiveTime.ToTime(progress.End.Mark.Time) - progress.Newest.Time >= options.BaseInterval)
+        finally
         {
-            ulong clusterId = progress.Timeline.ParseClusterId();
-            BaseRecord taken =
-                await _bases.TakeAsync(progress.Timeline.Id, clusterId, before.Segment + 1, cancellationToken);
-            if (taken.Index >= before.Last)
-                _taken = taken;
-            else
-                await _bases.DiscardAsync(taken.Timeline, taken.Name, cancellationToken);
+            // Retention that always fails, or is always due, must not keep bases from being taken.
+            if (_taken is null && archiver.Progress is { } now && now.Timeline == progress.Timeline && NeedsBase(now))
+                await TakeAsync(now.Timeline, now.Bases.Count > 0 ? before : now.End, cancellationToken);
         }
+    }
+
+    private bool NeedsBase(ArchiveProgress progress) => progress.Bases is not [.., var newest]
+        || newest.Recipients != options.Recipients
+        || Math.Max(progress.End.Watched - newest.Watched, progress.End.Mark.Time - newest.Mark.Time)
+            >= options.BaseInterval.TotalMilliseconds;
+
+    private async Task TrimAsync(ArchiveProgress progress, CancellationToken cancellationToken)
+    {
+        _trimmedAt = options.Clock.GetTimestamp();
+        try
+        {
+            TimelineRecord timeline = progress.Timeline;
+            ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
+            if (contents.RelatedTo(timeline.ClusterId, options.Owner) is [.., var last]
+                && last.Number > timeline.Number)
+            {
+                archiver.Reopen(); // Another archiver has begun it.
+                return;
+            }
+
+            await _retention.RunAsync(
+                contents, progress, bases => archiver.NoteBases(timeline.Id, _ => bases), cancellationToken);
+
+            // A rule of the bucket may have expired it. Earlier releases read no copy of it.
+            if (await folder.Store.FindAsync(folder.TimelineKey(timeline.Number), cancellationToken) is null)
+                await folder.CreateAsync(folder.TimelineKey(timeline.Number), timeline, cancellationToken);
+        }
+        finally
+        {
+            Interlocked.Increment(ref _trimCount);
+        }
+    }
+
+    private async Task TakeAsync(TimelineRecord timeline, LogEnd before, CancellationToken cancellationToken)
+    {
+        BaseRecord taken =
+            await _bases.TakeAsync(timeline.Id, timeline.ParseClusterId(), before.Segment + 1, cancellationToken);
+        if (taken.Index >= before.Last)
+            _taken = taken;
+        else
+            await BaseTaker.TryDeleteAsync(folder, taken.Timeline, taken.Name, cancellationToken);
     }
 
     // A quorum recovery during the snapshot would make it one of another history. So it counts only once the log has
     // reached it, and the cluster is seen to have that log afterwards.
     private async Task RecordAsync(BaseRecord taken, ArchiveProgress progress, CancellationToken cancellationToken)
     {
+        LogEnd end = progress.End;
         if (taken.Timeline != progress.Timeline.Id)
         {
-            await _bases.DiscardAsync(taken.Timeline, taken.Name, cancellationToken);
+            await BaseTaker.TryDeleteAsync(folder, taken.Timeline, taken.Name, cancellationToken);
             _taken = null;
         }
-        else if (progress.End.Last >= taken.Index && await archiver.IsOnTimelineAsync(progress, cancellationToken))
+        else if (end.Mark.Index >= taken.Index && await archiver.IsOnTimelineAsync(progress, cancellationToken))
         {
+            DateTime time = ArchiveTime.ToTime(end.Mark.Time);
+            taken = taken with { Of = progress.Timeline, Time = time, Watched = end.Watched };
             await _bases.RecordAsync(taken, cancellationToken);
             options.Log($"took a base at revision {taken.Revision}");
-            archiver.NoteBases(progress.Oldest, taken);
+            archiver.NoteBases(taken.Timeline, bases => [.. bases, taken]);
             _taken = null;
         }
     }

@@ -21,6 +21,10 @@ public sealed record ArchiverOptions
     /// <summary>From <see cref="IBackupFormats.CreateEncoder"/>; null for plain segments.</summary>
     public Func<Stream, Stream>? Encoder { get; init; }
 
+    /// <summary>The public keys that <see cref="Encoder"/> encrypts for, sorted and joined. When they change, a base is
+    /// taken, so that the new keys alone can restore.</summary>
+    public string Recipients { get; init; } = "";
+
     /// <summary>With an entry of etcd's largest size, a segment still fits in one part of an upload.</summary>
     public int SegmentBytes { get; init; } = 6 << 20;
 

@@ -4,14 +4,15 @@ using System.Security.Cryptography;
 namespace Kv.Snapshots;
 
 /// <summary>Takes the snapshots from which timelines are replayed.</summary>
-internal sealed class BaseTaker(ArchiveFolder folder, IArchiveSource source, TimeProvider clock)
+internal sealed class BaseTaker(ArchiveFolder folder, IArchiveSource source, ArchiverOptions options)
 {
-    /// <summary>Stores a snapshot, but not yet its record.</summary>
+    /// <summary>Stores a snapshot, but not yet its record, whose time the caller sets.</summary>
     /// <param name="segment">See <see cref="BaseRecord.Segment"/>.</param>
     public async Task<BaseRecord> TakeAsync(
         string timeline, ulong clusterId, long segment, CancellationToken cancellationToken)
     {
-        string name = ArchiveTime.Now(clock).ToString("yyyyMMddTHHmmssZ-", CultureInfo.InvariantCulture) + RandomId();
+        DateTime now = ArchiveTime.Now(options.Clock);
+        string name = now.ToString("yyyyMMddTHHmmssZ-", CultureInfo.InvariantCulture) + RandomId();
         using var mark = new MemoryStream("kv"u8.ToArray());
         string begun = folder.BaseKey(timeline, name, ArchiveFolder.BegunEnding);
         await folder.Store.CreateAsync(begun, StoredObject.NoMetadata, mark, cancellationToken);
@@ -25,13 +26,17 @@ internal sealed class BaseTaker(ArchiveFolder folder, IArchiveSource source, Tim
         finally
         {
             if (label is null && !cancellationToken.IsCancellationRequested)
-                await DiscardAsync(timeline, name, cancellationToken);
+                await TryDeleteAsync(folder, timeline, name, cancellationToken);
         }
 
         return label is { Index: > 0 and var index, Term: { } term }
             ? new BaseRecord(
-                SealedFile.Version, timeline, name, index, term, label.Revision, ArchiveTime.Now(clock), label.Sha256,
+                SealedFile.Version, timeline, name, index, term, label.Revision, now, label.Sha256,
                 label.PlainSize ?? label.Size, segment)
+            {
+                Size = label.Size,
+                Recipients = options.Recipients,
+            }
             : throw new IOException($"{storage.Location} does not say which entry of the log it ends with");
     }
 
@@ -39,7 +44,8 @@ internal sealed class BaseTaker(ArchiveFolder folder, IArchiveSource source, Tim
         folder.BaseKey(taken.Timeline, taken.Name, ArchiveFolder.RecordEnding), taken, cancellationToken);
 
     /// <summary>Deletes a snapshot that no timeline uses, as far as that is possible now.</summary>
-    public async Task DiscardAsync(string timeline, string name, CancellationToken cancellationToken)
+    public static async Task TryDeleteAsync(
+        ArchiveFolder folder, string timeline, string name, CancellationToken cancellationToken)
     {
         try
         {

@@ -1,4 +1,5 @@
-using System.Globalization;
+using Kv.Primitives;
+using Kv.Replication;
 using Kvoperator;
 
 namespace Kv.Snapshots;
@@ -8,20 +9,28 @@ namespace Kv.Snapshots;
 public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, ArchiverOptions options) : IAsyncDisposable
 {
     private const int GapIntervals = 3;
+    private const int DelayIntervals = 3;
 
     /// <summary>A member that sends no marks for this long has lost its leader.</summary>
     private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(3);
 
+    private static readonly TimeSpan StoreLimitMax = TimeSpan.FromMinutes(10);
+
     private readonly TimeProvider _clock = options.Clock;
     private readonly SegmentBuilder _segment = new(options.SegmentBytes);
     private readonly MemoryStream _file = new();
-    private readonly BaseTaker _bases = new(folder, source, options.Clock);
     private readonly Lock _lock = new();
     private volatile ArchiveProgress? _progress;
     private volatile HoldResponse? _leader;
+    private volatile Tuple<string, long>? _doing;
+    private volatile string? _clockProblem;
+    private volatile bool _mustReopen;
     private TimelineRecord? _timeline;
     private LogFollower? _follower;
-    private (string Timeline, ulong Last, TimelineCause Cause)? _deadEnd;
+    private DeadEnd? _deadEnd;
+    private ulong _timekeeper;
+    private TimeSpan _storeLimit;
+    private long _watchedAt;
     private long? _storedAt;
     private long? _missingSince;
     private long _heardAt;
@@ -30,14 +39,24 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     /// <summary>Null until the archive has been read. Thread-safe.</summary>
     public ArchiveProgress? Progress => _progress;
 
+    /// <summary>What has been taking too long; null if nothing has. Thread-safe.</summary>
+    public string? Delay =>
+        _doing is var (what, since) && _clock.GetElapsedTime(since) > options.Interval * DelayIntervals
+            ? $"the archiver has been {what} for more than {DelayIntervals} intervals"
+            : null;
+
+    /// <summary>Null if all clocks agree. Thread-safe.</summary>
+    public string? ClockProblem => _clockProblem;
+
     /// <summary>Does the next piece of work, which mostly is to wait for one batch. After a failure, call it again.
     /// </summary>
     public async Task StepAsync(CancellationToken cancellationToken)
     {
         try
         {
-            if (_timeline is null)
-                await ResumeAsync(cancellationToken);
+            Begin("waiting for the members");
+            if (_timeline is null || _mustReopen)
+                await OpenAsync(cancellationToken);
             else if (IsDue())
                 await StoreAsync(cancellationToken);
             else if (_follower is null)
@@ -49,6 +68,10 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         {
             await DisconnectAsync();
             throw;
+        }
+        finally
+        {
+            _doing = null;
         }
     }
 
@@ -70,14 +93,17 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     }
 
     /// <summary>Updates the bases in <see cref="Progress"/>. Thread-safe.</summary>
-    public void NoteBases(BaseRecord oldest, BaseRecord newest)
+    public void NoteBases(string timeline, Func<IReadOnlyList<BaseRecord>, IReadOnlyList<BaseRecord>> change)
     {
         lock (_lock)
         {
-            if (_progress?.Timeline.Id == oldest.Timeline)
-                _progress = _progress with { Oldest = oldest, Newest = newest };
+            if (_progress?.Timeline.Id == timeline)
+                _progress = _progress with { Bases = change(_progress.Bases) };
         }
     }
+
+    /// <summary>Makes the next step read the archive again. Thread-safe.</summary>
+    public void Reopen() => _mustReopen = true;
 
     public async ValueTask DisposeAsync()
     {
@@ -85,8 +111,15 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         await _file.DisposeAsync();
     }
 
-    private Task<IReadOnlyList<HoldResponse>> HoldAsync(CancellationToken cancellationToken) =>
-        source.HoldAsync(Volatile.Read(ref _heldIndex), cancellationToken);
+    private void Begin(string what) => _doing = Tuple.Create(what, _clock.GetTimestamp());
+
+    private async Task<IReadOnlyList<HoldResponse>> HoldAsync(CancellationToken token, bool wantsMarks = false)
+    {
+        IReadOnlyList<HoldResponse> members = await source.HoldAsync(Volatile.Read(ref _heldIndex), wantsMarks, token);
+        if (source.ClockOffsets is var offsets && offsets.ContainsKey(members[0].MemberId))
+            _clockProblem = ClockCheck.Describe(members[0].MemberId, offsets);
+        return members;
+    }
 
     // Without a member, what was read may be the last of the cluster, so it is stored at once.
     private bool IsDue()
@@ -97,63 +130,19 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             || (!_segment.IsEmpty && waited >= options.Interval * ArchiverOptions.IdleIntervals);
     }
 
-    private async Task ResumeAsync(CancellationToken cancellationToken)
+    private async Task OpenAsync(CancellationToken cancellationToken)
     {
+        await DisconnectAsync();
+        (_timeline, _mustReopen) = (null, false);
+
         // The log may have become shorter, and a new timeline needs what follows its base.
         Volatile.Write(ref _heldIndex, 0);
-        ulong clusterId = (await HoldAsync(cancellationToken))[0].ClusterId;
-        ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
-        TimelineCause cause = TimelineCause.NewCluster;
-        if (contents.Restorable.LastOrDefault(each => each.Record!.ClusterId == $"{clusterId:x}") is { } newest)
-        {
-            try
-            {
-                LogEnd end = await newest.ReadEndAsync(folder, cancellationToken);
-                if (_deadEnd is not { } dead || (dead.Timeline, dead.Last) != (newest.Id, end.Last))
-                {
-                    Continue(new ArchiveProgress(newest.Record!, newest.Bases[0], newest.Bases[^1], end));
-                    return;
-                }
-
-                cause = dead.Cause;
-            }
-            catch (ArchiveDamagedException damage)
-            {
-                options.Log($"the timeline {newest.Number} cannot be continued: {damage.Message}");
-                cause = TimelineCause.Damage;
-            }
-        }
-
-        await BeginAsync(contents, clusterId, cause, cancellationToken);
-    }
-
-    private async Task BeginAsync(
-        ArchiveContents contents, ulong clusterId, TimelineCause cause, CancellationToken cancellationToken)
-    {
-        int number = contents.NextNumber;
-        string id = string.Create(CultureInfo.InvariantCulture, $"{number:d8}-{BaseTaker.RandomId()}");
-        options.Log($"taking the first base of the timeline {number} ({cause})");
-        BaseRecord first = await _bases.TakeAsync(id, clusterId, segment: 1, cancellationToken);
-        await _bases.RecordAsync(first, cancellationToken);
-        int? parent = contents.RelatedTo($"{clusterId:x}", options.Owner) is [.., var last] ? last.Number : null;
-        var record = new TimelineRecord(
-            SealedFile.Version, number, id, $"{clusterId:x}", options.Owner, parent, cause, first.Time);
-        string key = folder.TimelineKey(number);
-        if (await folder.CreateAsync(key, record, cancellationToken)
-            || (await folder.TryReadAsync<TimelineRecord>(key, cancellationToken))?.Header.Id == id)
-        {
-            Continue(new ArchiveProgress(record, first, first, LogEnd.Of(first)));
+        var opener = new TimelineOpener(folder, source, options, async token => (await HoldAsync(token))[0], Begin);
+        if (await opener.OpenAsync(_deadEnd, cancellationToken) is not { } progress)
             return;
-        }
-
-        options.Log($"another archiver has begun the timeline {number}");
-        await _bases.DiscardAsync(id, first.Name, cancellationToken);
-    }
-
-    private void Continue(ArchiveProgress progress)
-    {
         options.Log($"continuing the timeline {progress.Timeline.Number} after revision {progress.End.Mark.Revision}");
         (_timeline, _deadEnd, _storedAt, _missingSince) = (progress.Timeline, null, null, null);
+        _watchedAt = _clock.GetTimestamp();
         StartAfter(progress.End);
         lock (_lock)
             _progress = progress;
@@ -161,7 +150,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
 
     private async Task ConnectAsync(CancellationToken cancellationToken)
     {
-        IReadOnlyList<HoldResponse> members = await HoldAsync(cancellationToken);
+        IReadOnlyList<HoldResponse> members = await HoldAsync(cancellationToken, wantsMarks: true);
         if (_deadEnd is not null || $"{members[0].ClusterId:x}" != _timeline!.ClusterId)
         {
             _timeline = null;
@@ -175,14 +164,16 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             Continuity continuity = await _follower.CheckAsync();
             if (continuity == Continuity.Continues)
             {
-                (_leader, _heardAt, _missingSince) = (null, _clock.GetTimestamp(), null);
+                Follow(member, members);
                 return;
             }
 
+            if (continuity == Continuity.Diverged)
+                End(TimelineCause.QuorumRecovery, isSameData: await _follower.WasForcedAsync());
             await DisconnectAsync();
+            if (_deadEnd is not null)
+                return;
             found = continuity == Continuity.Unknown ? found : continuity;
-            if (found == Continuity.Diverged)
-                break;
         }
 
         if (found == Continuity.Unknown)
@@ -190,19 +181,53 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
 
         // A member that does not answer just now may still have the entry.
         _missingSince ??= _clock.GetTimestamp();
-        if (found == Continuity.Missing && _clock.GetElapsedTime(_missingSince.Value) < options.Interval * GapIntervals)
+        if (_clock.GetElapsedTime(_missingSince.Value) < options.Interval * GapIntervals)
             throw new IOException($"no member that answers has the log after entry {_segment.Collected.Last}");
-        End(found == Continuity.Missing ? TimelineCause.Gap : TimelineCause.QuorumRecovery);
+        End(TimelineCause.Gap, isSameData: false);
     }
 
+    // A member that has restarted or lagged lacks times that the others may know.
+    private void Follow(HoldResponse member, IReadOnlyList<HoldResponse> members)
+    {
+        (_leader, _heardAt, _missingSince, _timekeeper) = (null, _clock.GetTimestamp(), null, members[0].MemberId);
+        _segment.Remember(members
+            .Where(each => member.MemberIds.Contains(each.MemberId) && HasGoodClock(each.MemberId))
+            .SelectMany(each => each.Marks));
+    }
+
+    private bool HasGoodClock(ulong member) => ClockCheck.Agree(member, _timekeeper, source.ClockOffsets);
+
     // Another archiver may have got further, so the archive is read again before a new timeline begins.
-    private void End(TimelineCause cause) => _deadEnd = (_timeline!.Id, _segment.Collected.Last, cause);
+    private void End(TimelineCause cause, bool isSameData) =>
+        _deadEnd = new DeadEnd(_timeline!.Id, _segment.Collected.Last, cause, isSameData);
 
     private async Task ReadAsync(LogFollower follower)
     {
-        LogBatch batch = await follower.ReadAsync();
-        if (!_segment.Add(batch, _clock.GetUtcNow().ToUnixTimeMilliseconds()))
-            End(TimelineCause.QuorumRecovery);
+        Begin($"reading the log of the member {follower.MemberId:x}");
+        if (await follower.ReadAsync() is not { } batch)
+        {
+            await DisconnectAsync();
+            return;
+        }
+
+        long now = ClockCheck.TimeOf(batch.UnixMilliseconds, _clock);
+        if (batch.UnixMilliseconds != 0 && !HasGoodClock(follower.MemberId))
+        {
+            batch.Marks.Clear();
+            now = long.MaxValue;
+        }
+
+        if (_segment.Collected.Mark.Time - now > TimeMark.Tolerance && follower.MemberId == _timekeeper)
+        {
+            // Within a timeline, time only rises.
+            options.Log($"the clock was set back from {ArchiveTime.ToText(_segment.Collected.Mark.Time)}");
+            End(TimelineCause.Gap, isSameData: true);
+        }
+        else if (!_segment.Add(batch, now, ClockCheck.SkewAround(_timekeeper, source.ClockOffsets)))
+        {
+            End(TimelineCause.QuorumRecovery, isSameData: true);
+        }
+
         if (batch.Marks.Count > 0 || !batch.Entries.IsEmpty)
             _heardAt = _clock.GetTimestamp();
 
@@ -216,9 +241,9 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     {
         string id = _timeline!.Id;
         long began = _clock.GetTimestamp();
-        LogEnd end = await _segment.WriteAsync(_file, id, options.Encoder);
-        if (!await folder.Store.CreateAsync(
-            folder.SegmentKey(id, end.Segment), StoredObject.NoMetadata, _file, cancellationToken))
+        LogEnd end = await _segment.WriteAsync(_file, id, options.Encoder, _clock.GetElapsedTime(_watchedAt, began));
+        long watchedAt = began;
+        if (!await CreateAsync(folder.SegmentKey(id, end.Segment), cancellationToken))
         {
             // The file is another archiver's, or that of an earlier attempt whose answer was lost.
             await DisconnectAsync();
@@ -227,13 +252,37 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             SealedFile<SegmentHeader>? next = await folder.ReadSegmentAsync(id, end.Segment, cancellationToken);
             for (; next is not null; next = await folder.TryReadSegmentAsync(id, end.Segment + 1, cancellationToken))
                 end = LogEnd.Of(next.Header, next.Sha256);
-            _timeline = timeline;
+            (_timeline, watchedAt) = (timeline, _clock.GetTimestamp());
+            end = end with { Watched = Math.Max(end.Watched, _segment.Stored.Watched) };
         }
 
-        (_storedAt, _heardAt) = (began, _clock.GetTimestamp());
+        (_storedAt, _watchedAt, _heardAt) = (began, watchedAt, _clock.GetTimestamp());
         StartAfter(end);
         lock (_lock)
             _progress = _progress! with { End = end };
+    }
+
+    // A request that hangs is soon given up. A link that is only slow gets twice the time for the next attempt.
+    private async Task<bool> CreateAsync(string key, CancellationToken cancellationToken)
+    {
+        Begin($"writing {folder.Store.UrlOf(key)}");
+        TimeSpan limit = new[] { options.Interval * 2, _storeLimit }.Max();
+        using var timeout = new CancellationTokenSource(limit, _clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        long began = _clock.GetTimestamp();
+        try
+        {
+            bool isCreated = await folder.Store.CreateAsync(key, StoredObject.NoMetadata, _file, either.Token);
+            _storeLimit = new[] { _storeLimit / 2, _clock.GetElapsedTime(began) * 2 }.Max();
+            return isCreated;
+        }
+        catch (Exception fault) when (fault is OperationCanceledException or IOException
+            && timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            _storeLimit = new[] { limit * 2, StoreLimitMax }.Min();
+            throw new IOException(
+                $"could not write {folder.Store.UrlOf(key)}: no answer within {GoDuration.Format(limit)}", fault);
+        }
     }
 
     private void StartAfter(LogEnd end)

@@ -25,11 +25,13 @@ internal sealed class LogFollower(IArchiveSource source, HoldResponse member, Lo
     : IAsyncDisposable
 {
     private const int MarksKeptMax = 16;
+    private const ulong SearchedMax = 10_000;
 
     private readonly IAsyncEnumerator<LogBatch> _batches =
         source.FollowAsync(member, end.Anchor.Index, token).GetAsyncEnumerator(token);
 
     private LogBatch? _first;
+    private ulong _applied;
 
     public ulong MemberId => member.MemberId;
 
@@ -41,7 +43,8 @@ internal sealed class LogFollower(IArchiveSource source, HoldResponse member, Lo
         do
         {
             IEnumerable<LogMark> earlier = batch?.Marks.TakeLast(MarksKeptMax) ?? [];
-            batch = await ReadAsync();
+            batch = await ReadAsync() ?? throw new IOException($"the member {MemberId:x} has stopped sending its log");
+            _applied = batch.Applied;
             foreach ((int at, LogMark mark) in earlier.Index())
                 batch.Marks.Insert(at, mark);
             if (batch.Applied < end.Last || !TrySkipArchived(batch, ref next))
@@ -55,11 +58,34 @@ internal sealed class LogFollower(IArchiveSource source, HoldResponse member, Lo
         return batch.IsConfirmed || batch.Applied > end.Last ? Continuity.Continues : Continuity.Unknown;
     }
 
-    /// <exception cref="IOException">The stream has ended.</exception>
-    public async Task<LogBatch> ReadAsync() => Interlocked.Exchange(ref _first, null)
-        ?? (await _batches.MoveNextAsync()
-            ? _batches.Current
-            : throw new IOException($"the member {MemberId:x} has stopped sending its log"));
+    /// <returns>Null if the stream has ended.</returns>
+    public async Task<LogBatch?> ReadAsync() =>
+        Interlocked.Exchange(ref _first, null) ?? (await _batches.MoveNextAsync() ? _batches.Current : null);
+
+    /// <summary>Whether a log that has diverged shows a quorum recovery shortly before the archive's end. A cluster
+    /// that began again without data has none.</summary>
+    public async Task<bool> WasForcedAsync()
+    {
+        ulong last = Math.Min(_applied, end.Last + 1);
+        for (ulong back = 1; back <= SearchedMax; back *= 10)
+        {
+            ulong index = last - Math.Min(back, last - 1);
+            await foreach (LogBatch batch in source.FollowAsync(member, index, token))
+            {
+                // The first term's changes are those that found a cluster.
+                for (var entry = new PackedEntries(batch.Entries.Span); entry.MoveNext(); index++)
+                {
+                    if (EntryIdentity.IsForced(entry) && entry.Term > 1)
+                        return true;
+                }
+
+                if (batch.IsMissing || index > Math.Min(last, batch.Applied))
+                    break;
+            }
+        }
+
+        return false;
+    }
 
     public ValueTask DisposeAsync() => _batches.DisposeAsync();
 

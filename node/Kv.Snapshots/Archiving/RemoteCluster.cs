@@ -1,6 +1,9 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using Google.Protobuf;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Primitives;
 using Kvoperator;
 
@@ -15,15 +18,24 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
 {
     private const int LearnedMax = 32;
 
-    private static readonly TimeSpan HoldLimit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan HoldLimitMin = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan HoldLimitMax = TimeSpan.FromSeconds(48);
     private static readonly TimeSpan SilenceLimit = TimeSpan.FromSeconds(10);
+
+    /// <summary>An answer that took longer says too little about the member's clock.</summary>
+    private static readonly TimeSpan TimedMax = TimeSpan.FromMilliseconds(500);
 
     private readonly SemaphoreSlim _asking = new(1);
     private readonly ConcurrentDictionary<Uri, MemberSession> _sessions = new();
     private volatile Dictionary<ulong, MemberSession> _members = [];
+    private volatile Dictionary<ulong, long> _clockOffsets = [];
     private Uri[] _learned = [];
+    private TimeSpan _holdLimit = HoldLimitMin;
 
-    public async Task<IReadOnlyList<HoldResponse>> HoldAsync(ulong index, CancellationToken cancellationToken)
+    public IReadOnlyDictionary<ulong, long> ClockOffsets => _clockOffsets;
+
+    public async Task<IReadOnlyList<HoldResponse>> HoldAsync(
+        ulong index, bool wantsMarks, CancellationToken cancellationToken)
     {
         var request = new HoldRequest { Holder = holder, Index = index, BytesMax = heldBytesMax };
         await _asking.WaitAsync(cancellationToken);
@@ -33,7 +45,15 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
             Learn(answers);
             answers.InsertRange(
                 0, await AskAsync(_learned.Except(answers.Select(each => each.Endpoint)), request, cancellationToken));
-            return Choose(answers);
+
+            // On a busy machine or a slow link, all members seem silent.
+            _holdLimit = answers.TrueForAll(each => each.Held is null)
+                ? new[] { _holdLimit * 2, HoldLimitMax }.Min()
+                : new[] { HoldLimitMin, answers.Where(each => each.Held is not null).Max(each => each.Took) * 3 }.Max();
+            HoldResponse[] members = Choose(answers);
+            return wantsMarks
+                ? await Task.WhenAll(members.Select(each => WithMarksAsync(each, request, cancellationToken)))
+                : members;
         }
         finally
         {
@@ -46,9 +66,29 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
     {
         MemberSession session = _members.GetValueOrDefault(member.MemberId)
             ?? throw new IOException($"the member {member.MemberId:x} has stopped answering");
-        using AsyncServerStreamingCall<LogBatch> call = Start(session, member, index, cancellationToken);
-        while (await MoveNextAsync(session, call, cancellationToken))
-            yield return call.ResponseStream.Current;
+
+        // On a connection of its own, a backlog delays no other call, and no other call's failure ends it.
+        using ClientChannel channel = options.Connect(session.Endpoint);
+        var request = new FollowRequest { ClusterId = member.ClusterId, Index = index, TakesPieces = true };
+        using AsyncServerStreamingCall<LogBatch> call =
+            new LogFeed.LogFeedClient(channel).Follow(request, session.Headers, cancellationToken: cancellationToken);
+        ArrayBufferWriter<byte>? pieces = null;
+        for (bool hasBegun = false; await MoveNextAsync(session, call, hasBegun, cancellationToken); hasBegun = true)
+        {
+            LogBatch batch = call.ResponseStream.Current;
+            if (batch.IsPiece || pieces?.WrittenCount > 0)
+            {
+                (pieces ??= new ArrayBufferWriter<byte>()).Write(batch.Entries.Span);
+                if (pieces.WrittenCount > SealedFile.BytesMax / 2)
+                    throw new IOException($"{session.Endpoint} sends an entry that is too large for an archive");
+                if (batch.IsPiece)
+                    continue;
+                batch.Entries = UnsafeByteOperations.UnsafeWrap(pieces.WrittenMemory);
+            }
+
+            yield return batch;
+            pieces?.ResetWrittenCount();
+        }
     }
 
     public Task TakeSnapshotAsync(
@@ -66,33 +106,22 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
         _asking.Dispose();
     }
 
-    private static AsyncServerStreamingCall<LogBatch> Start(
-        MemberSession session, HoldResponse member, ulong index, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var request = new FollowRequest { ClusterId = member.ClusterId, Index = index };
-            return new LogFeed.LogFeedClient(session.Channel)
-                .Follow(request, session.Headers, cancellationToken: cancellationToken);
-        }
-        catch (ObjectDisposedException closed)
-        {
-            throw new IOException($"{session.Endpoint} has stopped answering", closed);
-        }
-    }
-
     private static async Task<bool> MoveNextAsync(
-        MemberSession session, AsyncServerStreamingCall<LogBatch> call, CancellationToken cancellationToken)
+        MemberSession session, AsyncServerStreamingCall<LogBatch> call, bool hasBegun, CancellationToken token)
     {
-        using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var silence = CancellationTokenSource.CreateLinkedTokenSource(token);
         silence.CancelAfter(SilenceLimit);
         try
         {
             return await call.ResponseStream.MoveNext(silence.Token);
         }
-        catch (Exception fault) when (fault is RpcException or OperationCanceledException or ObjectDisposedException)
+        catch (RpcException refused) when (hasBegun && Logins.IsRefused(refused))
         {
-            cancellationToken.ThrowIfCancellationRequested();
+            return false;
+        }
+        catch (Exception fault) when (fault is RpcException or OperationCanceledException)
+        {
+            token.ThrowIfCancellationRequested();
             throw new IOException(
                 fault is RpcException refused && !silence.IsCancellationRequested
                     ? session.Describe(refused)
@@ -109,12 +138,13 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
         MemberSession session = _sessions.GetOrAdd(endpoint, each => new MemberSession(each, options));
         try
         {
-            HoldResponse held = await session.CallAsync(
-                call => new LogFeed.LogFeedClient(session.Channel).HoldAsync(request, call),
-                HoldLimit,
-                cancellationToken);
+            (HoldResponse held, TimeSpan took) = await CallAsync();
+            if (took > TimedMax && !request.WantsMarks)
+                (held, took) = await CallAsync(); // The first call may have had to connect and log in.
+            long offset =
+                held.UnixMilliseconds - (TimeProvider.System.GetUtcNow() - (took / 2)).ToUnixTimeMilliseconds();
             return options.ClusterId == 0 || held.ClusterId == options.ClusterId
-                ? new Answer(endpoint, held, null)
+                ? new Answer(endpoint, held, null, took, held.UnixMilliseconds == 0 || took > TimedMax ? null : offset)
                 : new Answer(endpoint, null, $"{endpoint} belongs to the cluster {held.ClusterId:x}");
         }
         catch (RpcException fault)
@@ -125,6 +155,23 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
             Close(endpoint);
             return new Answer(endpoint, null, session.Describe(fault));
         }
+
+        async Task<(HoldResponse, TimeSpan)> CallAsync()
+        {
+            long began = TimeProvider.System.GetTimestamp();
+            var feed = new LogFeed.LogFeedClient(session.Channel);
+            HoldResponse held =
+                await session.CallAsync(call => feed.HoldAsync(request, call), _holdLimit, cancellationToken);
+            return (held, TimeProvider.System.GetElapsedTime(began));
+        }
+    }
+
+    // Many marks would slow down the call that measures the clocks, so they have their own.
+    private async Task<HoldResponse> WithMarksAsync(HoldResponse member, HoldRequest request, CancellationToken token)
+    {
+        Uri endpoint = _members[member.MemberId].Endpoint;
+        HoldResponse? held = (await AskAsync(endpoint, new HoldRequest(request) { WantsMarks = true }, token)).Held;
+        return (held?.ClusterId, held?.MemberId) == (member.ClusterId, member.MemberId) ? held! : member;
     }
 
     // The address of a former member may now be another cluster's, so the given endpoints count first.
@@ -163,6 +210,8 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
                 .OrderBy(each => !_learned.Contains(each.Endpoint)).DistinctBy(each => each.Held!.MemberId),
         ];
         _members = members.ToDictionary(each => each.Held!.MemberId, each => _sessions[each.Endpoint]);
+        _clockOffsets = members.Where(each => each.Offset is not null)
+            .ToDictionary(each => each.Held!.MemberId, each => each.Offset!.Value);
         foreach (Uri gone in _sessions.Keys.Except(answers.Select(each => each.Endpoint)))
             Close(gone);
         return [.. members.Select(each => each.Held!).OrderBy(each => !each.IsLeader)];
@@ -174,5 +223,6 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
             session.Dispose();
     }
 
-    private sealed record Answer(Uri Endpoint, HoldResponse? Held, string? Fault);
+    private sealed record Answer(
+        Uri Endpoint, HoldResponse? Held, string? Fault, TimeSpan Took = default, long? Offset = null);
 }

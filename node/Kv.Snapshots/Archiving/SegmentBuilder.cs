@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using Kv.Replication;
 using Kvoperator;
 
@@ -12,6 +13,9 @@ internal sealed class SegmentBuilder(int bytesMax)
 
     private readonly ArrayBufferWriter<byte> _entries = new();
     private readonly List<TimeMark> _marks = [];
+    private Queue<LogMark> _remembered = [];
+    private long _rememberedUntil;
+    private long _skew;
 
     /// <summary>The end of the last stored segment.</summary>
     public LogEnd Stored { get; private set; } = null!;
@@ -33,11 +37,26 @@ internal sealed class SegmentBuilder(int bytesMax)
         _entries.ResetWrittenCount();
         _marks.Clear();
         _marks.Add(end.Mark);
+        _skew = 0;
     }
 
-    /// <param name="now">No mark gets a later time, so that a member's wrong clock cannot stop the archive's.</param>
+    /// <summary>Takes the marks of several members in place of those that batches have for the same span. Where they
+    /// disagree, the member that was furthest is right.</summary>
+    public void Remember(IEnumerable<LogMark> marks)
+    {
+        (_remembered, _rememberedUntil, ulong index) = ([], 0, 0);
+        marks = marks.OrderBy(each => (each.UnixMilliseconds, each.Index));
+        foreach (LogMark mark in marks.Where(each => each.Index >= index))
+        {
+            _remembered.Enqueue(mark);
+            (index, _rememberedUntil) = (mark.Index, mark.UnixMilliseconds);
+        }
+    }
+
+    /// <param name="now">The time of the clock that counts. No mark gets a later one.</param>
+    /// <param name="skew">See <see cref="SegmentHeader.Skew"/>.</param>
     /// <returns>False if the batch has a forced entry. Only what precedes it is added.</returns>
-    public bool Add(LogBatch batch, long now)
+    public bool Add(LogBatch batch, long now, long skew)
     {
         (_, _, ulong last, ulong term, LogAnchor anchor, _) = Collected;
         (ulong anchorIndex, ulong anchorTerm, ulong anchorRequest) = anchor;
@@ -51,14 +70,17 @@ internal sealed class SegmentBuilder(int bytesMax)
         }
 
         _entries.Write(batch.Entries.Span[..entry.Start]);
+        if (batch.UnixMilliseconds == 0) // A member of an earlier release sends the tokens.
+            LoginEntry.Blank(MemoryMarshal.AsMemory(_entries.WrittenMemory[^entry.Start..]).Span);
+        while (_remembered.TryPeek(out LogMark? next) && next.Index <= last)
+            AddMark(_remembered.Dequeue(), now);
         foreach (LogMark mark in batch.Marks)
         {
-            TimeMark before = _marks[^1];
-            long time = Math.Max(before.Time, Math.Min(mark.UnixMilliseconds, now));
-            if (mark.Index <= last && (mark.Index > before.Index || (mark.Index == before.Index && time > before.Time)))
-                new TimeMark(mark.Index, mark.Revision, time).AddTo(_marks);
+            if (_remembered.Count == 0 && mark.UnixMilliseconds > _rememberedUntil && mark.Index <= last)
+                AddMark(mark, now);
         }
 
+        _skew = ClockCheck.Worse(_skew, skew);
         anchor = new LogAnchor(anchorIndex, anchorTerm, anchorRequest);
         Collected = Collected with { Last = last, Term = term, Anchor = anchor, Mark = _marks[^1] };
         return !isForced;
@@ -66,7 +88,9 @@ internal sealed class SegmentBuilder(int bytesMax)
 
     /// <summary>Writes the segment to a stream and rewinds it.</summary>
     /// <returns>The end of the log once the segment is stored.</returns>
-    public async Task<LogEnd> WriteAsync(MemoryStream file, string timeline, Func<Stream, Stream>? encoder)
+    /// <param name="watched">The time since the last segment was written.</param>
+    public async Task<LogEnd> WriteAsync(
+        MemoryStream file, string timeline, Func<Stream, Stream>? encoder, TimeSpan watched)
     {
         var header = new SegmentHeader(
             SealedFile.Version,
@@ -79,7 +103,11 @@ internal sealed class SegmentBuilder(int bytesMax)
             Collected.Anchor,
             IsEncoded: encoder is not null && _entries.WrittenCount > 0,
             _entries.WrittenCount,
-            _marks);
+            _marks)
+        {
+            Watched = Stored.Watched + (long)watched.TotalMilliseconds,
+            Skew = _skew,
+        };
         SealedFile.Begin(file, header);
         if (header.IsEncoded)
         {
@@ -92,5 +120,13 @@ internal sealed class SegmentBuilder(int bytesMax)
         }
 
         return LogEnd.Of(header, SealedFile.End(file));
+    }
+
+    private void AddMark(LogMark mark, long now)
+    {
+        TimeMark before = _marks[^1];
+        long time = Math.Max(before.Time, Math.Min(mark.UnixMilliseconds, now));
+        if (mark.Index > before.Index || (mark.Index == before.Index && time > before.Time))
+            new TimeMark(mark.Index, mark.Revision, time).AddTo(_marks);
     }
 }

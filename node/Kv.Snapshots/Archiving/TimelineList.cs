@@ -36,7 +36,8 @@ public sealed class TimelineList(ArchiveFolder folder)
         foreach (Timeline timeline in contents.Restorable.TakeLast(CountMax))
         {
             TimelineWindow window = await TimelineWindow.ReadAsync(folder, timeline, cancellationToken);
-            listed.Add(TimelineStatus.Of(timeline.Record!, timeline.Bases[0], window.End));
+            if (window.Whole is [var oldest, ..])
+                listed.Add(TimelineStatus.Of(timeline.Record!, oldest, window.End));
         }
 
         // An archiver that starts usually continues the newest timeline.
@@ -51,10 +52,11 @@ public sealed class TimelineList(ArchiveFolder folder)
         IReadOnlyList<TimelineStatus>? listed = _listed;
         if (listed is null || progress is null)
             return listed;
-        var current = TimelineStatus.Of(progress.Timeline, progress.Oldest, progress.End);
         return
         [
-            .. listed.Where(each => each.Timeline != current.Timeline).Append(current)
+            .. listed.Where(each => each.Timeline != progress.Timeline.Number)
+                .Concat(progress.Bases.Take(1)
+                    .Select(oldest => TimelineStatus.Of(progress.Timeline, oldest, progress.End)))
                 .OrderBy(each => each.Timeline).TakeLast(CountMax),
         ];
     }

@@ -9,11 +9,13 @@ namespace Kv.Snapshots;
 /// instead of stopping before the target.</summary>
 public sealed class ArchiveReader
 {
-    /// <summary>The most that a restored state may be older than the time that was asked for.</summary>
-    private const long UncertainMillisecondsMax = 15_000;
-
     /// <summary>An error must fit in a container's termination message, which has 4 KiB.</summary>
     private const int ErrorBytesMax = 3500;
+
+    private const int WarningLengthMax = 1000;
+
+    /// <summary>A time further ahead is a mistake, and not worth waiting for.</summary>
+    private static readonly TimeSpan FutureMax = TimeSpan.FromMinutes(1);
 
     private readonly ArchiveFolder _folder;
 
@@ -34,30 +36,69 @@ public sealed class ArchiveReader
         return new ArchiveReader(folder, contents, windows);
     }
 
+    /// <summary>The same archive with the segments that its newest timeline has got since.</summary>
+    public async Task<ArchiveReader> ExtendAsync(CancellationToken cancellationToken)
+    {
+        if (Windows is not [.., { Damage: null } last])
+            return this;
+        while (await _folder.TryReadSegmentAsync(last.Timeline.Id, last.End.Segment + 1, cancellationToken) is { } next)
+            last = last with { End = LogEnd.Of(next.Header, next.Sha256) };
+        return new ArchiveReader(_folder, Contents, [.. Windows.SkipLast(1), last]);
+    }
+
+    /// <summary>Whether the target may be in log that the cluster has, and the archive does not have yet.</summary>
+    public bool IsBehind(RestoreTarget target)
+    {
+        if (target.ClusterRevision is not { } revision || Windows.Count == 0)
+            return false;
+        TimelineWindow? current = CurrentOf(target);
+        if (target.Timeline is { } named && named != current?.Timeline.Number)
+            return false;
+        TimeMark until = current?.Until ?? Windows[^1].Until with { Revision = 0 };
+        return target switch
+        {
+            { Time: { } time } => ArchiveTime.ToMark(time) > until.Time
+                && time < ArchiveTime.Now(TimeProvider.System) + FutureMax,
+            { Revision: { } wanted } => wanted <= revision && !Windows.Any(each => each.Covers(target))
+                && wanted > until.Revision,
+            { Index: not null } => false,
+            _ => until.Revision < revision,
+        };
+    }
+
     /// <exception cref="CommandFailedException">The target is not in the archive, or in several timelines.</exception>
     /// <exception cref="IOException">A file that is needed is damaged or cannot be read.</exception>
     public async Task<RestorePoint> ReplayAsync(
         RestoreTarget target, Replay replay, CancellationToken cancellationToken)
     {
-        TimelineWindow[] choices = Choose(target);
+        List<string> warnings = [];
+        TimelineWindow[] choices = Choose(target, warnings.Add);
         TimelineWindow window = choices[^1];
+        if (!target.IsFixed)
+            CheckEnd(target, window, warnings.Add);
         ulong? index = target.Index;
-        if (target.DeletedKey is { } key)
-            (window, index) = await FindDeletionAsync(choices, key, replay, cancellationToken);
+        if (target.DeletedKey is not null)
+            (window, index) = await FindDeletionAsync(choices, target, replay, cancellationToken);
         else if (target.Time is { } time)
-            index = await FindTimeAsync(window, ArchiveTime.ToMark(time), cancellationToken);
+            index = await new TimeSearch(_folder, window, warnings.Add).FindAsync(time, cancellationToken);
         else if (target.Revision is null)
-            index ??= window.Damage is null ? window.End.Last : throw Unreachable("the end of the log is damaged");
+            index ??= window.End.Last;
 
-        IReadOnlyList<BaseRecord> bases = window.Timeline.Bases;
-        BaseRecord start =
-            bases.LastOrDefault(each => each.Index <= index || each.Revision <= target.Revision) ?? bases[0];
-        await replay.BeginAsync(window.Timeline, start, cancellationToken);
+        BaseRecord[] bases =
+        [
+            .. window.Timeline.Bases.Where(each => each.Index <= index || each.Revision <= target.Revision)
+                .DefaultIfEmpty(window.Timeline.Bases[0]),
+        ];
+        BaseRecord start = await replay.BeginAsync(window.Timeline, bases, warnings.Add, cancellationToken);
         bool IsReached(ReplayStore store) => store.Index >= index || store.Revision >= target.Revision;
         if (!await replay.RunAsync(start, window.End, IsReached, cancellationToken))
             throw Unreachable($"the log ends at revision {replay.Store.Revision}");
-        bool isLatest = target is { Time: null, Revision: null, Index: null, DeletedKey: null };
-        return replay.Finish(isLatest ? ArchiveTime.ToTime(window.Until.Time) : target.Time);
+        bool isLatest = target is { IsFixed: false, DeletedKey: null };
+        string warning = string.Join(' ', warnings);
+        return replay.Finish(isLatest ? ArchiveTime.ToTime(window.Until.Time) : target.Time) with
+        {
+            Warning = warning.Length == 0 ? null : warning[..Math.Min(warning.Length, WarningLengthMax)],
+        };
     }
 
     /// <summary>The highest revision that clients of a timeline's cluster, or of a related one, are known to have seen.
@@ -71,35 +112,75 @@ public sealed class ArchiveReader
     private IEnumerable<TimelineWindow> RelatedTo(string clusterId, string? owner) =>
         Windows.IntersectBy(Contents.RelatedTo(clusterId, owner), each => each.Timeline);
 
-    /// <returns>One timeline, or for the latest moment and for a deletion all that continue each other.</returns>
-    private TimelineWindow[] Choose(RestoreTarget target)
+    private TimelineWindow? CurrentOf(RestoreTarget target) =>
+        Windows.LastOrDefault(each => target.ClusterId is null || target.ClusterId == each.Timeline.Record!.ClusterId);
+
+    /// <summary>The latest moment and the last deletion depend on where the log really ends.</summary>
+    private void CheckEnd(RestoreTarget target, TimelineWindow window, Action<string> warn)
     {
-        // A record that cannot be read may hide the very timeline or base that is wanted.
-        if (target.Timeline is null && Contents.Damage is [var damage, ..])
+        if (window.Damage is not null)
+            throw Unreachable("the end of the log is damaged");
+        string end = $"revision {window.Until.Revision} ({ArchiveTime.ToText(window.Until.Time)})";
+        if (target.ClusterRevision is null && window == Windows[^1])
+            warn($"The archive ends at {end}. The cluster was not asked whether it had later writes.");
+        if (!IsBehind(target))
+            return;
+        string behind = $"archive ends at {end}, but the cluster has reached revision {target.ClusterRevision}";
+        if (target.DeletedKey is not null)
+            throw Unreachable($"the {behind}, so it may lack the last deletion; check the archiver, or name a time");
+        warn($"The {behind}.");
+    }
+
+    /// <returns>One timeline, or for the latest moment and for a deletion all that continue each other.</returns>
+    private TimelineWindow[] Choose(RestoreTarget target, Action<string> warn)
+    {
+        if (target is { Timeline: null, IsFixed: false } && Contents.NewestLoss is { } damage)
             throw new IOException($"{damage.Message}; to restore what is left, name a timeline", damage);
-        TimelineWindow[] choices =
+        TimelineWindow[] considered =
         [
-            .. (target switch
+            .. target switch
             {
                 { Timeline: { } number } => Windows.Where(each => each.Timeline.Number == number),
                 { ClusterId: { } id } => RelatedTo(id, owner: null),
                 _ => Windows,
-            }).Where(each => each.Covers(target)),
+            },
         ];
+        TimelineWindow[] choices = [.. considered.Where(each => each.Covers(target))];
+        foreach (TimelineWindow earlier in choices.Where(each => IsOverruled(each, target)))
+        {
+            warn($"Timeline {earlier.Timeline.Number} also has that time, by a clock that was then set back.");
+            choices = [.. choices.Where(each => each != earlier)];
+        }
+
         if (choices.Length == 0)
             throw NotFound(target);
-        bool isOneMoment = target is not { Time: null, Revision: null, Index: null };
-        return (isOneMoment ? choices.Length > 1 : choices.Except(RelatedTo(choices[^1])).Any())
-            ? throw Unreachable("several timelines could be meant, so name one", choices)
-            : choices;
+        TimelineWindow[] line = [.. choices.Intersect(RelatedTo(choices[^1]))];
+        bool isAmbiguous = target.IsFixed ? choices.Length > 1 : line.Length < choices.Length;
+        line = [.. line.Where(each => each.Timeline.Record!.Origin == choices[^1].Timeline.Record!.Origin)];
+        if (isAmbiguous)
+            throw Unreachable("several timelines could be meant, so name one", choices);
+        return line.Length < choices.Length && target.DeletedKey is null
+            ? throw Unreachable("the cluster has come back without its data, so name the timeline that is meant")
+            : line;
     }
+
+    /// <summary>After a clock was set back, two timelines have the same times. The later one counts.</summary>
+    private bool IsOverruled(TimelineWindow window, RestoreTarget target) => target.Timeline is null
+        && Windows.Any(later => later.Follows(window) && later.Timeline.Record!.Began <= target.Time);
 
     // A timeline that was not considered may hold another cluster's data, so it is only offered.
     private CommandFailedException NotFound(RestoreTarget target)
     {
-        TimelineWindow[] others = [.. Windows.Where(each => each.Covers(target))];
+        TimelineWindow[] others = [.. Windows.Where(each => each.Covers(target) && !IsOverruled(each, target))];
         if (others.Length == 0)
-            return Unreachable("no timeline has the target");
+        {
+            bool isAhead = Windows is [.., var last]
+                && (target.Revision > last.Until.Revision || target.Time > ArchiveTime.ToTime(last.Until.Time));
+            return Unreachable(
+                "no timeline has the target" + (isAhead ? ", which is after the end of the archive" : "")
+                + (Contents.NewestLoss is { } loss ? $", and {loss.Message}" : ""));
+        }
+
         string numbers = string.Join(" or ", others.TakeLast(8).Select(each => each.Timeline.Number));
         string cause = target.Timeline switch
         {
@@ -117,7 +198,7 @@ public sealed class ArchiveReader
     {
         if (Windows.Count == 0)
         {
-            string reason = Contents.Damage is [var damage, ..] ? $": {damage.Message}" : "";
+            string reason = Contents.NewestLoss is { } damage ? $": {damage.Message}" : "";
             return new($"{_folder.Url} holds no archive{reason}");
         }
 
@@ -134,59 +215,22 @@ public sealed class ArchiveReader
         return new(text);
     }
 
-    /// <returns>The last entry that is known to have been applied by then.</returns>
-    private async Task<ulong> FindTimeAsync(TimelineWindow window, long time, CancellationToken cancellationToken)
-    {
-        if (time == window.Until.Time)
-            return window.Until.Index;
-
-        // The segment that passes the time has the marks on both sides of it.
-        long low = window.Timeline.Bases.Last(each => each.Mark.Time <= time).Segment;
-        async Task<IReadOnlyList<TimeMark>?> TryReadAsync(long sequence)
-        {
-            try
-            {
-                return (await _folder.ReadSegmentAsync(window.Timeline.Id, sequence, cancellationToken)).Header.Marks;
-            }
-            catch (ArchiveDamagedException)
-            {
-                return null; // Nothing after it can be restored, and the target may be before it.
-            }
-        }
-
-        for (long high = window.End.Segment; low < high;)
-        {
-            long middle = (low + high) / 2;
-            (low, high) = await TryReadAsync(middle) is [.., var last] && last.Time <= time
-                ? (middle + 1, high)
-                : (low, middle);
-        }
-
-        if (await TryReadAsync(low) is not { } marks)
-            return window.End.Last; // The replay reports the damage, and how far it got.
-        TimeMark before = marks.LastOrDefault(each => each.Time <= time, marks[0]);
-        TimeMark after = marks.First(each => each.Time > time);
-        return after.Revision == before.Revision || time - before.Time <= UncertainMillisecondsMax
-            ? before.Index
-            : throw new CommandFailedException(
-                $"the archive does not know when revisions {before.Revision + 1} to {after.Revision} were written: "
-                + $"between {ArchiveTime.ToText(before.Time)} and {ArchiveTime.ToText(after.Time)}; restore to one of "
-                + "these times, or to a revision");
-    }
-
     // Only a replay shows which entry deletes a key: it may be a transaction, or the end of a lease.
     private async Task<(TimelineWindow, ulong?)> FindDeletionAsync(
-        TimelineWindow[] windows, ReadOnlyMemory<byte> key, Replay replay, CancellationToken cancellationToken)
+        TimelineWindow[] windows, RestoreTarget target, Replay replay, CancellationToken cancellationToken)
     {
+        ReadOnlyMemory<byte> key = target.DeletedKey!.Value;
         foreach (TimelineWindow window in windows.Reverse())
         {
             if (window.Damage is not null)
                 throw Unreachable("the end of the log is damaged");
             ulong last = window.End.Last;
-            foreach (BaseRecord start in window.Timeline.Bases.Reverse())
+            for (BaseRecord[] left = [.. window.Timeline.Bases]; left.Length > 0;)
             {
-                await replay.BeginAsync(window.Timeline, start, cancellationToken);
-                var deletions = new DeletionFinder(replay.Store, key);
+                BaseRecord start = await replay.BeginAsync(window.Timeline, left, _ => { }, cancellationToken);
+                left = left[..Array.IndexOf(left, start)];
+                var deletions =
+                    new DeletionFinder(replay.Store, key, window == windows[^1] ? target.DeletedBy : long.MaxValue);
                 replay.Store.Parts.Kv.Changes = deletions;
                 await replay.RunAsync(start, window.End, store => store.Index >= last, cancellationToken);
                 if (deletions.IndexBefore is { } found)
@@ -198,7 +242,7 @@ public sealed class ArchiveReader
         throw Unreachable($"the archive has no deletion of the key '{Encoding.UTF8.GetString(key.Span)}'");
     }
 
-    private sealed class DeletionFinder(ReplayStore store, ReadOnlyMemory<byte> key) : IChangeSink
+    private sealed class DeletionFinder(ReplayStore store, ReadOnlyMemory<byte> key, long deletedBy) : IChangeSink
     {
         /// <summary>The entry before the last deletion so far.</summary>
         public ulong? IndexBefore { get; private set; }
@@ -207,7 +251,7 @@ public sealed class ArchiveReader
         {
             foreach (ref readonly Change change in changes)
             {
-                if (change.IsDelete && change.Key.Span.SequenceEqual(key.Span))
+                if (revision <= deletedBy && change.IsDelete && change.Key.Span.SequenceEqual(key.Span))
                     IndexBefore = store.Index;
             }
         }
@@ -215,8 +259,11 @@ public sealed class ArchiveReader
         public void Restore(long revision)
         {
             MvccStore kv = store.Parts.Kv;
-            if (kv.TryGetAt(key.Span, revision - 1, out _) && !kv.TryGetAt(key.Span, revision, out _))
+            if (revision <= deletedBy
+                && kv.TryGetAt(key.Span, revision - 1, out _) && !kv.TryGetAt(key.Span, revision, out _))
+            {
                 IndexBefore = store.Index;
+            }
         }
     }
 }

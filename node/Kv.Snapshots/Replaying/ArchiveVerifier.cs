@@ -9,19 +9,26 @@ namespace Kv.Snapshots;
 public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
 {
     private static readonly TimeSpan HashLimit = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
     /// <summary>How long to wait for the archiver.</summary>
     public TimeSpan WaitLimit { get; init; } = TimeSpan.FromMinutes(2);
 
     public async Task<RestorePoint> RunAsync(Replay replay, CancellationToken cancellationToken)
     {
-        DateTime asked = TimeProvider.System.GetUtcNow().UtcDateTime;
+        // A base that is recorded by now precedes the hash.
+        HashSet<string> earlier =
+        [
+            .. (await ArchiveContents.ReadAsync(folder, cancellationToken)).All
+                .SelectMany(each => each.Bases).Select(each => each.Name),
+        ];
         (HashKVResponse live, ulong applied) = await AskAsync(cancellationToken);
         TimelineWindow window = await WaitAsync($"{live.Header.ClusterId:x}", applied, cancellationToken);
 
         // The base before the newest is used if there is one, so that a whole interval of log is proven too.
-        BaseRecord[] bases = [.. window.Timeline.Bases.Where(each => each.Time < asked)];
+        BaseRecord[] bases = [.. window.Whole.Where(each => earlier.Contains(each.Name))];
+        if (window is { Whole.Count: 0, Loss: { } loss })
+            throw loss;
+        bases = [.. bases.Where(each => each.Recipients == bases[^1].Recipients)]; // Earlier keys may be gone.
         BaseRecord start = bases.Length > 0
             ? bases[Math.Max(0, bases.Length - 2)]
             : throw new CommandFailedException($"the {window} and began after the check; run it again");
@@ -63,27 +70,22 @@ public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
 
     private async Task<TimelineWindow> WaitAsync(string clusterId, ulong applied, CancellationToken cancellationToken)
     {
-        ArchiveReader archive = await ArchiveReader.OpenAsync(folder, cancellationToken);
-        TimelineWindow? window = archive.Windows.LastOrDefault(each => each.Timeline.Record!.ClusterId == clusterId);
-        if (archive.Contents.Damage.Append(window?.Damage).FirstOrDefault() is { } damage)
+        TimelineWindow? WindowOf(ArchiveReader archive) =>
+            archive.Windows.LastOrDefault(each => each.Timeline.Record!.ClusterId == clusterId);
+        ArchiveReader archive = await ArchiveWait.OpenAsync(
+            folder,
+            each => WindowOf(each) is { Damage: null } last && last.End.Last < applied,
+            WaitLimit,
+            cancellationToken);
+        TimelineWindow? window = WindowOf(archive);
+        if ((archive.Contents.NewestLoss ?? window?.Damage) is { } damage)
             throw damage;
         if (archive.Contents.Stray is { } stray)
             throw folder.Damage(stray, "is foreign: no archiver writes a file of that name");
         if (window is null)
             throw new CommandFailedException($"{folder.Url} holds no timeline of the cluster {clusterId}");
-
-        long start = TimeProvider.System.GetTimestamp();
-        while (window.End.Last < applied)
-        {
-            string id = window.Timeline.Id;
-            if (await folder.TryReadSegmentAsync(id, window.End.Segment + 1, cancellationToken) is { } next)
-                window = window with { End = LogEnd.Of(next.Header, next.Sha256) };
-            else if (TimeProvider.System.GetElapsedTime(start) < WaitLimit)
-                await Task.Delay(Pause, cancellationToken);
-            else
-                throw new CommandFailedException($"the archive is behind the cluster: the {window}");
-        }
-
-        return window;
+        return window.End.Last >= applied
+            ? window
+            : throw new CommandFailedException($"the archive is behind the cluster: the {window}");
     }
 }

@@ -23,6 +23,9 @@ public enum UndoAction
 
     /// <summary>The key has changed since the revision that was compared.</summary>
     Conflict,
+
+    /// <summary>The cluster does not accept the old value, as after its limit was lowered.</summary>
+    TooLarge,
 }
 
 /// <summary>The options of <c>archive undo</c>.</summary>
@@ -42,6 +45,7 @@ public sealed record UndoOptions(ByteString Prefix, long Revision)
 public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions options)
 {
     private const int PageKeys = 128;
+    private const int PageBytes = 4 << 20;
     private const int WritesMax = 16;
 
     private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(30);
@@ -114,9 +118,10 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
             end[^1]++;
         ByteString first = options.Prefix.IsEmpty ? ByteString.CopyFrom(0) : options.Prefix;
         ByteString last = end.Length == 0 ? ByteString.CopyFrom(0) : ByteString.CopyFrom(end);
-        for (bool hasMore = true; hasMore;)
+        for ((bool hasMore, long limit) = (true, 2); hasMore;)
         {
-            RangeResponse page = await read(new RangeRequest { Key = first, RangeEnd = last, Limit = PageKeys });
+            RangeResponse page = await read(new RangeRequest { Key = first, RangeEnd = last, Limit = limit });
+            limit = Math.Clamp(limit * PageBytes / (page.CalculateSize() + 1), 1, Math.Min(PageKeys, limit * 4));
             foreach (KeyValue found in page.Kvs.Where(each => options.IsWanted(each.Key)))
                 yield return found;
             hasMore = page.More;
@@ -146,26 +151,73 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
             return action;
 
         ByteString key = (then ?? now)!.Key;
-        var guard =
-            new Compare { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = now?.ModRevision ?? 0 };
-        RequestOp write = then is null
-            ? new() { RequestDeleteRange = new DeleteRangeRequest { Key = key } }
-            : new() { RequestPut = new PutRequest { Key = key, Value = then.Value, Lease = then.Lease } };
-        var request = new TxnRequest { Compare = { guard }, Success = { write } };
         try
         {
-            TxnResponse answer = await cluster.CallAsync(call => _kv.TxnAsync(request, call), CallLimit, token);
-            return answer.Succeeded ? action : UndoAction.Conflict;
+            return await WriteAsync(key, then, now?.ModRevision ?? 0, token) ? action : UndoAction.Conflict;
         }
         catch (RpcException fault) when (fault.StatusCode == StatusCode.NotFound)
         {
             return UndoAction.LeaseEnded;
+        }
+        catch (RpcException fault) when (IsTooLarge(fault))
+        {
+            return UndoAction.TooLarge;
         }
         catch (RpcException fault) when (!token.IsCancellationRequested)
         {
             throw new CommandFailedException($"cannot write '{key.ToStringUtf8()}': {cluster.Describe(fault)}");
         }
     }
+
+    private static bool IsTooLarge(RpcException fault) =>
+        fault.Status.Detail == KvErrorTable.Text(KvError.RequestTooLarge)
+        || fault.Status.Detail.Contains("message larger than max", StringComparison.Ordinal);
+
+    /// <param name="wanted">Null deletes the key.</param>
+    /// <param name="expected">The key's last revision; 0 if it must not exist.</param>
+    /// <returns>False if the key has changed.</returns>
+    private async Task<bool> WriteAsync(ByteString key, KeyValue? wanted, long expected, CancellationToken token)
+    {
+        var guard = new Compare { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = expected };
+        RequestOp write = wanted is null
+            ? new() { RequestDeleteRange = new DeleteRangeRequest { Key = key } }
+            : new() { RequestPut = new PutRequest { Key = key, Value = wanted.Value, Lease = wanted.Lease } };
+        var request = new TxnRequest { Compare = { guard }, Success = { write } };
+        try
+        {
+            return (await cluster.CallAsync(call => _kv.TxnAsync(request, call), CallLimit, token)).Succeeded;
+        }
+        catch (RpcException fault) when (IsTooLarge(fault))
+        {
+            // A write at the cluster's limit leaves no room for a guard, so the key is read before and after it.
+        }
+
+        if (((await GetAsync(key, revision: 0, token))?.ModRevision ?? 0) != expected)
+            return false;
+        (long revision, bool isWritten) = await WriteUnguardedAsync(write, token);
+        KeyValue? replaced = isWritten ? await GetAsync(key, revision - 1, token) : null;
+        if ((replaced?.ModRevision ?? 0) == expected)
+            return true;
+
+        // Another client was faster, and gets its write back unless it has written again.
+        if (isWritten)
+            await WriteAsync(key, replaced, wanted is null ? 0 : revision, token);
+        return false;
+    }
+
+    private async Task<(long Revision, bool IsWritten)> WriteUnguardedAsync(RequestOp write, CancellationToken token)
+    {
+        if (write.RequestPut is { } put)
+            return ((await cluster.CallAsync(call => _kv.PutAsync(put, call), CallLimit, token)).Header.Revision, true);
+        DeleteRangeResponse deleted =
+            await cluster.CallAsync(call => _kv.DeleteRangeAsync(write.RequestDeleteRange, call), CallLimit, token);
+        return (deleted.Header.Revision, deleted.Deleted > 0);
+    }
+
+    private async Task<KeyValue?> GetAsync(ByteString key, long revision, CancellationToken token) =>
+        (await cluster.CallAsync(
+            call => _kv.RangeAsync(new() { Key = key, Revision = revision }, call), CallLimit, token))
+        .Kvs.FirstOrDefault();
 
     private async Task<bool> IsAliveAsync(long lease, CancellationToken token)
     {

@@ -1,3 +1,5 @@
+using System.Runtime.ExceptionServices;
+using Kv.Primitives;
 using Kv.Replication;
 using Kv.Storage;
 
@@ -15,6 +17,32 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
     public Action<long>? Fetching { get; init; }
 
     public ReplayStore Store => _store ?? throw new InvalidOperationException("Nothing has been replayed.");
+
+    /// <summary>Opens the newest of some bases that can be used. The log after an older one leads to the same state.
+    /// </summary>
+    /// <param name="bases">Oldest first.</param>
+    public async Task<BaseRecord> BeginAsync(
+        Timeline timeline, IReadOnlyList<BaseRecord> bases, Action<string> warn, CancellationToken cancellationToken)
+    {
+        ExceptionDispatchInfo? first = null;
+        foreach (BaseRecord start in bases.Reverse())
+        {
+            try
+            {
+                await BeginAsync(timeline, start, cancellationToken);
+                if (first is not null)
+                    warn($"An older base was used, because {first.SourceException.Message}.");
+                return start;
+            }
+            catch (Exception fault) when (fault is IOException or CommandFailedException or CorruptDataException)
+            {
+                first ??= ExceptionDispatchInfo.Capture(fault);
+            }
+        }
+
+        first?.Throw();
+        throw new ArgumentException("There is no base.", nameof(bases));
+    }
 
     /// <summary>Discards any earlier replay, and opens a base.</summary>
     public async Task BeginAsync(Timeline timeline, BaseRecord start, CancellationToken cancellationToken)

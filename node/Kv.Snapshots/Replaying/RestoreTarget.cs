@@ -19,6 +19,16 @@ public sealed record RestoreTarget
 
     /// <summary>Limits the choice to the timelines that are related to this cluster.</summary>
     public string? ClusterId { get; init; }
+
+    /// <summary>A revision that the cluster has reached; null if it was not asked. The archive alone cannot
+    /// show that nothing follows its end.</summary>
+    public long? ClusterRevision { get; init; }
+
+    /// <summary>Deletions after this revision of the newest timeline are not meant.</summary>
+    public long DeletedBy { get; init; } = long.MaxValue;
+
+    /// <summary>Whether the moment is named, and not found from the end of the log.</summary>
+    public bool IsFixed => this is not { Time: null, Revision: null, Index: null };
 }
 
 /// <summary>The moment that a replay reached, printed as one line of JSON. The operator parses it.</summary>
@@ -33,4 +43,8 @@ public sealed record RestorePoint(
     long Keys,
     int Leases,
     uint Hash,
-    long CompactRevision);
+    long CompactRevision)
+{
+    /// <summary>Sentences about how the result may differ from what was meant; null if it cannot.</summary>
+    public string? Warning { get; init; }
+}

@@ -3,9 +3,11 @@ using System.Runtime.CompilerServices;
 namespace Kv.Snapshots;
 
 /// <summary>Reads a timeline's segments in order, decodes them, and checks that each continues the previous one.
-/// </summary>
+/// A lost segment is passed over if the replay needs none of its entries.</summary>
 internal sealed class SegmentChain(ArchiveFolder folder, SnapshotDecoding decoding)
 {
+    public const int SkippedMax = 16;
+
     private const int AheadMax = 8;
     private const int AheadBytesMax = 16 << 20;
 
@@ -17,6 +19,7 @@ internal sealed class SegmentChain(ArchiveFolder folder, SnapshotDecoding decodi
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Queue<Task<SealedFile<SegmentHeader>>> ahead = new();
         SealedFile<SegmentHeader>? previous = null;
+        (ArchiveDamagedException? lost, int skipped) = (null, 0);
         try
         {
             for (long next = start.Segment; next <= last || ahead.Count > 0;)
@@ -24,11 +27,31 @@ internal sealed class SegmentChain(ArchiveFolder folder, SnapshotDecoding decodi
                 int bytes = Math.Max(1, previous?.Header.Bytes ?? AheadBytesMax);
                 int most = Math.Clamp(AheadBytesMax / bytes, 2, AheadMax);
                 while (next <= last && ahead.Count < most)
-                    ahead.Enqueue(ReadAsync(start.Timeline, next++, stop.Token));
-                SealedFile<SegmentHeader> segment = await ahead.Dequeue();
-                RequireContinued(start, previous, segment);
-                yield return previous = segment;
+                    ahead.Enqueue(ReadOneAsync(start, next++, stop.Token));
+                SealedFile<SegmentHeader> segment;
+                try
+                {
+                    segment = await ahead.Dequeue();
+                }
+                catch (ArchiveDamagedException damage)
+                {
+                    lost ??= damage;
+                    if (++skipped > SkippedMax)
+                        break;
+                    continue;
+                }
+
+                if (lost is null)
+                    RequireContinued(start, previous, segment);
+                else if (segment.Header.First > Math.Max(start.Index, previous?.Header.Last ?? 0) + 1)
+                    break;
+                (previous, lost, skipped) = (segment, null, 0);
+                if (segment.Header.Last > start.Index)
+                    yield return segment;
             }
+
+            if (lost is not null)
+                throw lost;
         }
         finally
         {
@@ -50,11 +73,13 @@ internal sealed class SegmentChain(ArchiveFolder folder, SnapshotDecoding decodi
         }
     }
 
-    private async Task<SealedFile<SegmentHeader>> ReadAsync(string timeline, long sequence, CancellationToken token)
+    private async Task<SealedFile<SegmentHeader>> ReadOneAsync(BaseRecord start, long sequence, CancellationToken token)
     {
         await Task.Yield(); // Checksums and decoding then run beside the replay.
-        SealedFile<SegmentHeader> file = await folder.ReadSegmentAsync(timeline, sequence, token);
-        if (!file.Header.IsEncoded)
+        SealedFile<SegmentHeader> file = await folder.ReadSegmentAsync(start.Timeline, sequence, token);
+
+        // What the base has already may be encrypted for an earlier key.
+        if (!file.Header.IsEncoded || file.Header.Last <= start.Index)
             return file;
         if (file.Header.Bytes is < 0 or > (int)SealedFile.BytesMax)
             throw new ArchiveDamagedException(file.Url, "is altered: its header gives an impossible size");

@@ -12,19 +12,38 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
     /// <summary>The damage to the end of the log, if there is any. The window then ends before it.</summary>
     public ArchiveDamagedException? Damage { get; private init; }
 
+    /// <summary>The bases from which no file is missing up to the end, oldest first.</summary>
+    public IReadOnlyList<BaseRecord> Whole { get; private init; } = [];
+
+    /// <summary>A lost file that rules out some base; null if there is none.</summary>
+    public ArchiveDamagedException? Loss { get; private init; }
+
     public static async Task<TimelineWindow> ReadAsync(
         ArchiveFolder folder, Timeline timeline, CancellationToken cancellationToken)
     {
+        TimelineWindow window;
         try
         {
-            return new TimelineWindow(timeline, await timeline.ReadEndAsync(folder, cancellationToken));
+            window = new TimelineWindow(timeline, await timeline.ReadEndAsync(folder, cancellationToken));
         }
         catch (ArchiveDamagedException damage)
         {
-            LogEnd end = await FindSoundEndAsync(folder, timeline, cancellationToken);
-            return new TimelineWindow(timeline, end) { Damage = damage };
+            window = new(timeline, await FindSoundEndAsync(folder, timeline, cancellationToken)) { Damage = damage };
         }
+
+        var (whole, loss) = await timeline.SurveyAsync(folder, window.End.Segment, cancellationToken);
+        return window with
+        {
+            Whole = [.. whole.Where(each => each.Index <= window.End.Last)],
+            Loss = loss ?? timeline.Unreadable.Values.FirstOrDefault(),
+        };
     }
+
+    /// <summary>Whether this timeline has the cluster's later log, and so the times of a clock that was corrected.
+    /// </summary>
+    public bool Follows(TimelineWindow other) => Timeline.Number > other.Timeline.Number
+        && Timeline.Record is { Cause: TimelineCause.Gap or TimelineCause.Damage } own
+        && (own.ClusterId, own.Origin) == (other.Timeline.Record!.ClusterId, other.Timeline.Record.Origin);
 
     public bool Covers(RestoreTarget target) => target switch
     {
@@ -42,7 +61,7 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
     private static async Task<LogEnd> FindSoundEndAsync(
         ArchiveFolder folder, Timeline timeline, CancellationToken token)
     {
-        for (long sequence = timeline.Segments.Last - 1; sequence >= timeline.Bases[0].Segment; sequence--)
+        for (long sequence = timeline.Segments.Last; sequence >= Math.Max(1, timeline.Bases[0].Segment - 1); sequence--)
         {
             try
             {

@@ -31,7 +31,7 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
                 var request = new RangeRequest { Key = Google.Protobuf.ByteString.CopyFrom(0), CountOnly = true };
                 ResponseHeader header = (await session.CallAsync(
                     call => new KV.KVClient(session.Channel).RangeAsync(request, call),
-                    TimeSpan.FromSeconds(10),
+                    TimeSpan.FromSeconds(30), // On a busy machine, the first call also waits for the compiler.
                     cancellationToken)).Header;
                 if (access.ClusterId == 0 || header.ClusterId == access.ClusterId)
                     return (session, header);

@@ -7,7 +7,7 @@ public delegate bool EntryVisitor(int type, ulong term, ReadOnlySpan<byte> data)
 /// <summary>Reads the committed entries of a WAL in order, while its member writes and purges it. No file stays open
 /// between two reads. Not thread-safe.
 /// <para>The WAL also holds entries that were overwritten later. An entry with the term of the last applied one is
-/// final. For an entry of another term, the rest of the WAL is searched for the term that its index ends up with.
+/// final. For an entry of another term, the WAL is searched for the term that its index ends up with.
 /// </para></summary>
 /// <param name="first">The first entry to read.</param>
 public sealed class LogTail(IDisk disk, string directory, ulong first)
@@ -57,7 +57,7 @@ public sealed class LogTail(IDisk disk, string directory, ulong first)
                 return true;
             }
 
-            needsTerms = entry.Term != appliedTerm && !(Next <= _terms?.Applied);
+            needsTerms = entry.Term != appliedTerm && !(Next <= _terms?.Searched);
             if (needsTerms || (entry.Term != appliedTerm && entry.Term != _terms!.Of(Next)))
                 return !needsTerms;
             Next++;

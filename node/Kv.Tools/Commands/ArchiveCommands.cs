@@ -18,6 +18,10 @@ public delegate IEnumerable<Command> ArchiveCommandFactory(
 /// <summary>The commands that list, restore and verify an archive.</summary>
 public sealed class ArchiveCommands
 {
+    /// <summary>The operator's way to name the cluster's revision. It is not a flag, because earlier releases must
+    /// ignore it.</summary>
+    private const string RevisionVariable = "KV_CLUSTER_REVISION";
+
     private readonly MemberOptions _member = new(Environment.GetEnvironmentVariable);
     private readonly JobCommand _job;
     private readonly IDisk _disk;
@@ -46,7 +50,7 @@ public sealed class ArchiveCommands
             ArchiveReader archive =
                 await _source.UseAsync(parsed, folder => ArchiveReader.OpenAsync(folder, cancellationToken));
             int exit = print(parsed, TableOf(archive.Windows));
-            return archive.Contents.Damage.Concat(archive.Windows.Select(each => each.Damage))
+            return archive.Windows.Select(each => each.Damage ?? each.Loss).Prepend(archive.Contents.NewestLoss)
                 .FirstOrDefault(each => each is not null) is { } damage ? throw damage : exit;
         });
     }
@@ -58,42 +62,48 @@ public sealed class ArchiveCommands
         {
             Description = "replay the log in the scratch directory, and only print the moment that it reaches",
         };
-        var cluster = new Option<string?>("--cluster-id")
-        {
-            Description = "consider only timelines of the cluster with this hexadecimal ID, and of those it continues",
-        };
+        var cluster = new ClusterOptions("to check that the archive has caught up");
         var command = new Command("restore", "Creates a data directory with the state at a moment, or the latest")
         {
-            dry, cluster,
+            dry,
         };
-        return _job.Define(_source.AddTo(_member.AddTo(targets.AddTo(command))), async (parsed, token) =>
+        _source.AddTo(cluster.AddTo(_member.AddTo(targets.AddTo(command))));
+        return _job.Define(command, async (parsed, token) =>
         {
-            RestoreTarget target = targets.Read(parsed, ClusterOptions.ReadClusterId(parsed.GetValue(cluster)));
+            ClusterAccess access = cluster.Read(parsed);
+            RestoreTarget target = await AskAsync(access, targets.Read(parsed, access.ClusterId), token);
             if (!parsed.GetValue(dry))
                 return await RestoreAsync(parsed, target, token);
             return SnapshotJson.Of(await _source.TryOutAsync(parsed, async (folder, replay) =>
-                await (await ArchiveReader.OpenAsync(folder, token)).ReplayAsync(target, replay, token)));
+                await (await _source.OpenAsync(parsed, folder, target, token)).ReplayAsync(target, replay, token)));
         });
+    }
+
+    /// <summary>Adds what the cluster says of itself.</summary>
+    private static async Task<RestoreTarget> AskAsync(
+        ClusterAccess access, RestoreTarget target, CancellationToken token)
+    {
+        if (access.Endpoints.Count == 0)
+        {
+            return long.TryParse(Environment.GetEnvironmentVariable(RevisionVariable), out long revision)
+                ? target with { ClusterRevision = revision }
+                : target;
+        }
+
+        (MemberSession session, Etcdserverpb.ResponseHeader header) = await MemberSession.OpenAsync(access, token);
+        session.Dispose();
+        return target with { ClusterId = $"{header.ClusterId:x}", ClusterRevision = header.Revision };
     }
 
     private Command Verify()
     {
         var cluster = new ClusterOptions();
-        var wait = new Option<string>("--wait")
-        {
-            Description = "how long to wait until the archive has the cluster's current revision",
-            DefaultValueFactory = _ => "2m",
-        };
-        var command = new Command("verify", "Restores an archive and compares its hash with the running cluster's")
-        {
-            wait,
-        };
+        var command = new Command("verify", "Restores an archive and compares its hash with the running cluster's");
         return _job.Define(_source.AddTo(cluster.AddTo(command)), async (parsed, token) =>
         {
             ThreadPriorities.LowerPriority();
             ClusterAccess access = cluster.Read(parsed);
-            if (!GoDuration.TryParse(parsed.GetRequiredValue(wait), out TimeSpan limit))
-                throw new CommandFailedException("--wait must be a duration, such as 2m");
+            TimeSpan limit = _source.ReadWait(parsed);
             return SnapshotJson.Of(await _source.TryOutAsync(parsed, (folder, replay) =>
                 new ArchiveVerifier(folder, access) { WaitLimit = limit }.RunAsync(replay, token)));
         });
@@ -110,7 +120,7 @@ public sealed class ArchiveCommands
         // A member that restarts needs neither the store nor its credentials.
         await staged.BuildAsync(restore => _source.UseAsync(parsed, async folder =>
         {
-            ArchiveReader archive = await ArchiveReader.OpenAsync(folder, token);
+            ArchiveReader archive = await _source.OpenAsync(parsed, folder, target, token);
             await restore.RunAsync(async file =>
             {
                 using var replay = new Replay(folder, decoding, _disk, file) { Fetching = staged.RequireSpace };
@@ -136,11 +146,11 @@ public sealed class ArchiveCommands
             new("until revision", "Until revision", "untilRevision"), new("bases", "Bases", "bases"),
         ],
         [
-            .. windows.Select(each => new Cell[]
+            .. windows.Where(each => each.Whole.Count > 0).Select(each => new Cell[]
             {
                 new(each.Timeline.Number), new(each.Timeline.Record!.ClusterId), new($"{each.Timeline.Record.Cause}"),
-                new(ArchiveTime.ToText(each.From.Time)), new(ArchiveTime.ToText(each.Until.Time)),
-                new(each.From.Revision), new(each.Until.Revision), new(each.Timeline.Bases.Count),
+                new(ArchiveTime.ToText(each.Whole[0].Mark.Time)), new(ArchiveTime.ToText(each.Until.Time)),
+                new(each.Whole[0].Revision), new(each.Until.Revision), new(each.Whole.Count),
             }),
         ],
         IsList: true);

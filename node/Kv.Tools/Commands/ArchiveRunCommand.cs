@@ -63,6 +63,9 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
             BaseInterval = ReadDuration(parsed, _bases),
             Owner = parsed.GetValue(_owner) is { Length: > 0 } owner ? owner : null,
             Encoder = _encoding.CreateEncoder(parsed),
+            Recipients = string.Join(
+                ',',
+                _encoding.ReadRecipients(parsed).Select(each => each.Trim()).Distinct().Order(StringComparer.Ordinal)),
             Log = line => error.WriteLine($"{TimeProvider.System.GetUtcNow():u} {line}"),
         };
         var taking = new TakeOptions(_cluster.Read(parsed))
@@ -111,7 +114,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
     {
         string text = parsed.GetRequiredValue(option);
         most ??= TimeSpan.FromDays(36_500);
-        return GoDuration.TryParse(text, out TimeSpan duration) && duration.TotalSeconds >= 1 && duration <= most
+        return TimeText.ParseSpan(text) is { TotalSeconds: >= 1 } duration && duration <= most
             ? duration
             : throw new CommandFailedException(
                 $"{option.Name} must be a duration from 1s to {most.Value.TotalHours}h, not '{text}'");

@@ -23,15 +23,29 @@ internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
         DefaultValueFactory = _ => Path.GetTempPath(),
     };
 
+    private readonly Option<string> _wait = new("--wait")
+    {
+        Description = "how long to wait until the archive has caught up with the cluster",
+        DefaultValueFactory = _ => "2m",
+    };
+
     public EncodingOptions Encoding { get; } = new(formats);
 
     /// <param name="replays">False if the command reads only the headers.</param>
     public Command AddTo(Command command, bool replays = true)
     {
-        foreach (Option option in replays ? [_from, _scratch, Encoding.Identity] : new Option[] { _from })
+        foreach (Option option in replays ? [_from, _scratch, _wait, Encoding.Identity] : new Option[] { _from })
             command.Options.Add(option);
         return _store.AddTo(command);
     }
+
+    public TimeSpan ReadWait(ParseResult parsed) => TimeText.ParseSpan(parsed.GetRequiredValue(_wait))
+        ?? throw new CommandFailedException("--wait must be a duration, such as 2m");
+
+    /// <summary>Reads the archive once it has the target, or once waiting for that is over.</summary>
+    public Task<ArchiveReader> OpenAsync(
+        ParseResult parsed, ArchiveFolder folder, RestoreTarget target, CancellationToken cancellationToken) =>
+        ArchiveWait.OpenAsync(folder, archive => archive.IsBehind(target), ReadWait(parsed), cancellationToken);
 
     public async Task<T> UseAsync<T>(ParseResult parsed, Func<ArchiveFolder, Task<T>> use)
     {

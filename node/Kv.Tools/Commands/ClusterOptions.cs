@@ -6,12 +6,13 @@ using Kv.Snapshots;
 namespace Kv.Tools.Commands;
 
 /// <summary>The flags that say how to reach a running cluster.</summary>
-internal sealed class ClusterOptions
+/// <param name="purpose">Why a command that needs no cluster may be given one.</param>
+internal sealed class ClusterOptions(string? purpose = null)
 {
     private readonly Option<string> _endpoints = new("--endpoints")
     {
-        Description = "comma-separated client URLs of the members",
-        Required = true,
+        Description = $"comma-separated client URLs of the members{(purpose is null ? "" : $", {purpose}")}",
+        Required = purpose is null,
     };
 
     private readonly Option<string?> _authority = new("--cacert")
@@ -28,7 +29,8 @@ internal sealed class ClusterOptions
 
     private readonly Option<string?> _cluster = new("--cluster-id")
     {
-        Description = "expected cluster ID, in hexadecimal",
+        Description = "expected cluster ID, in hexadecimal"
+            + (purpose is null ? "" : "; only its timelines and those that it continues are considered"),
     };
 
     /// <returns>0 if there is no text.</returns>
@@ -50,7 +52,7 @@ internal sealed class ClusterOptions
 
     public ClusterAccess Read(ParseResult parsed) => new()
     {
-        Endpoints = ReadEndpoints(parsed.GetRequiredValue(_endpoints)),
+        Endpoints = ReadEndpoints(parsed.GetValue(_endpoints) ?? ""),
         ClusterId = ReadClusterId(parsed.GetValue(_cluster)),
         CaFile = parsed.GetValue(_authority),
         CertificateFile = parsed.GetValue(_certificate),

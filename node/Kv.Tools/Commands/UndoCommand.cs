@@ -56,17 +56,23 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         ClusterAccess access = _cluster.Read(parsed);
         (MemberSession first, Etcdserverpb.ResponseHeader header) = await MemberSession.OpenAsync(access, token);
         first.Dispose();
+
+        // The listing and the writing must find the same deletion, so both search up to the revision that they compare.
+        RestoreTarget target = _targets.Read(parsed, header.ClusterId);
+        long known = Math.Min(applied ?? long.MaxValue, header.Revision);
+        target = target with { ClusterRevision = known, DeletedBy = known };
+        long? compared = applied ?? (target.DeletedKey is null ? null : known);
         long revision = await source.TryOutAsync(parsed, async (folder, replay) =>
         {
-            ArchiveReader archive = await ArchiveReader.OpenAsync(folder, token);
-            RestorePoint point = await archive.ReplayAsync(_targets.Read(parsed, header.ClusterId), replay, token);
+            ArchiveReader archive = await source.OpenAsync(parsed, folder, target, token);
+            RestorePoint point = await archive.ReplayAsync(target, replay, token);
             report.Begin(point);
 
             // The replay may have taken longer than the cluster keeps its history.
             (MemberSession session, header) = await MemberSession.OpenAsync(access, token);
             using (session)
             {
-                var options = new UndoOptions(parsed.GetRequiredValue(_prefix).ToBytes(), applied ?? header.Revision)
+                var options = new UndoOptions(parsed.GetRequiredValue(_prefix).ToBytes(), compared ?? header.Revision)
                 {
                     IsWanted = isWanted,
                     DeletesNew = parsed.GetValue(_deletes),

@@ -26,7 +26,7 @@ internal sealed class UndoReport(TextWriter output, string? format)
         _ => throw new CommandFailedException($"{FormatVariable} must be text or json, not '{format}'"),
     };
 
-    public bool HasConflicts => _counts.ContainsKey(UndoAction.Conflict);
+    public bool HasConflicts => _counts.ContainsKey(UndoAction.Conflict) || _counts.ContainsKey(UndoAction.TooLarge);
 
     public void Begin(RestorePoint point) =>
         output.WriteLine(_isJson ? $"{{\"point\":{SnapshotJson.Of(point)}}}" : $"# back to {SnapshotJson.Of(point)}");
@@ -68,6 +68,7 @@ internal sealed class UndoReport(TextWriter output, string? format)
         UndoAction.Delete => "delete",
         UndoAction.KeepNew => "keep-new",
         UndoAction.LeaseEnded => "lease-ended",
+        UndoAction.TooLarge => "too-large",
         _ => "conflict",
     };
 }

@@ -18,6 +18,7 @@ public sealed class ArchiveReconciler(
 {
     public const string ConditionType = "ArchiveReady";
 
+    private const string Restorable = "The cluster can be restored to any moment that status.archive shows.";
     private const int MessageLengthMax = 1500;
     private const int TimelinesMax = 16;
 
@@ -58,8 +59,8 @@ public sealed class ArchiveReconciler(
             : null;
         KvArchiveStatus status = Merge(cluster, report);
         (string Status, string Reason, string Message) finding = Judge(cluster, report, problem, status.Until);
-        bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing" && !layout.IsAsleep &&
-            cluster.Status is { Recovery: null, QuorumLostSince: null };
+        bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing" or "ClocksDiffer" &&
+            !layout.IsAsleep && cluster.Status is { Recovery: null, QuorumLostSince: null };
         FolderStep trial = cluster.Spec.Paused == true
             ? new FolderStep(StatusWriter.ConditionOf(cluster, ArchiveJobs.ConditionType))
             : await _jobs.VerifyAsync(layout, status, isArchiving, cancellationToken);
@@ -78,20 +79,21 @@ public sealed class ArchiveReconciler(
     private KvArchiveStatus Merge(V1KvCluster cluster, ArchiverReport? report)
     {
         KvArchiveStatus status = KubernetesJson.Clone(cluster.Status?.Archive ?? new KvArchiveStatus());
-        if (report is not { From: { } from, Until: { } until })
+        if (report is not { Until: { } until })
             return status;
 
         // The status has whole seconds, and both ends must be restorable.
         static DateTime Floor(DateTime time) => time.AddTicks(-(time.Ticks % TimeSpan.TicksPerSecond));
-        bool isRecent = clock.GetUtcNow().UtcDateTime - status.Until < ReportInterval && status.Until > status.From;
+        bool isRecent =
+            (clock.GetUtcNow().UtcDateTime - status.Until)?.Duration() < ReportInterval && status.Until > status.From;
         if (status.Timeline != report.Timeline || !isRecent)
             (status.Until, status.UntilRevision) = (Floor(until), report.UntilRevision);
         (status.Timeline, status.From, status.FromRevision) =
-            (report.Timeline, Floor(from).AddSeconds(1), report.FromRevision);
+            (report.Timeline, report.From is { } from ? Floor(from).AddSeconds(1) : null, report.FromRevision);
         KvTimelineStatus[] earlier =
             [.. (report.Timelines ?? []).Where(each => each.Timeline != report.Timeline).TakeLast(TimelinesMax)];
         foreach (KvTimelineStatus each in earlier)
-            (each.From, each.Until) = (Floor(each.From ?? from).AddSeconds(1), Floor(each.Until ?? from));
+            (each.From, each.Until) = (Floor(each.From ?? until).AddSeconds(1), Floor(each.Until ?? until));
         status.EarlierTimelines = earlier.Length > 0 ? earlier : null;
         status.GapEndedAt = report.GapEnded is { } gap ? Floor(gap) : status.GapEndedAt;
         return status;
@@ -118,10 +120,14 @@ public sealed class ArchiveReconciler(
             { } when report.ClusterId != cluster.Status?.ClusterId =>
                 ("False", "Starting", $"{known} The cluster is being restored."),
             { Problem: { } cause } when !isRecent => ("False", "Behind", $"{known} The archiver reports: {cause}"),
+            { ClockProblem: { } cause } => ("False", "ClocksDiffer", $"{known} Correct the clocks: {cause}."),
+            { } when until > clock.GetUtcNow().UtcDateTime + ReportInterval =>
+                ("False", "ClocksDiffer", $"{known} That is in the future by the operator's clock."),
             { } when !isRecent => ("False", "Behind", $"{known} The archiver is catching up, or waits for an answer."),
             { UpkeepProblem: { } cause } =>
                 ("False", "UpkeepFailing", $"The log is archived, but snapshots or retention fail: {cause}"),
-            _ => ("True", "Archiving", "The cluster can be restored to any moment that status.archive shows."),
+            { Problem: { } cause } => ("True", "Archiving", $"{Restorable} The archiver reports: {cause}"),
+            _ => ("True", "Archiving", Restorable),
         };
     }
 
@@ -131,7 +137,8 @@ public sealed class ArchiveReconciler(
         if (status.GapEndedAt != before?.GapEndedAt)
         {
             events.Publish(cluster, isWarning: true, "ArchiveGap",
-                $"Some log was never archived. Timeline {status.Timeline} begins at {status.GapEndedAt:u}.");
+                $"Some log was never archived, or the cluster has lost its data. " +
+                $"Timeline {status.Timeline} begins at {status.GapEndedAt:u}.");
         }
     }
 

@@ -33,4 +33,6 @@ public sealed record ArchiverReport
     public string? Problem { get; init; }
 
     public string? UpkeepProblem { get; init; }
+
+    public string? ClockProblem { get; init; }
 }

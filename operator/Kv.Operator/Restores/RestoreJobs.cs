@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Archives;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
 
@@ -35,6 +36,18 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         V1Job job = Build(context, member, serviceAccount, arguments);
         V1PodTemplateSpec pod = job.Spec.Template;
         VolumePreparation.AddSource(pod.Metadata!, pod.Spec!, pod.Spec!.Containers![0], context.Layout, source);
+
+        // The Job waits until the archive has this revision. That is useless without an archiver, unless a deletion
+        // is sought: an earlier one must not be taken for it.
+        bool isArchiving = StatusWriter.ConditionOf(context.Layout.Cluster, ArchiveReconciler.ConditionType)
+            is { Reason: not ("Behind" or "PodNotRunning") };
+        if (context is { From.Archive: { } moment, ClusterRevision: { } revision } &&
+            (isArchiving || moment.BeforeDeletionOf is not null))
+        {
+            (pod.Spec.Containers[0].Env ??= []).Add(
+                new V1EnvVar { Name = "KV_CLUSTER_REVISION", Value = $"{revision}" });
+        }
+
         return job;
     }
 

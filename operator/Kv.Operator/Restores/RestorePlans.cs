@@ -63,7 +63,8 @@ internal static class RestorePlans
         RestoreStep step = Offer(
             context,
             $"The restore leads to revision {point.Revision} of timeline {point.Timeline}, as of {point.Time:u}, " +
-            $"with {point.Keys} keys and {point.Leases} leases. {LossOf(context, point.Revision, point.ClusterId)}",
+            $"with {point.Keys} keys and {point.Leases} leases. " +
+            $"{point.Warning} {LossOf(context, point.Revision, point.ClusterId)}".TrimStart(),
             point.Revision);
         step.Plan!.Timeline = point.Timeline;
         return step;
@@ -120,4 +121,4 @@ internal static class RestorePlans
 
 /// <summary>The result of <c>archive restore</c>.</summary>
 internal sealed record ArchivePoint(
-    int Timeline, string? ClusterId, long Revision, DateTime Time, long Keys, int Leases);
+    int Timeline, string? ClusterId, long Revision, DateTime Time, long Keys, int Leases, string? Warning = null);

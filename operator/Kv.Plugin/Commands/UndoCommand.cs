@@ -52,6 +52,8 @@ internal static class UndoCommand
             throw new PluginException($"the Job has failed, and has written nothing: {failure}");
         if (listing.Point is { } point)
         {
+            if (point.Text("warning") is { Length: > 0 } warning)
+                run.Screen.Line(warning, Tone.Bad);
             run.Screen.Line(
                 $"Compared with revision {point.Text("revision")} of timeline {point.Text("timeline")}, as of " +
                 $"{Screen.Moment(point.Time("time"))}:");
@@ -75,7 +77,7 @@ internal static class UndoCommand
 
         Show(run.Screen, result.Keys.Except(listing.Keys));
         run.Screen.Line($"The undo is done: {result.Counts}");
-        return result.Has("conflict") ? ExitConflicts : 0;
+        return result.Has("conflict", "too-large") ? ExitConflicts : 0;
     }
 
     private static void Show(Screen screen, IEnumerable<(string Action, string Key)> keys)

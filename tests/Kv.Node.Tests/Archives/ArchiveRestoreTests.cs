@@ -76,6 +76,30 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
+    public async Task A_deletion_is_sought_only_in_an_archive_that_has_caught_up()
+    {
+        await using ArchiveWorld world = await StartAsync();
+        for (int round = 0; round < 2; round++)
+        {
+            await world.CatchUpAsync();
+            world.Cluster.Put("key");
+            world.Cluster.Propose(new() { DeleteRange = new() { Key = ByteString.CopyFromUtf8("key") } });
+        }
+
+        var target = new RestoreTarget { DeletedKey = "key"u8.ToArray(), ClusterRevision = 5 };
+        await MustRefuseAsync(world, target, "ends at revision 3", "the cluster has reached revision 5");
+        Assert.EndsWith(
+            "the cluster has reached revision 5.",
+            (await world.RestoreAsync(target with { DeletedKey = null })).Warning,
+            StringComparison.Ordinal);
+        await world.CatchUpAsync();
+
+        RestorePoint point = await world.RestoreAsync(target);
+        Assert.Equal((4, null), (point.Revision, point.Warning));
+        Assert.Equal(2, (await world.RestoreAsync(target with { DeletedBy = 4 })).Revision);
+    }
+
+    [Fact]
     public async Task A_target_outside_the_window_is_refused_with_the_window()
     {
         await using ArchiveWorld world = await FilledAsync();
@@ -116,9 +140,6 @@ public sealed class ArchiveRestoreTests
     [InlineData(".json", "altered", "is cut or altered")]
     [InlineData(".json", "foreign", "is foreign")]
     [InlineData(".json", "missing", "/bases/ has no record")]
-    [InlineData("timelines/00000001.json", "missing", "is missing")]
-    [InlineData("timelines/00000001.json", "cut", "is cut or altered")]
-    [InlineData("timelines/00000001.json", "foreign", "")]
     public async Task A_damaged_file_is_named(string ending, string damage, string finding)
     {
         await using ArchiveWorld world = await FilledAsync();

@@ -8,7 +8,7 @@ using Kv.Testing;
 namespace Kv.Node.Tests.Archives;
 
 /// <summary>Members, two archivers and the destination fail at random. Whatever the archive then offers must restore
-/// to a state that the cluster had.</summary>
+/// to a state that the cluster had. Most seeds add <see cref="StormHostility"/>.</summary>
 public sealed class ArchiveStormTests
 {
     [Theory]
@@ -19,21 +19,22 @@ public sealed class ArchiveStormTests
         await storm.RunAsync();
 
         ArchiveReader archive = await storm.World.OpenAsync();
-        Assert.Empty(archive.Contents.Damage);
+        Assert.Null(archive.Contents.NewestLoss);
         Assert.Equal(storm.World.Cluster.Revision, archive.Windows[^1].Until.Revision);
-        foreach (TimelineWindow window in archive.Windows)
+        if (storm.Hostility is null)
+            Assert.All(archive.Windows, window => Assert.Null(window.Damage ?? window.Loss));
+        foreach (TimelineWindow window in archive.Windows.Where(each => each.Whole.Count > 0))
         {
             await MustReplayEveryRevisionAsync(storm.World, window);
-            await MustReachTargetsAsync(storm.World, window, storm.Random);
+            await MustReachTargetsAsync(storm, window);
         }
     }
 
     private static async Task MustReplayEveryRevisionAsync(ArchiveWorld world, TimelineWindow window)
     {
-        Assert.Null(window.Damage);
         CancellationToken token = TestContext.Current.CancellationToken;
         using Replay replay = world.CreateReplay();
-        foreach (BaseRecord start in window.Timeline.Bases)
+        foreach (BaseRecord start in window.Whole)
         {
             long revision = 0;
             await replay.BeginAsync(window.Timeline, start, token);
@@ -44,42 +45,33 @@ public sealed class ArchiveStormTests
             bool Check(ReplayStore store)
             {
                 if (revision != store.Revision)
-                    MustHaveExisted(world, replay.Finish());
+                    world.MustHaveExisted(replay.Finish());
                 revision = store.Revision;
                 return false;
             }
         }
     }
 
-    private static async Task MustReachTargetsAsync(ArchiveWorld world, TimelineWindow window, Random random)
+    private static async Task MustReachTargetsAsync(Storm storm, TimelineWindow window)
     {
+        (ArchiveWorld world, Random random) = (storm.World, storm.Random);
         var target = new RestoreTarget { Timeline = window.Timeline.Number };
-        long revision = random.NextInt64(window.From.Revision, window.Until.Revision + 1);
+        long revision = random.NextInt64(window.Whole[0].Revision, window.Until.Revision + 1);
         RestorePoint point = await world.RestoreAsync(target with { Revision = revision });
         Assert.Equal(revision, point.Revision);
-        MustHaveExisted(world, point);
+        world.MustHaveExisted(point);
 
-        DateTime time = ArchiveTime.ToTime(random.NextInt64(window.From.Time, window.Until.Time + 1));
+        DateTime time = ArchiveTime.ToTime(random.NextInt64(window.Whole[0].Mark.Time, window.Until.Time + 1));
         try
         {
             point = await world.RestoreAsync(target with { Time = time });
-            Assert.True(MustHaveExisted(world, point) <= time, $"{point} is later than {time:O}.");
+            bool isInTime = world.MustHaveExisted(point) <= time;
+            Assert.True(isInTime || storm.Hostility?.HasMovedMembersClocks == true, $"{point} is later than {time:O}.");
         }
         catch (Primitives.CommandFailedException unknown)
         {
             Assert.StartsWith("the archive does not know when", unknown.Message, StringComparison.Ordinal);
         }
-    }
-
-    /// <returns>When the cluster first had that revision with these keys.</returns>
-    private static DateTime MustHaveExisted(ArchiveWorld world, RestorePoint point)
-    {
-        ulong cluster = Convert.ToUInt64(point.ClusterId, 16);
-        Assert.True(
-            world.Cluster.States.ContainsKey((cluster, point.Revision, point.Hash)),
-            $"The cluster never was at {point}.\n{string.Join('\n', world.Log)}");
-        return world.Cluster.States.Where(each => (each.Key.Cluster, each.Key.Revision) == (cluster, point.Revision))
-            .Min(each => each.Value);
     }
 
     private sealed class Storm : IAsyncDisposable
@@ -93,11 +85,12 @@ public sealed class ArchiveStormTests
         {
             Random = new Random(seed);
             World = new ArchiveWorld(seed: seed);
+            Hostility = Random.Next(4) > 0 ? new StormHostility(World, Random, Heal) : null;
             World.Options = World.Options with
             {
                 Interval = TimeSpan.FromSeconds(2),
                 BaseInterval = TimeSpan.FromSeconds(Random.Next(20, 200)),
-                KeepFor = TimeSpan.FromSeconds(Random.Next(2) == 0 ? 60 : 10_000),
+                KeepFor = TimeSpan.FromSeconds(Hostility is not null || Random.Next(2) == 0 ? 60 : 10_000),
             };
             Cluster.HeldBytes = Random.Next(2) == 0 ? 1 : 1 << 30;
         }
@@ -105,6 +98,8 @@ public sealed class ArchiveStormTests
         public Random Random { get; }
 
         public ArchiveWorld World { get; }
+
+        public StormHostility? Hostility { get; }
 
         private ArchivedCluster Cluster => World.Cluster;
 
@@ -124,7 +119,9 @@ public sealed class ArchiveStormTests
                 await World.StepAsync(archiver, Random.Next(4));
                 if (Random.Next(3) == 0)
                     await World.KeepUpAsync(archiver);
-                World.Store.Asked = null;
+                World.Store.Asked = Hostility is null ? null : Hostility.Watch;
+                if (Hostility is not null && Random.Next(20) == 0)
+                    await Hostility.StrikeAsync();
                 if (round == forcing)
                     Force();
                 if (round == restoring)
@@ -133,6 +130,7 @@ public sealed class ArchiveStormTests
 
             Heal();
             await World.CatchUpAsync();
+            await (Hostility?.EndAsync() ?? Task.CompletedTask);
         }
 
         public ValueTask DisposeAsync() => World.DisposeAsync();
@@ -159,6 +157,7 @@ public sealed class ArchiveStormTests
 
         private void Disturb(string verb, string key)
         {
+            Hostility?.Watch(verb, key);
             if (_destination == "down" || (_destination == "full" && verb == "create")
                 || (_destination == "unreliable" && Random.Next(4) == 0))
             {
@@ -167,6 +166,8 @@ public sealed class ArchiveStormTests
 
             if (_destination == "slow" && Random.Next(3) == 0)
                 Write();
+            if (_destination == "hanging" && verb == "create" && Random.Next(3) == 0)
+                Cluster.Pass(10);
         }
 
         private async Task BreakAsync()
@@ -194,7 +195,7 @@ public sealed class ArchiveStormTests
                     await World.KillAsync(Random.Next(2));
                     break;
                 case 4 or 5:
-                    _destination = Random.GetItems(["down", "full", "slow", "unreliable"], 1)[0];
+                    _destination = Random.GetItems(["down", "full", "slow", "unreliable", "hanging"], 1)[0];
                     break;
                 case 6:
                     HealMembers();
@@ -215,11 +216,12 @@ public sealed class ArchiveStormTests
 
         private async Task RestoreAsync()
         {
+            await (Hostility?.SettleAsync() ?? Task.CompletedTask);
             TimelineWindow window = (await World.OpenAsync()).Windows[^1];
             await World.RestoreInPlaceAsync(new RestoreTarget
             {
                 Timeline = window.Timeline.Number,
-                Revision = Random.NextInt64(window.From.Revision, window.Until.Revision + 1),
+                Revision = Random.NextInt64(window.Whole[0].Revision, window.Until.Revision + 1),
             });
             Assert.True(Cluster.Revision > window.Until.Revision);
             _dead.Clear();

@@ -18,14 +18,19 @@ internal sealed class ArchiveWorld : IAsyncDisposable
     public ArchiveWorld(int founders = 3, int seed = 1)
     {
         Cluster = new ArchivedCluster(founders, seed);
-        Store = new MemoryStore(Cluster.Clock);
+        StoreClock = new ShiftedTime(Cluster.Clock);
+        Store = new MemoryStore(StoreClock);
         Folder = new ArchiveFolder(Store, "a/");
-        Options = new ArchiverOptions { Clock = Cluster.Clock, Owner = "demo", SegmentBytes = 60_000, Log = Log.Add };
+        Options = new ArchiverOptions { Clock = ArchiverClock, Owner = "demo", SegmentBytes = 60_000, Log = Log.Add };
     }
 
     public ArchivedCluster Cluster { get; }
 
     public MemoryStore Store { get; }
+
+    public ShiftedTime StoreClock { get; }
+
+    public ShiftedTime ArchiverClock => Cluster.ArchiverClock;
 
     public ArchiveFolder Folder { get; }
 
@@ -37,6 +42,12 @@ internal sealed class ArchiveWorld : IAsyncDisposable
     public DateTime Now => Cluster.Clock.GetUtcNow().UtcDateTime;
 
     public ArchiveProgress? Progress => Archiver(0).Log.Progress;
+
+    public string? Delay => Archiver(0).Log.Delay;
+
+    public string? ClockProblem => Archiver(0).Log.ClockProblem;
+
+    public string Story => string.Join('\n', Log.TakeLast(40));
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -68,11 +79,21 @@ internal sealed class ArchiveWorld : IAsyncDisposable
             && progress.End.Mark.Revision == Cluster.Revision;
         for (int round = 0; round == 0 || !HasAll(); round++)
         {
-            Assert.True(round < 60, $"The archive does not catch up.\n{string.Join('\n', Log.TakeLast(20))}");
+            Assert.True(round < 60, $"The archive does not catch up.\n{Story}");
             Cluster.Pass(5);
             await StepAsync(steps: 8);
             await KeepUpAsync();
         }
+    }
+
+    /// <returns>When the cluster first had that revision with these keys.</returns>
+    public DateTime MustHaveExisted(RestorePoint point)
+    {
+        ulong cluster = Convert.ToUInt64(point.ClusterId, 16);
+        if (!Cluster.States.ContainsKey((cluster, point.Revision, point.Hash)))
+            Assert.Fail($"The cluster never was at {point}.\n{Story}");
+        return Cluster.States.Where(each => (each.Key.Cluster, each.Key.Revision) == (cluster, point.Revision))
+            .Min(each => each.Value);
     }
 
     public Task<ArchiveReader> OpenAsync() => ArchiveReader.OpenAsync(Folder, Token);

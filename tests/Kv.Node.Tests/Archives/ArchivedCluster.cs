@@ -19,18 +19,31 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
 {
     private readonly Dictionary<ulong, (LogHolds Holds, TimeMarks Marks)> _feeds = [];
     private readonly Random _random;
+    private readonly int _founders;
     private ulong _nextId = 10;
 
     public ArchivedCluster(int founders = 3, int seed = 1)
     {
-        _random = new Random(seed);
+        (_random, _founders) = (new Random(seed), founders);
+        ArchiverClock = new ShiftedTime(Clock);
         Stepped = new SteppedCluster(founders, seed, Adjust);
         Stepped.Elect();
     }
 
-    public SteppedCluster Stepped { get; }
+    public SteppedCluster Stepped { get; private set; }
 
     public ManualTime Clock { get; } = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
+
+    public ShiftedTime ArchiverClock { get; }
+
+    /// <summary>How far members' clocks are ahead.</summary>
+    public Dictionary<ulong, TimeSpan> ClockShifts { get; } = [];
+
+    public IReadOnlyDictionary<ulong, long> ClockOffsets => Reachable().ToDictionary(
+        each => each.Id.Value, each => NowOf(each) - ArchiverClock.GetUtcNow().ToUnixTimeMilliseconds());
+
+    /// <summary>The members that the archiver tries first.</summary>
+    public Func<HoldResponse, bool> Prefers { get; set; } = member => member.IsLeader;
 
     public ulong ClusterId { get; private set; } = MemberSetup.ClusterId;
 
@@ -100,6 +113,15 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         Stepped.Elect();
     }
 
+    /// <summary>Replaces all members with empty ones of the same IDs. The cluster keeps its ID.</summary>
+    public void StartEmpty(int seed)
+    {
+        Stepped.Dispose();
+        Stepped = new SteppedCluster(_founders, seed, Adjust);
+        Stepped.Elect();
+        Pass();
+    }
+
     /// <summary>Replaces all members with one whose data directory was restored to the real disk.</summary>
     public void StartFrom(string directory)
     {
@@ -127,7 +149,8 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         Pass();
     }
 
-    public Task<IReadOnlyList<HoldResponse>> HoldAsync(ulong index, CancellationToken cancellationToken)
+    public Task<IReadOnlyList<HoldResponse>> HoldAsync(
+        ulong index, bool wantsMarks, CancellationToken cancellationToken)
     {
         SteppedMember[] members = [.. Reachable().OrderBy(each => !each.View.IsLeader)];
         foreach (SteppedMember member in members)
@@ -136,8 +159,15 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
             throw new IOException("no member answers");
         return Task.FromResult<IReadOnlyList<HoldResponse>>(
         [
-            .. members.Select(each =>
-                new HoldResponse { ClusterId = ClusterId, MemberId = each.Id.Value, IsLeader = each.View.IsLeader }),
+            .. members.Select(each => new HoldResponse
+            {
+                ClusterId = ClusterId,
+                MemberId = each.Id.Value,
+                IsLeader = each.View.IsLeader,
+                UnixMilliseconds = NowOf(each),
+                MemberIds = { Stepped.Members.Select(member => member.Id.Value) },
+                Marks = { wantsMarks ? _feeds[each.Id.Value].Marks.All() : [] },
+            }).OrderBy(each => !Prefers(each)),
         ]);
     }
 
@@ -152,7 +182,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         {
             Backend store = followed.Store.Backend;
             LogBatch batch = cursor.Read(new EntryId(store.Term, store.ConsistentIndex));
-            batch.IsConfirmed = isConfirmed;
+            (batch.IsConfirmed, batch.UnixMilliseconds) = (isConfirmed, NowOf(followed));
             yield return LogBatch.Parser.ParseFrom(batch.ToByteArray());
             if (batch.IsMissing)
                 yield break;
@@ -181,6 +211,9 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
 
     public void Dispose() => Stepped.Dispose();
 
+    private long NowOf(SteppedMember member) =>
+        (Clock.GetUtcNow() + ClockShifts.GetValueOrDefault(member.Id.Value)).ToUnixTimeMilliseconds();
+
     private IEnumerable<SteppedMember> Reachable() =>
         Stepped.Members.Where(each => !Unreachable.Contains(each.Id.Value));
 
@@ -205,7 +238,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
             (LogHolds holds, TimeMarks marks) = _feeds[member.Id.Value];
             if (member.View.Leader != NodeId.None && holds.FirstIndex(Clock.GetUtcNow()) is { } first)
             {
-                long now = Clock.GetUtcNow().ToUnixTimeMilliseconds();
+                long now = NowOf(member);
                 marks.Add(new(member.Store.Backend.ConsistentIndex, member.Store.Kv.CurrentRevision, now), first);
             }
         }

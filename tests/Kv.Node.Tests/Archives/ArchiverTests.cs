@@ -147,7 +147,7 @@ public sealed class ArchiverTests
             world.Cluster.Put("k");
             await world.CatchUpAsync();
             DateTime start = new[] { began, world.Now.AddMinutes(-4) }.Max();
-            Assert.True(world.Progress!.Oldest.Time <= start, $"The window begins at {world.Progress.Oldest.Time}.");
+            Assert.InRange(world.Progress!.Bases[0].Time, began.AddMinutes(-1), start);
         }
 
         await world.RestoreAsync(new RestoreTarget { Time = world.Now.AddMinutes(-4) });

@@ -12,6 +12,9 @@ internal sealed class MemoryStore(TimeProvider clock) : IObjectStore
     /// <summary>Gets "list", "find", "read", "create", "created" or "delete", and the key. It may throw.</summary>
     public Action<string, string>? Asked { get; set; }
 
+    /// <summary>Chooses the keys that a listing shows; null shows all.</summary>
+    public Func<IEnumerable<string>, IEnumerable<string>>? Listed { get; set; }
+
     public bool KeepsMetadata => true;
 
     public IEnumerable<string> Keys => _objects.Keys.Order(StringComparer.Ordinal);
@@ -28,7 +31,7 @@ internal sealed class MemoryStore(TimeProvider clock) : IObjectStore
         string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         Asked?.Invoke("list", prefix);
-        IEnumerable<string> keys = await Task.FromResult(Keys);
+        IEnumerable<string> keys = await Task.FromResult(Listed?.Invoke(Keys) ?? Keys);
         foreach (string key in keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal)))
             yield return _objects[key].Facts;
     }
@@ -51,6 +54,7 @@ internal sealed class MemoryStore(TimeProvider clock) : IObjectStore
         using var bytes = new MemoryStream();
         await content.CopyToAsync(bytes, cancellationToken);
         Asked?.Invoke("create", key);
+        cancellationToken.ThrowIfCancellationRequested();
         var facts = new StoredObject(key, bytes.Length, clock.GetUtcNow().UtcDateTime) { Metadata = metadata };
         bool isCreated = _objects.TryAdd(key, (facts, bytes.ToArray()));
         Asked?.Invoke("created", key);
@@ -67,6 +71,13 @@ internal sealed class MemoryStore(TimeProvider clock) : IObjectStore
     public Task CleanAsync(string key, CancellationToken cancellationToken) => Task.CompletedTask;
 
     public void Remove(string key) => _objects.TryRemove(key, out _);
+
+    /// <summary>As a copy by another tool does.</summary>
+    public void ForgetMetadata()
+    {
+        foreach ((string key, (StoredObject facts, byte[] bytes)) in _objects)
+            _objects[key] = (facts with { Metadata = StoredObject.NoMetadata }, bytes);
+    }
 
     public void Dispose()
     {

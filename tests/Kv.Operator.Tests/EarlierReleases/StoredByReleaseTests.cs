@@ -58,6 +58,10 @@ public sealed class StoredByReleaseTests
 
         Assert.Equal(Summary(release.AnswersAt("end")), Summary(await RunAsync(restore)));
         Assert.Equal(Summary(earlier), Summary(await RunAsync([.. restore, $"--to-revision={earlier["revision"]}"])));
+
+        // A rule of the bucket expires the timeline's record first.
+        Directory.Delete(release["backups/demo.archive/timelines"], recursive: true);
+        Assert.Equal(Summary(release.AnswersAt("end")), Summary(await RunAsync(restore)));
     }
 
     [Theory]

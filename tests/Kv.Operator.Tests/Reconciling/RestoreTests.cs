@@ -239,6 +239,7 @@ public sealed class RestoreTests
         V1PodSpec job = Assert.Single(world.Restores.Ran).Spec.Template.Spec!;
         Assert.Equal("archive", job.ServiceAccountName);
         Assert.Contains("--before-deletion-of=$$(AGE_IDENTITY),", job.Containers![0].Args!);
+        Assert.Contains(job.Containers[0].Env!, each => each is { Name: "KV_CLUSTER_REVISION", Value: not "0" });
         Assert.All(world.Api.All<V1Pod>(), pod => Assert.Null(pod.Spec.InitContainers));
     }
 

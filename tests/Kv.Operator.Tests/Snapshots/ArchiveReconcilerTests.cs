@@ -53,6 +53,24 @@ public sealed class ArchiveReconcilerTests
     }
 
     [Fact]
+    public async Task A_wrong_clock_and_a_lost_file_are_reported_and_leave_nothing_behind()
+    {
+        using var site = new Site(new SnapshotHarness());
+        site.Report = report => report with { Until = site.Now.AddYears(1) };
+        await site.StepAsync();
+        Assert.Equal(("False", "ClocksDiffer"), (site.Ready.Status, site.Ready.Reason));
+
+        site.Report = report => report with { ClockProblem = "the archiver is 5s behind it" };
+        await site.StepAsync();
+        Assert.Contains("5s behind", site.Ready.Message, Ordinal);
+        Assert.True(site.Status.Until <= site.Now);
+
+        site.Report = report => report with { From = null, UpkeepProblem = "a file is lost" };
+        await site.StepAsync();
+        Assert.Equal(("UpkeepFailing", null), (site.Ready.Reason, site.Status.From));
+    }
+
+    [Fact]
     public async Task A_failed_trial_is_reported_and_repeated_after_an_hour()
     {
         using var site = new Site(new SnapshotHarness { DoJobsFail = true });

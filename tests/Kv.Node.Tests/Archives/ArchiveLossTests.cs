@@ -1,0 +1,198 @@
+using Kv.Primitives;
+using Kv.Snapshots;
+
+namespace Kv.Node.Tests.Archives;
+
+/// <summary>Tests what lost files, lying listings and a lost cluster cost.</summary>
+public sealed class ArchiveLossTests
+{
+    [Fact]
+    public async Task No_single_file_but_the_last_segments_keeps_the_latest_moment_from_being_restored()
+    {
+        await using ArchiveWorld world = await WithBasesAsync();
+        BaseRecord newest = world.Progress!.Bases[^1];
+        string needed = world.Folder.SegmentKey(newest.Timeline, newest.Segment + 1);
+        bool IsNeeded(string key) =>
+            key.EndsWith(".log", StringComparison.Ordinal) && string.CompareOrdinal(key, needed) >= 0;
+
+        foreach (string key in world.Store.Keys.Where(key => !IsNeeded(key)).ToList())
+        {
+            byte[] file = world.Store[key];
+            world.Store[key] = file[..(file.Length / 2)];
+            Assert.Equal(world.Cluster.Revision, (await world.RestoreAsync(new RestoreTarget())).Revision);
+            world.Store.Remove(key);
+            RestorePoint point = await world.RestoreAsync(new RestoreTarget());
+            world.Store[key] = file;
+
+            Assert.Equal(world.Cluster.Revision, point.Revision);
+            Assert.Equal(
+                key.EndsWith($"{newest.Name}.base", StringComparison.Ordinal),
+                point.Warning!.Contains("An older base was used", StringComparison.Ordinal));
+        }
+    }
+
+    [Fact]
+    public async Task A_lost_segment_without_entries_costs_nothing()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await world.CatchUpAsync();
+        world.Cluster.Put("k");
+        await world.CatchUpAsync();
+        world.Cluster.Pass(70);
+        DateTime time = world.Now.AddSeconds(-30);
+        await world.CatchUpAsync();
+        string idle = world.Store.Keys.Last(key => key.EndsWith(".log", StringComparison.Ordinal));
+        world.Cluster.Put("k");
+        await world.CatchUpAsync();
+
+        world.Store.Remove(idle);
+
+        Assert.Equal(3, (await world.RestoreAsync(new RestoreTarget())).Revision);
+        Assert.Equal(2, (await world.RestoreAsync(new RestoreTarget { Time = time })).Revision);
+    }
+
+    [Fact]
+    public async Task The_status_follows_a_lost_segment_and_a_new_base_mends_the_archive()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Options = world.Options with { KeepFor = TimeSpan.FromMinutes(4) };
+        await WriteAsync(world, rounds: 3);
+        world.Store.Remove(world.Folder.SegmentKey(world.Progress!.Timeline.Id, 2));
+
+        world.Cluster.Pass(60);
+        await world.KeepUpAsync();
+        var broken = ArchiveStatus.Of(world.Progress);
+        await WriteAsync(world, rounds: 2);
+
+        Assert.Equal((null, true), (broken.From, broken.UpkeepProblem is not null));
+        Assert.Equal(4, ArchiveStatus.Of(world.Progress).FromRevision);
+        Assert.Equal(6, (await world.RestoreAsync(new RestoreTarget())).Revision);
+    }
+
+    [Fact]
+    public async Task A_listing_without_the_last_segments_does_not_end_the_log()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await WriteAsync(world, rounds: 12);
+
+        world.Store.Listed = keys => keys.Take(6);
+
+        Assert.Equal(13, (await world.RestoreAsync(new RestoreTarget())).Revision);
+    }
+
+    [Fact]
+    public async Task Folders_in_a_listing_are_not_foreign_files()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await WriteAsync(world, rounds: 1);
+        string id = world.Progress!.Timeline.Id;
+        foreach (string folder in new[] { "timelines", id, $"{id}/log", $"{id}/bases", $"{id}/log/" })
+            world.Store[$"a/{folder}"] = [];
+        Assert.Null((await world.OpenAsync()).Contents.Stray);
+
+        world.Store["a/notes"] = [];
+        Assert.Equal("a/notes", (await world.OpenAsync()).Contents.Stray);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(40)]
+    public async Task A_cluster_that_comes_back_empty_never_replaces_the_lost_one(int writes)
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Options =
+            world.Options with { KeepFor = TimeSpan.FromSeconds(20), BaseInterval = TimeSpan.FromSeconds(10) };
+        await WriteAsync(world, rounds: 3);
+
+        world.Cluster.StartEmpty(seed: 2);
+        for (int put = 0; put < writes; put++)
+            world.Cluster.Put("other");
+        await WriteAsync(world, rounds: 12);
+
+        Assert.Equal(TimelineCause.NewCluster, world.Progress!.Timeline.Cause);
+        Assert.NotNull(ArchiveStatus.Of(world.Progress).GapEnded);
+        Assert.Equal(4, (await world.RestoreAsync(new RestoreTarget { Timeline = 1 })).Revision);
+        var refusal = await Assert.ThrowsAsync<CommandFailedException>(() => world.RestoreAsync(new RestoreTarget()));
+        Assert.Contains("has come back without its data", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Retention_keeps_what_precedes_a_base_that_does_not_read_back()
+    {
+        await using ArchiveWorld world = await WithBasesAsync(keepFor: TimeSpan.FromMinutes(3));
+        BaseRecord[] bases = [.. world.Progress!.Bases];
+        foreach (BaseRecord later in bases[1..])
+            world.Store[world.Folder.BaseKey(later.Timeline, later.Name, ".base")][5000] ^= 1;
+        long recorded = bases[^1].Watched;
+
+        while (world.Progress.End.Watched < recorded + 180_000)
+            await WriteAsync(world, rounds: 1);
+
+        Assert.Contains(world.Log, line => line.Contains("is damaged, so retention keeps", StringComparison.Ordinal));
+        Assert.Equal(bases[0], world.Progress.Bases[0]);
+    }
+
+    [Fact]
+    public async Task Bases_are_taken_although_retention_is_always_due()
+    {
+        await using ArchiveWorld world = await WithBasesAsync(keepFor: TimeSpan.FromSeconds(3));
+
+        Assert.True(world.Progress!.Bases[0].Revision > 2);
+    }
+
+    [Fact]
+    public async Task New_recipients_get_a_base_at_once()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await WriteAsync(world, rounds: 1);
+        await world.KillAsync();
+
+        world.Options = world.Options with { Recipients = "age1new" };
+        await WriteAsync(world, rounds: 4);
+
+        Assert.Equal(["", "age1new"], world.Progress!.Bases.Select(each => each.Recipients));
+    }
+
+    [Fact]
+    public async Task A_write_that_hangs_is_reported_and_repeated()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await WriteAsync(world, rounds: 1);
+        string? delay = null;
+        world.Store.Asked = (verb, _) =>
+        {
+            if (verb != "create")
+                return;
+            world.Store.Asked = null;
+            world.Cluster.Pass(31);
+            delay = world.Delay;
+        };
+
+        await WriteAsync(world, rounds: 1);
+
+        Assert.Matches("has been writing .*log for more than 3 intervals", delay);
+        Assert.Contains(world.Log, line => line.EndsWith("no answer within 20s", StringComparison.Ordinal));
+    }
+
+    private static async Task<ArchiveWorld> WithBasesAsync(TimeSpan? keepFor = null)
+    {
+        var world = new ArchiveWorld(founders: 1);
+        world.Options = world.Options with
+        {
+            BaseInterval = TimeSpan.FromSeconds(25),
+            KeepFor = keepFor ?? TimeSpan.FromDays(1),
+        };
+        await WriteAsync(world, rounds: 9);
+        return world;
+    }
+
+    private static async Task WriteAsync(ArchiveWorld world, int rounds)
+    {
+        await world.CatchUpAsync();
+        for (int round = 0; round < rounds; round++)
+        {
+            world.Cluster.Put("k");
+            await world.CatchUpAsync();
+        }
+    }
+}
