@@ -26,15 +26,21 @@ public sealed class TimeMarks(int countMax = 32_768)
 {
     private readonly Lock _lock = new();
     private List<TimeMark> _marks = [];
+    private long _offset;
 
     /// <param name="firstNeeded">Marks of earlier entries are dropped.</param>
-    public void Add(TimeMark mark, ulong firstNeeded)
+    /// <param name="stopwatch">The reading of a clock that cannot be set.</param>
+    public void Add(TimeMark mark, ulong firstNeeded, TimeSpan stopwatch)
     {
         lock (_lock)
         {
-            // Readers continue by time, so it must rise. Times that a clock has taken back are not kept.
-            if (_marks.Count > 0 && _marks[^1].Time - mark.Time > TimeMark.Tolerance)
-                _marks.RemoveAll(each => each.Time >= mark.Time);
+            // A clock that was set may have been wrong before, so its earlier marks are no evidence.
+            long offset = mark.Time - (long)stopwatch.TotalMilliseconds;
+            if (Math.Abs(offset - _offset) > TimeMark.Tolerance)
+                _marks.Clear();
+            _offset = offset;
+
+            // Readers continue by time, so it must rise.
             if (_marks.Count > 0)
                 mark = mark with { Time = Math.Max(mark.Time, _marks[^1].Time + 1) };
             mark.AddTo(_marks);

@@ -81,7 +81,10 @@ internal sealed class LogFeedGrpcService(
             {
                 // Without a leader, this member may be cut off from a cluster that goes on.
                 if (member.Holds.FirstIndex(time.GetUtcNow()) is { } first && view.Leader != NodeId.None)
-                    _marks.Add((await LookAsync(cancellationToken)).Mark, first);
+                {
+                    (_, TimeMark mark, TimeSpan stopwatch) = await LookAsync(cancellationToken);
+                    _marks.Add(mark, first, stopwatch);
+                }
             }
         }
         catch (OperationCanceledException)
@@ -144,16 +147,18 @@ internal sealed class LogFeedGrpcService(
         }
     }
 
-    private Task<(EntryId Applied, TimeMark Mark)> LookAsync(CancellationToken cancellationToken)
+    private Task<(EntryId Applied, TimeMark Mark, TimeSpan Stopwatch)> LookAsync(CancellationToken cancellationToken)
     {
-        var seen = new TaskCompletionSource<(EntryId, TimeMark)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var seen = new TaskCompletionSource<(EntryId, TimeMark, TimeSpan)>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
         member.Lanes.Apply.Post(() =>
         {
             ulong index = member.Store.Backend.ConsistentIndex;
             long now = time.GetUtcNow().ToUnixTimeMilliseconds() + 1; // never before the entry was applied
             seen.SetResult((
                 new EntryId(member.Store.Backend.Term, index),
-                new TimeMark(index, member.Store.Kv.CurrentRevision, now)));
+                new TimeMark(index, member.Store.Kv.CurrentRevision, now),
+                time.GetElapsedTime(0)));
         });
         return seen.Task.WaitAsync(cancellationToken);
     }

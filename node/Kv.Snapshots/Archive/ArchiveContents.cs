@@ -46,7 +46,12 @@ public sealed partial class ArchiveContents
 
         // The listing may lack the newest timelines, or may have passed a folder just before its first base appeared.
         for (int next = 0; next != contents.NextNumber && contents._timelines.Count <= RecordsMax;)
+        {
             await contents.ReadRecordAsync(next = contents.NextNumber, cancellationToken);
+            if (contents._unreadable.TryGetValue(next, out ArchiveDamagedException? nonsense))
+                throw new IOException($"{nonsense.Message}, and is not listed; check the endpoint and any proxy");
+        }
+
         foreach (Timeline timeline in contents.All.ToList())
         {
             if (timeline.Number == contents.NextNumber - 1 && !timeline.BaseFiles.Values.Any(HasRecord))

@@ -52,7 +52,8 @@ public sealed class Timeline(string id)
         foreach (BaseRecord start in Bases.Where(each => last < first || each.Segment > last))
         {
             string key = folder.BaseKey(id, start.Name, ArchiveFolder.BaseEnding);
-            bool Fits(StoredObject? file) => file?.Key == key && (start.Size == 0 || file.Size == start.Size);
+            bool Fits(StoredObject? file) =>
+                file?.Key == key && (start.Size == 0 ? file.Size > 0 : file.Size == start.Size);
             if (BaseFiles.GetValueOrDefault(start.Name)?.Exists(Fits) == true
                 || Fits(await folder.Store.FindAsync(key, cancellationToken)))
             {

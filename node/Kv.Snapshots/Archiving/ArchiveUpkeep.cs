@@ -10,6 +10,7 @@ public sealed class ArchiveUpkeep(
     private ArchiveProgress? _earlier;
     private BaseRecord? _taken;
     private long? _trimmedAt;
+    private long _steps;
     private int _trimCount;
 
     /// <summary>How often retention has ended, even with a failure. Thread-safe.</summary>
@@ -32,8 +33,11 @@ public sealed class ArchiveUpkeep(
         try
         {
             // This comes first, because it also frees space in a full destination, and finds other archivers' bases.
-            if (_trimmedAt is not { } last || options.Clock.GetElapsedTime(last) >= TrimInterval)
+            if (_trimmedAt is not { } last || options.Clock.GetElapsedTime(last) >= TrimInterval
+                || await HasLostNewestAsync(progress, cancellationToken))
+            {
                 await TrimAsync(archiver.Progress, cancellationToken);
+            }
         }
         finally
         {
@@ -41,6 +45,15 @@ public sealed class ArchiveUpkeep(
             if (_taken is null && archiver.Progress is { } now && now.Timeline == progress.Timeline && NeedsBase(now))
                 await TakeAsync(now.Timeline, now.Bases.Count > 0 ? before : now.End, cancellationToken);
         }
+    }
+
+    // If the folder was emptied or unmounted, segments are still written, and nothing can be restored.
+    private async Task<bool> HasLostNewestAsync(ArchiveProgress progress, CancellationToken cancellationToken)
+    {
+        if (progress.Bases is not [.., var newest] || ++_steps % ArchiverOptions.IdleIntervals != 0)
+            return false;
+        string key = folder.BaseKey(newest.Timeline, newest.Name, ArchiveFolder.BaseEnding);
+        return await folder.Store.FindAsync(key, cancellationToken) is null;
     }
 
     private bool NeedsBase(ArchiveProgress progress) => progress.Bases is not [.., var newest]
@@ -77,6 +90,8 @@ public sealed class ArchiveUpkeep(
 
     private async Task TakeAsync(TimelineRecord timeline, LogEnd before, CancellationToken cancellationToken)
     {
+        if (archiver.Progress!.Bases.Count == 0)
+            options.Log("a lost file keeps the latest moment from being restored, so a base is taken now");
         BaseRecord taken =
             await _bases.TakeAsync(timeline.Id, timeline.ParseClusterId(), before.Segment + 1, cancellationToken);
         if (taken.Index >= before.Last)

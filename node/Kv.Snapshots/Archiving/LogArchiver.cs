@@ -29,6 +29,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     private LogFollower? _follower;
     private DeadEnd? _deadEnd;
     private ulong _timekeeper;
+    private bool _isSetBack;
     private TimeSpan _storeLimit;
     private long _watchedAt;
     private long? _storedAt;
@@ -87,7 +88,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     public async Task<bool> IsOnTimelineAsync(ArchiveProgress progress, CancellationToken cancellationToken)
     {
         HoldResponse member = (await HoldAsync(cancellationToken))[0];
-        await using var follower = new LogFollower(source, member, progress.End, cancellationToken);
+        await using LogFollower follower = CreateFollower(member, progress.End, cancellationToken);
         return $"{member.ClusterId:x}" == progress.Timeline.ClusterId
             && await follower.CheckAsync() == Continuity.Continues;
     }
@@ -112,6 +113,9 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     }
 
     private void Begin(string what) => _doing = Tuple.Create(what, _clock.GetTimestamp());
+
+    private LogFollower CreateFollower(HoldResponse member, LogEnd end, CancellationToken token) =>
+        new(index => source.FollowAsync(member, index, token), member.MemberId, end, token);
 
     private async Task<IReadOnlyList<HoldResponse>> HoldAsync(CancellationToken token, bool wantsMarks = false)
     {
@@ -142,7 +146,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             return;
         options.Log($"continuing the timeline {progress.Timeline.Number} after revision {progress.End.Mark.Revision}");
         (_timeline, _deadEnd, _storedAt, _missingSince) = (progress.Timeline, null, null, null);
-        _watchedAt = _clock.GetTimestamp();
+        (_watchedAt, _isSetBack) = (_clock.GetTimestamp(), false);
         StartAfter(progress.End);
         lock (_lock)
             _progress = progress;
@@ -160,7 +164,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         Continuity found = Continuity.Unknown;
         foreach (HoldResponse member in members)
         {
-            _follower = new LogFollower(source, member, _segment.Collected, cancellationToken);
+            _follower = CreateFollower(member, _segment.Collected, cancellationToken);
             Continuity continuity = await _follower.CheckAsync();
             if (continuity == Continuity.Continues)
             {
@@ -217,17 +221,17 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             now = long.MaxValue;
         }
 
-        if (_segment.Collected.Mark.Time - now > TimeMark.Tolerance && follower.MemberId == _timekeeper)
+        // Within a timeline, time only rises. The log so far is still stored, under the last time.
+        if (_segment.Collected.Mark.Time - now > TimeMark.Tolerance && follower.MemberId == _timekeeper && !_isSetBack)
         {
-            // Within a timeline, time only rises.
             options.Log($"the clock was set back from {ArchiveTime.ToText(_segment.Collected.Mark.Time)}");
-            End(TimelineCause.Gap, isSameData: true);
-        }
-        else if (!_segment.Add(batch, now, ClockCheck.SkewAround(_timekeeper, source.ClockOffsets)))
-        {
-            End(TimelineCause.QuorumRecovery, isSameData: true);
+            _isSetBack = true;
         }
 
+        if (!_segment.Add(batch, now, ClockCheck.SkewAround(_timekeeper, source.ClockOffsets)))
+            End(TimelineCause.QuorumRecovery, isSameData: true);
+        else if (_isSetBack && _segment.Collected.Last >= batch.Applied)
+            End(TimelineCause.Gap, isSameData: true);
         if (batch.Marks.Count > 0 || !batch.Entries.IsEmpty)
             _heardAt = _clock.GetTimestamp();
 

@@ -21,19 +21,20 @@ internal enum Continuity
 
 /// <summary>Reads one member's log after the end of the archive. It begins a little earlier, to check that the member
 /// has the same history.</summary>
-internal sealed class LogFollower(IArchiveSource source, HoldResponse member, LogEnd end, CancellationToken token)
+/// <param name="follow">Streams the member's log from an index on.</param>
+internal sealed class LogFollower(
+    Func<ulong, IAsyncEnumerable<LogBatch>> follow, ulong memberId, LogEnd end, CancellationToken token)
     : IAsyncDisposable
 {
     private const int MarksKeptMax = 16;
     private const ulong SearchedMax = 10_000;
 
-    private readonly IAsyncEnumerator<LogBatch> _batches =
-        source.FollowAsync(member, end.Anchor.Index, token).GetAsyncEnumerator(token);
+    private readonly IAsyncEnumerator<LogBatch> _batches = follow(end.Anchor.Index).GetAsyncEnumerator(token);
 
     private LogBatch? _first;
     private ulong _applied;
 
-    public ulong MemberId => member.MemberId;
+    public ulong MemberId => memberId;
 
     /// <summary>Call this first.</summary>
     public async Task<Continuity> CheckAsync()
@@ -70,7 +71,7 @@ internal sealed class LogFollower(IArchiveSource source, HoldResponse member, Lo
         for (ulong back = 1; back <= SearchedMax; back *= 10)
         {
             ulong index = last - Math.Min(back, last - 1);
-            await foreach (LogBatch batch in source.FollowAsync(member, index, token))
+            await foreach (LogBatch batch in follow(index))
             {
                 // The first term's changes are those that found a cluster.
                 for (var entry = new PackedEntries(batch.Entries.Span); entry.MoveNext(); index++)

@@ -43,6 +43,8 @@ internal sealed class TimelineOpener(
         }
         else if ((dead?.Timeline, dead?.Last) != (parent.Id, last.End.Last))
         {
+            if (last.Loss is { } loss)
+                options.Log($"some moments cannot be restored: {loss.Message}");
             return new ArchiveProgress(parent.Record, last.Whole, last.End with { Watched = WatchedOf(last) });
         }
 
@@ -80,7 +82,7 @@ internal sealed class TimelineOpener(
     private async Task<ArchiveProgress?> BeginAsync(
         TimelineRecord record, TimelineWindow? last, DeadEnd? dead, CancellationToken cancellationToken)
     {
-        options.Log($"taking the first base of the timeline {record.Number} ({record.Cause})");
+        options.Log($"taking the first base of the timeline {record.Number}");
         doing($"taking the first base of the timeline {record.Number}");
         BaseRecord first = await _bases.TakeAsync(record.Id, record.ParseClusterId(), segment: 1, cancellationToken);
         long now = ClockCheck.TimeOf((await hold(cancellationToken)).UnixMilliseconds, options.Clock);
@@ -91,6 +93,7 @@ internal sealed class TimelineOpener(
             record = record with { Origin = record.Number, Cause = TimelineCause.NewCluster };
         }
 
+        options.Log($"the timeline {record.Number} begins ({record.Cause})");
         first = first with { Of = record, Time = record.Began, Watched = WatchedOf(last) };
         await _bases.RecordAsync(first, cancellationToken);
         string key = folder.TimelineKey(record.Number);

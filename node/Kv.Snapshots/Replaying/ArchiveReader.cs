@@ -46,6 +46,10 @@ public sealed class ArchiveReader
         return new ArchiveReader(_folder, Contents, [.. Windows.SkipLast(1), last]);
     }
 
+    /// <summary>The newest timeline of the target's cluster.</summary>
+    public TimelineWindow? CurrentOf(RestoreTarget target) =>
+        Windows.LastOrDefault(each => target.ClusterId is null || target.ClusterId == each.Timeline.Record!.ClusterId);
+
     /// <summary>Whether the target may be in log that the cluster has, and the archive does not have yet.</summary>
     public bool IsBehind(RestoreTarget target)
     {
@@ -72,17 +76,25 @@ public sealed class ArchiveReader
         RestoreTarget target, Replay replay, CancellationToken cancellationToken)
     {
         List<string> warnings = [];
-        TimelineWindow[] choices = Choose(target, warnings.Add);
+        TimelineWindow[] choices = Choose(target);
         TimelineWindow window = choices[^1];
         if (!target.IsFixed)
             CheckEnd(target, window, warnings.Add);
         ulong? index = target.Index;
         if (target.DeletedKey is not null)
             (window, index) = await FindDeletionAsync(choices, target, replay, cancellationToken);
-        else if (target.Time is { } time)
-            index = await new TimeSearch(_folder, window, warnings.Add).FindAsync(time, cancellationToken);
+        else if (target.Time is not null)
+            (window, index) = await FindTimeAsync(choices, target, warnings.Add, cancellationToken);
         else if (target.Revision is null)
             index ??= window.End.Last;
+        if (target.DeletedKey is not null && window != choices[^1])
+            warnings.Add($"The deletion is in the earlier timeline {window.Timeline.Number}. Check its time.");
+        if (target is { Revision: not null, Timeline: null } && RelatedTo(window).Any(later =>
+            later.Timeline.Number > window.Timeline.Number && later.From.Revision <= window.Until.Revision
+            && later.Timeline.Record!.Cause == TimelineCause.QuorumRecovery))
+        {
+            warnings.Add("A later quorum recovery has used revisions again, so that one may have had other data.");
+        }
 
         BaseRecord[] bases =
         [
@@ -112,9 +124,6 @@ public sealed class ArchiveReader
     private IEnumerable<TimelineWindow> RelatedTo(string clusterId, string? owner) =>
         Windows.IntersectBy(Contents.RelatedTo(clusterId, owner), each => each.Timeline);
 
-    private TimelineWindow? CurrentOf(RestoreTarget target) =>
-        Windows.LastOrDefault(each => target.ClusterId is null || target.ClusterId == each.Timeline.Record!.ClusterId);
-
     /// <summary>The latest moment and the last deletion depend on where the log really ends.</summary>
     private void CheckEnd(RestoreTarget target, TimelineWindow window, Action<string> warn)
     {
@@ -131,31 +140,26 @@ public sealed class ArchiveReader
         warn($"The {behind}.");
     }
 
-    /// <returns>One timeline, or for the latest moment and for a deletion all that continue each other.</returns>
-    private TimelineWindow[] Choose(RestoreTarget target, Action<string> warn)
+    /// <returns>The timelines that have the target and continue each other. A revision is in only one.</returns>
+    private TimelineWindow[] Choose(RestoreTarget target)
     {
         if (target is { Timeline: null, IsFixed: false } && Contents.NewestLoss is { } damage)
             throw new IOException($"{damage.Message}; to restore what is left, name a timeline", damage);
-        TimelineWindow[] considered =
+        TimelineWindow[] choices =
         [
-            .. target switch
+            .. (target switch
             {
                 { Timeline: { } number } => Windows.Where(each => each.Timeline.Number == number),
                 { ClusterId: { } id } => RelatedTo(id, owner: null),
                 _ => Windows,
-            },
+            }).Where(each => each.Covers(target)),
         ];
-        TimelineWindow[] choices = [.. considered.Where(each => each.Covers(target))];
-        foreach (TimelineWindow earlier in choices.Where(each => IsOverruled(each, target)))
-        {
-            warn($"Timeline {earlier.Timeline.Number} also has that time, by a clock that was then set back.");
-            choices = [.. choices.Where(each => each != earlier)];
-        }
-
         if (choices.Length == 0)
             throw NotFound(target);
         TimelineWindow[] line = [.. choices.Intersect(RelatedTo(choices[^1]))];
-        bool isAmbiguous = target.IsFixed ? choices.Length > 1 : line.Length < choices.Length;
+        bool isAmbiguous = target.IsFixed
+            ? choices.Skip(1).Any(each => target.Time is null || !each.Follows(choices[0]))
+            : line.Length < choices.Length;
         line = [.. line.Where(each => each.Timeline.Record!.Origin == choices[^1].Timeline.Record!.Origin)];
         if (isAmbiguous)
             throw Unreachable("several timelines could be meant, so name one", choices);
@@ -164,14 +168,32 @@ public sealed class ArchiveReader
             : line;
     }
 
-    /// <summary>After a clock was set back, two timelines have the same times. The later one counts.</summary>
-    private bool IsOverruled(TimelineWindow window, RestoreTarget target) => target.Timeline is null
-        && Windows.Any(later => later.Follows(window) && later.Timeline.Record!.Began <= target.Time);
+    /// <summary>After a clock was set back, several timelines have the same time. The best evidence counts.</summary>
+    private async Task<(TimelineWindow, ulong?)> FindTimeAsync(
+        TimelineWindow[] choices, RestoreTarget target, Action<string> warn, CancellationToken cancellationToken)
+    {
+        DateTime time = target.Time!.Value;
+        List<(TimelineWindow Window, TimeDoubt Doubt)> rated = [];
+        foreach (TimelineWindow each in choices.Reverse())
+            rated.Add((each, await new TimeSearch(_folder, each, warn).RateAsync(time, cancellationToken)));
+        (TimelineWindow best, TimeDoubt doubt) = rated.MinBy(each => each.Doubt);
+
+        // A clock that jumped ahead has left a span that the cluster has yet to live through.
+        if (doubt == TimeDoubt.Unwatched && target.Timeline is null
+            && Windows.Except(choices).Any(later => later.Follows(best) && later.Timeline.Record!.Began <= time))
+        {
+            throw Unreachable($"timeline {best.Timeline.Number} has that time only by a clock that was then set back");
+        }
+
+        if (choices.Length > 1)
+            warn($"A clock was set back, so {choices.Length} timelines have that time. Check the result.");
+        return (best, await new TimeSearch(_folder, best, warn).FindAsync(time, cancellationToken));
+    }
 
     // A timeline that was not considered may hold another cluster's data, so it is only offered.
     private CommandFailedException NotFound(RestoreTarget target)
     {
-        TimelineWindow[] others = [.. Windows.Where(each => each.Covers(target) && !IsOverruled(each, target))];
+        TimelineWindow[] others = [.. Windows.Where(each => each.Covers(target))];
         if (others.Length == 0)
         {
             bool isAhead = Windows is [.., var last]
@@ -220,8 +242,18 @@ public sealed class ArchiveReader
         TimelineWindow[] windows, RestoreTarget target, Replay replay, CancellationToken cancellationToken)
     {
         ReadOnlyMemory<byte> key = target.DeletedKey!.Value;
+        TimelineWindow? later = null;
         foreach (TimelineWindow window in windows.Reverse())
         {
+            if (later is not null && (later.Timeline.Record!.Cause == TimelineCause.QuorumRecovery
+                || (later.Follows(window) && later.From.Revision > window.Until.Revision)))
+            {
+                throw Unreachable(
+                    $"timeline {later.Timeline.Number} has no deletion of the key, and the gap before it may have the "
+                    + "last one; name a time or an earlier timeline");
+            }
+
+            later = window;
             if (window.Damage is not null)
                 throw Unreachable("the end of the log is damaged");
             ulong last = window.End.Last;

@@ -194,15 +194,26 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
 
         if (((await GetAsync(key, revision: 0, token))?.ModRevision ?? 0) != expected)
             return false;
-        (long revision, bool isWritten) = await WriteUnguardedAsync(write, token);
-        KeyValue? replaced = isWritten ? await GetAsync(key, revision - 1, token) : null;
-        if ((replaced?.ModRevision ?? 0) == expected)
-            return true;
 
-        // Another client was faster, and gets its write back unless it has written again.
-        if (isWritten)
-            await WriteAsync(key, replaced, wanted is null ? 0 : revision, token);
-        return false;
+        // An interruption must not come between the write and its check.
+        (long revision, bool isWritten) = await WriteUnguardedAsync(write, CancellationToken.None);
+        try
+        {
+            KeyValue? replaced = isWritten ? await GetAsync(key, revision - 1, CancellationToken.None) : null;
+            if ((replaced?.ModRevision ?? 0) == expected)
+                return true;
+
+            // Another client was faster, and gets its write back unless it has written again.
+            if (isWritten)
+                await WriteAsync(key, replaced, wanted is null ? 0 : revision, CancellationToken.None);
+            return false;
+        }
+        catch (RpcException fault)
+        {
+            throw new CommandFailedException(
+                $"'{key.ToStringUtf8()}' was written, perhaps over another client's write; check its value at revision "
+                + $"{revision - 1}: {cluster.Describe(fault)}");
+        }
     }
 
     private async Task<(long Revision, bool IsWritten)> WriteUnguardedAsync(RequestOp write, CancellationToken token)

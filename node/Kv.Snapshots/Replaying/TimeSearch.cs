@@ -3,13 +3,34 @@ using Kv.Replication;
 
 namespace Kv.Snapshots;
 
+/// <summary>How well a timeline knows a time, from best to worst.</summary>
+internal enum TimeDoubt
+{
+    None,
+    ClocksDiffered,
+
+    /// <summary>The nearest marks are far apart: the cluster was idle or down, or its clock jumped.</summary>
+    Unwatched,
+}
+
 /// <summary>Finds the last entry that is known to have been applied by a time.</summary>
 internal sealed class TimeSearch(ArchiveFolder folder, TimelineWindow window, Action<string> warn)
 {
     /// <summary>Clocks that differ by more are not both plausible.</summary>
     private const long PlausibleSkew = 60_000;
 
+    private const long WatchedMax = 600_000;
+
     private ArchiveDamagedException? _damage;
+
+    public async Task<TimeDoubt> RateAsync(DateTime target, CancellationToken cancellationToken)
+    {
+        long time = ArchiveTime.ToMark(target);
+        (TimeMark before, TimeMark after, long skew) = await FindMarksAsync(time, cancellationToken);
+        return IsUnwatched(before, after, time) ? TimeDoubt.Unwatched
+            : skew != 0 ? TimeDoubt.ClocksDiffered
+            : TimeDoubt.None;
+    }
 
     /// <exception cref="CommandFailedException">The archive does not know the state at that time.</exception>
     public async Task<ulong> FindAsync(DateTime target, CancellationToken cancellationToken)
@@ -26,6 +47,12 @@ internal sealed class TimeSearch(ArchiveFolder folder, TimelineWindow window, Ac
                 (before, after, _) = await FindMarksAsync(time -= skew, cancellationToken);
         }
 
+        if (IsUnwatched(before, after, time))
+        {
+            warn($"The archive has no times from {ArchiveTime.ToText(before.Time)} to "
+                + $"{ArchiveTime.ToText(after.Time)}. Either nothing was written, or a clock jumped.");
+        }
+
         return after.Revision == before.Revision || time - before.Time <= TimeMark.Tolerance
             ? before.Index
             : throw new CommandFailedException(
@@ -33,6 +60,9 @@ internal sealed class TimeSearch(ArchiveFolder folder, TimelineWindow window, Ac
                 + $"between {ArchiveTime.ToText(before.Time)} and {ArchiveTime.ToText(after.Time)}; restore to one of "
                 + $"these times, or to a revision{(_damage is null ? "" : $"; {_damage.Message}")}");
     }
+
+    private static bool IsUnwatched(TimeMark before, TimeMark after, long time) =>
+        after.Time - before.Time > WatchedMax && time - before.Time > TimeMark.Tolerance;
 
     private async Task<(TimeMark Before, TimeMark After, long Skew)> FindMarksAsync(long time, CancellationToken token)
     {

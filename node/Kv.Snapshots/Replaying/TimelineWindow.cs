@@ -39,8 +39,7 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
         };
     }
 
-    /// <summary>Whether this timeline has the cluster's later log, and so the times of a clock that was corrected.
-    /// </summary>
+    /// <summary>Whether this timeline has later log of the same cluster, after a gap.</summary>
     public bool Follows(TimelineWindow other) => Timeline.Number > other.Timeline.Number
         && Timeline.Record is { Cause: TimelineCause.Gap or TimelineCause.Damage } own
         && (own.ClusterId, own.Origin) == (other.Timeline.Record!.ClusterId, other.Timeline.Record.Origin);

@@ -73,9 +73,10 @@ public sealed class ArchiveCommands
             ClusterAccess access = cluster.Read(parsed);
             RestoreTarget target = await AskAsync(access, targets.Read(parsed, access.ClusterId), token);
             if (!parsed.GetValue(dry))
-                return await RestoreAsync(parsed, target, token);
+                return await RestoreAsync(parsed, target, access, token);
             return SnapshotJson.Of(await _source.TryOutAsync(parsed, async (folder, replay) =>
-                await (await _source.OpenAsync(parsed, folder, target, token)).ReplayAsync(target, replay, token)));
+                await (await _source.OpenAsync(parsed, folder, target, access, token))
+                    .ReplayAsync(target, replay, token)));
         });
     }
 
@@ -109,7 +110,8 @@ public sealed class ArchiveCommands
         });
     }
 
-    private async Task<string> RestoreAsync(ParseResult parsed, RestoreTarget target, CancellationToken token)
+    private async Task<string> RestoreAsync(
+        ParseResult parsed, RestoreTarget target, ClusterAccess access, CancellationToken token)
     {
         RestoreOptions options = _member.Read(parsed);
         _member.RequireNoMarker(parsed, options);
@@ -120,7 +122,7 @@ public sealed class ArchiveCommands
         // A member that restarts needs neither the store nor its credentials.
         await staged.BuildAsync(restore => _source.UseAsync(parsed, async folder =>
         {
-            ArchiveReader archive = await _source.OpenAsync(parsed, folder, target, token);
+            ArchiveReader archive = await _source.OpenAsync(parsed, folder, target, access, token);
             await restore.RunAsync(async file =>
             {
                 using var replay = new Replay(folder, decoding, _disk, file) { Fetching = staged.RequireSpace };

@@ -43,9 +43,16 @@ internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
         ?? throw new CommandFailedException("--wait must be a duration, such as 2m");
 
     /// <summary>Reads the archive once it has the target, or once waiting for that is over.</summary>
-    public Task<ArchiveReader> OpenAsync(
-        ParseResult parsed, ArchiveFolder folder, RestoreTarget target, CancellationToken cancellationToken) =>
-        ArchiveWait.OpenAsync(folder, archive => archive.IsBehind(target), ReadWait(parsed), cancellationToken);
+    /// <param name="cluster">If it has endpoints, the cluster must still have the archive's history.</param>
+    public async Task<ArchiveReader> OpenAsync(
+        ParseResult parsed, ArchiveFolder folder, RestoreTarget target, ClusterAccess cluster, CancellationToken token)
+    {
+        ArchiveReader archive =
+            await ArchiveWait.OpenAsync(folder, each => each.IsBehind(target), ReadWait(parsed), token);
+        if (cluster.Endpoints.Count > 0 && target.Timeline is null && archive.CurrentOf(target) is { } current)
+            await LiveHistory.RequireAsync(cluster, current, token);
+        return archive;
+    }
 
     public async Task<T> UseAsync<T>(ParseResult parsed, Func<ArchiveFolder, Task<T>> use)
     {

@@ -64,7 +64,7 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         long? compared = applied ?? (target.DeletedKey is null ? null : known);
         long revision = await source.TryOutAsync(parsed, async (folder, replay) =>
         {
-            ArchiveReader archive = await source.OpenAsync(parsed, folder, target, token);
+            ArchiveReader archive = await source.OpenAsync(parsed, folder, target, access, token);
             RestorePoint point = await archive.ReplayAsync(target, replay, token);
             report.Begin(point);
 

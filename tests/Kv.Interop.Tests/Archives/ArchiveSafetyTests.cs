@@ -18,6 +18,7 @@ public sealed class ArchiveSafetyTests : IAsyncLifetime, IDisposable
 
     private readonly TempDirectory _folder = new();
     private readonly Dictionary<string, string> _variables = [];
+    private NodeSettings? _settings;
     private NodeProcess _node = null!;
     private ClientChannel _channel = null!;
 
@@ -115,6 +116,24 @@ public sealed class ArchiveSafetyTests : IAsyncLifetime, IDisposable
         Assert.Equal((3, null), ((long)point["revision"]!, point["warning"]));
     }
 
+    [Fact]
+    public async Task An_undo_refuses_a_cluster_that_has_other_writes_at_the_archived_revisions()
+    {
+        await using (var archiver = new ArchiverProcess([Endpoints, $"--to={Url}"]))
+        {
+            await archiver.UntilAsync(revision: 1);
+            await CtlAsync("put", "a", "1");
+            await archiver.UntilAsync(revision: 2);
+        }
+
+        await DisposeAsync();
+        Directory.Delete(_folder["node"], recursive: true);
+        await InitializeAsync();
+        await CtlAsync("put", "b", "1");
+
+        MustFail(await RunAsync(["undo", Endpoints, "--prefix=a", "--to-revision=2"]), "does not continue timeline 1");
+    }
+
     [Theory]
     [InlineData("gzip -c")]
     [InlineData("pzstd -qc")]
@@ -134,8 +153,8 @@ public sealed class ArchiveSafetyTests : IAsyncLifetime, IDisposable
 
     public async ValueTask InitializeAsync()
     {
-        _node = await NodeProcess.StartAsync(
-            NodeProgram.Ours, new NodeSettings(_folder["node"]) { Extra = ["--bcrypt-cost=4"] });
+        _settings ??= new NodeSettings(_folder["node"]) { Extra = ["--bcrypt-cost=4"] };
+        _node = await NodeProcess.StartAsync(NodeProgram.Ours, _settings);
         _channel = new ClientChannel($"{_node.Url}");
     }
 

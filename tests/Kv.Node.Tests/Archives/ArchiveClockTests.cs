@@ -80,6 +80,41 @@ public sealed class ArchiveClockTests
     }
 
     [Fact]
+    public async Task A_follower_whose_clock_was_corrected_dates_no_write()
+    {
+        await using var world = new ArchiveWorld();
+        await world.CatchUpAsync();
+        await world.KillAsync();
+        world.Cluster.ClockShifts[world.Cluster.Stepped.Followers.First().Id.Value] = TimeSpan.FromSeconds(-60);
+        (DateTime time, long revision) = WriteAround(world);
+        world.Cluster.ClockShifts.Clear();
+        await world.CatchUpAsync();
+
+        Assert.Equal(revision, (await world.RestoreAsync(new RestoreTarget { Time = time })).Revision);
+    }
+
+    [Fact]
+    public async Task A_clock_that_was_briefly_far_behind_overrules_no_history_and_drops_no_log()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await world.CatchUpAsync();
+        (DateTime time, long revision) = WriteAround(world);
+        await world.CatchUpAsync();
+        world.Cluster.Put("unread");
+
+        foreach (int shift in new[] { -Year, 0 })
+        {
+            world.ArchiverClock.Shift = world.Cluster.ClockShifts[1] = TimeSpan.FromSeconds(shift);
+            await world.CatchUpAsync();
+            world.Cluster.Put("k");
+            await world.CatchUpAsync();
+            Assert.Equal(revision, (await world.RestoreAsync(new RestoreTarget { Time = time })).Revision);
+        }
+
+        Assert.Equal(revision + 2, (await world.RestoreAsync(new RestoreTarget { Timeline = 1 })).Revision);
+    }
+
+    [Fact]
     public async Task A_time_in_a_short_hole_is_refused()
     {
         await using var world = new ArchiveWorld(founders: 1);

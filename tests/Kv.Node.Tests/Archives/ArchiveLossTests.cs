@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Kv.Primitives;
 using Kv.Snapshots;
 
@@ -70,6 +71,18 @@ public sealed class ArchiveLossTests
     }
 
     [Fact]
+    public async Task An_emptied_folder_gets_a_base_within_minutes()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await WriteAsync(world, rounds: 1);
+
+        world.Store.Keys.ToList().ForEach(world.Store.Remove);
+        await WriteAsync(world, rounds: 8);
+
+        Assert.Equal(10, (await world.RestoreAsync(new RestoreTarget())).Revision);
+    }
+
+    [Fact]
     public async Task A_listing_without_the_last_segments_does_not_end_the_log()
     {
         await using var world = new ArchiveWorld(founders: 1);
@@ -78,6 +91,42 @@ public sealed class ArchiveLossTests
         world.Store.Listed = keys => keys.Take(6);
 
         Assert.Equal(13, (await world.RestoreAsync(new RestoreTarget())).Revision);
+    }
+
+    [Fact]
+    public async Task A_deletion_in_a_gap_is_not_mistaken_for_an_earlier_one()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Cluster.HeldBytes = 1;
+        for (int round = 0; round < 2; round++)
+        {
+            await world.CatchUpAsync();
+            await world.KillAsync();
+            world.Cluster.Put("key");
+            world.Cluster.Propose(new() { DeleteRange = new() { Key = ByteString.CopyFromUtf8("key") } });
+        }
+
+        for (int put = 0; put < 130; put++)
+            world.Cluster.Put("k", 5000);
+        await world.CatchUpAsync();
+
+        var refusal = await Assert.ThrowsAsync<CommandFailedException>(
+            () => world.RestoreAsync(new RestoreTarget { DeletedKey = "key"u8.ToArray() }));
+        Assert.Contains("the gap before it may have the last one", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_store_that_answers_each_lookup_with_nonsense_is_named()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Store.Asked = (verb, key) =>
+        {
+            if (verb == "find")
+                world.Store[key] = "Hello"u8.ToArray();
+        };
+
+        var refusal = await Assert.ThrowsAsync<IOException>(world.OpenAsync);
+        Assert.EndsWith("any proxy", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

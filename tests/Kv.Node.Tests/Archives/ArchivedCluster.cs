@@ -195,6 +195,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         SteppedMember member = Reachable().LastOrDefault(each => IsConfirmed(each) && clusterId == ClusterId)
             ?? throw new IOException("no member can provide a snapshot");
         member.Commit();
+        Note(member.Store);
         byte[] pages;
         SnapshotLabel label;
         using (var snapshot = StoreSnapshot.Begin(member.Store.Backend))
@@ -239,7 +240,8 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
             if (member.View.Leader != NodeId.None && holds.FirstIndex(Clock.GetUtcNow()) is { } first)
             {
                 long now = NowOf(member);
-                marks.Add(new(member.Store.Backend.ConsistentIndex, member.Store.Kv.CurrentRevision, now), first);
+                var mark = new TimeMark(member.Store.Backend.ConsistentIndex, member.Store.Kv.CurrentRevision, now);
+                marks.Add(mark, first, Clock.Elapsed);
             }
         }
 

@@ -218,7 +218,10 @@ public sealed class ArchiverTests
     {
         var marks = new TimeMarks(countMax: 100);
         for (int tick = 1; tick <= 10_000; tick++)
-            marks.Add(new TimeMark((ulong)(tick is > 3000 and < 6000 ? 3000 : tick), tick, tick * 100), firstNeeded: 0);
+        {
+            var mark = new TimeMark((ulong)(tick is > 3000 and < 6000 ? 3000 : tick), tick, tick * 100);
+            marks.Add(mark, firstNeeded: 0, TimeSpan.FromMilliseconds(mark.Time));
+        }
 
         IReadOnlyList<TimeMark> kept = marks.After(0, ulong.MaxValue, int.MaxValue);
 
