@@ -56,7 +56,8 @@ internal sealed class TimelineOpener(
             options.Owner,
             parent?.Number,
             dead?.Cause ?? TimelineCause.NewCluster,
-            Began: default) { Origin = parent?.Record!.Origin ?? 0 };
+            Began: default)
+        { Origin = parent?.Record!.Origin ?? 0 };
         return await BeginAsync(record, last, dead, cancellationToken);
     }
 
