@@ -35,12 +35,13 @@ public sealed class ReleaseRecoveryScenarios(ScenarioFixture site, ITestOutputHe
             await ScenarioCluster.CreateAsync(site, source, spec => (spec.Version, spec.Replicas) = (PreviousTag, 3));
         V1KvCluster before = await cluster.UntilReadyAsync();
         await cluster.AskAsync(member => new KV.KVClient(member).PutAsync(new() { Key = Key }), Limit);
-        string name = source == "snapshot" ? await TakeSnapshotAsync(cluster) : await LoseQuorumAsync(cluster);
+        string? snapshot = source == "snapshot" ? await TakeSnapshotAsync(cluster) : null;
+        string survivor = await LoseQuorumAsync(cluster);
         string[] oldPods = [.. cluster.Pods.Select(pod => pod.Uid())];
         bool IsRecovered(V1Pod pod) => !oldPods.Contains(pod.Uid()) && pod.GetLabel(Names.Member) is not null &&
             !pod.Spec.Containers![0].Args!.Any(each => each.StartsWith("--force-new", StringComparison.Ordinal));
 
-        await cluster.AnnotateAsync(Names.Recover, $"{source}={name},confirm={before.Uid()}");
+        await cluster.AnnotateAsync(Names.Recover, $"{source}={snapshot ?? survivor},confirm={before.Uid()}");
         await cluster.UntilPodsAsync("have a first member", pods => pods.Any(IsRecovered));
         await site.Operator.KillAsync();
         V1Pod first = cluster.Pods.First(IsRecovered);
