@@ -29,11 +29,11 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
                 .Where(each => each.Record!.Origin == current.Origin && each.Number <= current.Number),
         ];
         _damaged.IntersectWith(line.SelectMany(each => each.Bases).Select(each => each.Name));
-        List<BaseRecord> whole = await SurveyAsync(line, progress, cancellationToken);
+        (List<BaseRecord> whole, List<BaseRecord> old) = await SurveyAsync(line, progress, cancellationToken);
         void Keep() =>
             keeping([.. whole.Where(each => each.Timeline == current.Id && !_damaged.Contains(each.Name))]);
         Keep();
-        BaseRecord? start = await FindStartAsync(line, whole, progress.End.Watched, cancellationToken);
+        BaseRecord? start = await FindStartAsync(line, old.Intersect(whole), cancellationToken);
         whole.RemoveRange(0, start is null ? 0 : whole.IndexOf(start));
         Keep();
         foreach (Timeline timeline in line)
@@ -74,10 +74,11 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
         }
     }
 
-    private async Task<List<BaseRecord>> SurveyAsync(
+    /// <returns>The bases that have all the log after them, and those that are older than the window.</returns>
+    private async Task<(List<BaseRecord> Whole, List<BaseRecord> Old)> SurveyAsync(
         Timeline[] line, ArchiveProgress progress, CancellationToken cancellationToken)
     {
-        List<BaseRecord> whole = [];
+        (List<BaseRecord> whole, List<BaseRecord> old, long watched) = ([], [], 0);
         foreach (Timeline timeline in line.Where(each => each.Bases.Count > 0))
         {
             TimelineWindow window = await TimelineWindow.ReadAsync(folder, timeline, cancellationToken);
@@ -90,23 +91,27 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
             if (loss is not null && timeline.Id == progress.Timeline.Id && progress.Bases.Except(bases).Any())
                 options.Log($"some moments cannot be restored: {loss.Message}");
             whole.AddRange(bases);
+
+            // A base is no older than what precedes it. Its own count is too low if an earlier release wrote it, or
+            // if a stale listing hid its parent.
+            foreach (BaseRecord start in timeline.Bases)
+            {
+                watched = Math.Max(watched, start.Watched);
+                if (progress.End.Watched - watched >= options.KeepFor.TotalMilliseconds)
+                    old.Add(start);
+            }
+
+            watched = Math.Max(watched, window.End.Watched);
         }
 
-        return whole;
+        return (whole, old);
     }
 
     /// <returns>The base with which the window begins; null if nothing is to be deleted.</returns>
     private async Task<BaseRecord?> FindStartAsync(
-        Timeline[] line, List<BaseRecord> whole, long now, CancellationToken cancellationToken)
+        Timeline[] line, IEnumerable<BaseRecord> candidates, CancellationToken cancellationToken)
     {
-        // A base that does not have its age is as old as the one before it.
-        long watched = 0;
-        BaseRecord[] old =
-        [
-            .. line.SelectMany(each => each.Bases).TakeWhile(each =>
-                now - (watched = Math.Max(watched, each.Watched)) >= options.KeepFor.TotalMilliseconds),
-        ];
-        foreach (BaseRecord start in old.Reverse().Where(each => whole.Contains(each) && !_damaged.Contains(each.Name)))
+        foreach (BaseRecord start in candidates.Reverse().Where(each => !_damaged.Contains(each.Name)))
         {
             bool isFirst = line[0].Bases is [var first, ..] && first == start
                 && (line[0].Segments.First == 0 || line[0].Segments.First >= start.Segment - 1);

@@ -182,6 +182,35 @@ public sealed class ArchiveLossTests
     }
 
     [Fact]
+    public async Task A_timeline_whose_parent_was_hidden_from_a_listing_does_not_count_as_old()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Options = world.Options with { KeepFor = TimeSpan.FromSeconds(80) };
+        string LastSegment() => world.Folder.SegmentKey(world.Progress!.Timeline.Id, world.Progress.End.Segment);
+        await WriteAsync(world, rounds: 1);
+        world.Store[LastSegment()][0] ^= 1;
+        await world.KillAsync();
+        await WriteAsync(world, rounds: 1);
+        world.Cluster.Pass(100);
+        await world.StepAsync(steps: 8);
+        string young = LastSegment();
+        for (int round = 0; round < 2; round++)
+        {
+            string hidden = world.Folder.BaseKey(world.Progress!.Timeline.Id, "", "");
+            world.Store.Listed = keys => keys.Where(key => !key.StartsWith(hidden, StringComparison.Ordinal));
+            await world.KillAsync();
+            await world.StepAsync(steps: 8);
+        }
+
+        world.Store.Listed = null;
+        await world.KillAsync();
+        await world.CatchUpAsync();
+
+        Assert.Equal(4, world.Progress!.Timeline.Number);
+        Assert.Contains(young, world.Store.Keys);
+    }
+
+    [Fact]
     public async Task Bases_are_taken_although_retention_is_always_due()
     {
         await using ArchiveWorld world = await WithBasesAsync(keepFor: TimeSpan.FromSeconds(3));
