@@ -18,17 +18,17 @@ public sealed partial class HostTests : IAsyncLifetime
 {
     private const string Leases = "/apis/coordination.k8s.io/v1/namespaces/n/leases";
     private const string Clusters = "/apis/kvoperator.io/v1/kvclusters";
+    private const string Demo = "/apis/kvoperator.io/v1/namespaces/n/kvclusters/demo";
 
     /// <summary>A cluster for which every per-cluster metric has a series.</summary>
-    private const string ClusterList = """
-        {"metadata":{"resourceVersion":"1"},"items":[{
-          "metadata":{"name":"demo","namespace":"n","uid":"u","resourceVersion":"1"},"spec":{"paused":true},
+    private const string Cluster = """
+        {"metadata":{"name":"demo","namespace":"n","uid":"u","resourceVersion":"1"},"spec":{"paused":true},
           "status":{"release":"10.2.0",
             "certificatesExpireAt":"2030-01-01T00:00:00Z","snapshots":{"lastSuccess":"2026-01-01T00:00:00Z"},
             "conditions":[{"type":"Degraded","status":"True","reason":"A"},
               {"type":"Available","status":"False","reason":"B"},
               {"type":"FaultTolerant","status":"False","reason":"D"},
-              {"type":"BackupReady","status":"False","reason":"C"}]}}]}
+              {"type":"BackupReady","status":"False","reason":"C"}]}}
         """;
 
     private static readonly string[] OtherLists =
@@ -97,7 +97,7 @@ public sealed partial class HostTests : IAsyncLifetime
     public async Task After_its_start_it_uses_less_than_110_MB()
     {
         await StartAsync(collector: "");
-        await _server.RequestAsync("PATCH /apis/kvoperator.io/v1/namespaces/n/kvclusters/demo/status");
+        await _server.RequestAsync($"PATCH {Demo}/status");
         await _http.GetStringAsync($"http://{_metrics}/metrics");
 
         Assert.InRange(_process!.WorkingSet64, 1, 110_000_000);
@@ -122,7 +122,8 @@ public sealed partial class HostTests : IAsyncLifetime
         _server.On(
             $"GET {Clusters}",
             Answers.Status(429, "TooManyRequests", "busy", retryAfter: 1),
-            Answers.Json(ClusterList));
+            Answers.Json($$"""{"metadata":{"resourceVersion":"1"},"items":[{{Cluster}}]}"""));
+        _server.On($"GET {Demo}", Answers.Json(Cluster));
         foreach (string path in OtherLists)
             _server.On($"GET {path}", Answers.Json("""{"metadata":{"resourceVersion":"1"},"items":[]}"""));
         foreach (string path in OtherLists.Append(Clusters))

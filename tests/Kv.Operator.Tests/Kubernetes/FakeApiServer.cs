@@ -16,7 +16,7 @@ internal delegate Task Answer(HttpContext context);
 /// responses, and its last response repeats indefinitely.</summary>
 internal sealed class FakeApiServer : IAsyncDisposable
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(1);
 
     private readonly WebApplication _app;
     private readonly ConcurrentDictionary<string, ConcurrentQueue<Answer>> _answers = new();
@@ -68,6 +68,7 @@ internal sealed class FakeApiServer : IAsyncDisposable
     /// <summary>Waits for the nth request on a route, counting from 1.</summary>
     public async Task<RecordedRequest> RequestAsync(string route, int number = 1)
     {
+        using var limit = new CancellationTokenSource(Deadline);
         while (true)
         {
             Task arrived;
@@ -81,9 +82,9 @@ internal sealed class FakeApiServer : IAsyncDisposable
 
             try
             {
-                await arrived.WaitAsync(Deadline);
+                await arrived.WaitAsync(limit.Token);
             }
-            catch (TimeoutException)
+            catch (OperationCanceledException)
             {
                 string seen = string.Join(", ", Requests.Select(each => each.Route));
                 throw new TimeoutException($"No request {number} of {route}; there were: {seen}");
