@@ -91,4 +91,9 @@ public static class PeerResult
 /// <param name="CurrentRevision">The store's revision at the time of the request.</param>
 /// <param name="CompactRevision">-1 if the store was never compacted.</param>
 /// <param name="HashRevision">The last revision that the hash covers.</param>
-public readonly record struct PeerHash(long CurrentRevision, uint Hash, long CompactRevision, long HashRevision);
+public readonly record struct PeerHash(long CurrentRevision, uint Hash, long CompactRevision, long HashRevision)
+{
+    /// <summary>Whether the member's database came from a peer, and has not been compared since. etcd never says so.
+    /// </summary>
+    public bool IsCopy { get; init; }
+}

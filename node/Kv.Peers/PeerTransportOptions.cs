@@ -46,6 +46,9 @@ public sealed record PeerTransportOptions
     /// <summary>How long the peer may take to store a snapshot after the last byte is sent.</summary>
     public TimeSpan SnapshotAnswerTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
+    /// <summary>Called with the activity and the exception if a request or a snapshot finds corrupt data.</summary>
+    public Action<string, Storage.CorruptDataException>? OnDamage { get; init; }
+
     public MessageStyle Style { get; init; } = MessageStyle.Etcd36;
 
     /// <summary>The queue capacity of each stream. Further messages are dropped.</summary>

@@ -12,6 +12,10 @@ public sealed class CorruptDataException(string place, string finding) : Excepti
     /// <summary>A description of the problem.</summary>
     public string Finding { get; } = finding;
 
+    /// <summary>Whether only the disk is known to be wrong, so that the page cache may still have the right bytes.
+    /// </summary>
+    public bool MayBeCached { get; init; }
+
     [DoesNotReturn]
     public static void Throw(string place, string finding) => throw new CorruptDataException(place, finding);
 }

@@ -64,6 +64,10 @@ public interface IFile : IDisposable
     /// <summary>Reads up to <paramref name="destination"/>'s length; fewer only at the end of the file.</summary>
     int Read(long offset, Span<byte> destination);
 
+    /// <summary>Like <see cref="Read"/>, but from the device instead of the page cache, where the file system allows
+    /// that. For one thread at a time.</summary>
+    int ReadUncached(long offset, Span<byte> destination) => Read(offset, destination);
+
     /// <summary>Writes all of <paramref name="source"/>, growing the file if needed.</summary>
     void Write(long offset, ReadOnlySpan<byte> source);
 

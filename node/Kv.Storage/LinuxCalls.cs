@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Kv.Storage;
 
 /// <summary>Linux system calls that .NET lacks, or wraps with different permissions, errors or locking. The constants
-/// used here are the same on x86-64 and arm64.</summary>
+/// used here are the same on x86-64 and arm64, except for <see cref="OpenDirect"/>.</summary>
 internal static partial class LinuxCalls
 {
     public const int OpenReadOnly = 0;
@@ -12,6 +12,8 @@ internal static partial class LinuxCalls
     public const int OpenCreate = 0x40;
     public const int OpenTruncate = 0x200;
     public const int OpenCloseOnExec = 0x80000;
+    public static readonly int OpenDirect =
+        RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 0x10000 : 0x4000;
 
     public const int ProtectRead = 1;
     public const int MapShared = 1;
@@ -30,12 +32,15 @@ internal static partial class LinuxCalls
 
     public const int NotFound = 2; // ENOENT
     public const int Interrupted = 4; // EINTR
+    public const int InputOutput = 5; // EIO
     public const int WouldBlock = 11; // EAGAIN
     public const int NoAccess = 13; // EACCES
     public const int InvalidArgument = 22; // EINVAL
     public const int NoSpace = 28; // ENOSPC
     public const int ReadOnlyFileSystem = 30; // EROFS
+    public const int BadMessage = 74; // EBADMSG
     public const int NotSupported = 95; // EOPNOTSUPP
+    public const int Unclean = 117; // EUCLEAN
     public const int NoQuota = 122; // EDQUOT
 
     private const string LibC = "libc";
@@ -94,6 +99,10 @@ internal static partial class LinuxCalls
         string message = $"{action} {path}: {Marshal.GetPInvokeErrorMessage(error)} (errno {error})";
         return error is NoSpace or NoQuota ? new DiskFullException(message, error) : new IOException(message, error);
     }
+
+    /// <summary>Whether a read failed because of what the device holds. File systems report their own checksums so.
+    /// </summary>
+    public static bool IsBadSector(IOException fault) => fault.HResult is InputOutput or BadMessage or Unclean;
 
     /// <summary>The start of <c>struct statx</c>. Unlike <c>struct stat</c>, it is the same on all processors.
     /// </summary>

@@ -9,6 +9,7 @@ internal sealed class RealFile(
     string path, SafeFileHandle handle, bool isWritable, bool skipsSyncs = false, DiskCalls? calls = null) : IFile
 {
     private bool _isLocked;
+    private UncachedReader? _uncached;
 
     public string Path => path;
 
@@ -31,6 +32,9 @@ internal sealed class RealFile(
 
         return done;
     }
+
+    public int ReadUncached(long offset, Span<byte> destination) =>
+        (_uncached ??= UncachedReader.TryOpen(handle, path))?.Read(offset, destination) ?? Read(offset, destination);
 
     public void Write(long offset, ReadOnlySpan<byte> source)
     {
@@ -115,6 +119,7 @@ internal sealed class RealFile(
         calls?.Dispose();
         if (_isLocked)
             Unlock();
+        _uncached?.Dispose();
         handle.Dispose();
     }
 

@@ -18,7 +18,8 @@ namespace Kv.Peers.Inbound;
 /// GET  /members/hashkv              the hash of the store
 /// POST /leases, /leases/internal    renew a lease, query its TTL
 /// GET  /downgrade/enabled, /version
-/// </code></summary>
+/// </code>
+/// <see cref="PeerRepairHandler"/> has two more, which etcd lacks.</summary>
 internal sealed class PeerHttpHandler
 {
     private readonly ProcessGate _gate;
@@ -27,8 +28,10 @@ internal sealed class PeerHttpHandler
     private readonly PeerSnapshotHandler _snapshots;
     private readonly PeerMemberHandler _members;
     private readonly PeerLeaseHandler _leases;
+    private readonly PeerRepairHandler? _repairs;
 
-    public PeerHttpHandler(IPeerMember member, PeerTransport transport, ISnapshotSink snapshots, ILogger log)
+    public PeerHttpHandler(
+        IPeerMember member, PeerTransport transport, ISnapshotSink snapshots, IPeerRepairs? repairs, ILogger log)
     {
         var handshake = new Handshake(member, transport, log);
         _gate = new ProcessGate(member, transport, log);
@@ -37,6 +40,7 @@ internal sealed class PeerHttpHandler
         _snapshots = new PeerSnapshotHandler(member, transport, snapshots, handshake, log);
         _members = new PeerMemberHandler(member, transport.Options.Time);
         _leases = new PeerLeaseHandler(member);
+        _repairs = repairs is null ? null : new PeerRepairHandler(member, transport, repairs);
     }
 
     public static PlainResponse OnlyPost() =>
@@ -87,6 +91,8 @@ internal sealed class PeerHttpHandler
             "/raft/stream" => Redirect(call, PeerStreamHandler.Prefix),
             "/members" => _members.List(call),
             "/members/hashkv" => await _members.HashAsync(call),
+            PeerRepairHandler.CheckPath when _repairs is not null => await _repairs.CheckAsync(call),
+            PeerRepairHandler.DatabasePath when _repairs is not null => await _repairs.SendDatabaseAsync(call),
             "/leases" => await _leases.KeepAliveAsync(call),
             "/leases/internal" => await _leases.TimeToLiveAsync(call),
             "/downgrade/enabled" => await _members.IsDowngradeEnabledAsync(call),

@@ -127,6 +127,8 @@ internal sealed class PeerMemberHandler(IPeerMember member, TimeProvider time)
             fields.Add("compact_revision", hash.CompactRevision);
         if (hash.HashRevision != 0)
             fields.Add("hash_revision", hash.HashRevision);
+        if (hash.IsCopy)
+            fields.Add("unconfirmed_copy", true);
         return fields.ToJsonString();
     }
 

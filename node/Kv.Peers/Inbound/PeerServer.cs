@@ -16,23 +16,23 @@ public sealed class PeerServer : IAsyncDisposable
     /// <param name="transport">The transport to the peers.</param>
     /// <param name="snapshots">Stores snapshots received from the leader.</param>
     /// <param name="log">Receives errors.</param>
-    /// <param name="onDamage">Called with the location and the exception if a request finds corrupt data.</param>
+    /// <param name="repairs">Null to answer as etcd does.</param>
     public PeerServer(
         IPeerMember member,
         PeerTransport transport,
         ISnapshotSink snapshots,
         ILogger log,
-        Action<string, Exception>? onDamage = null)
+        IPeerRepairs? repairs = null)
     {
-        var site = new PeerHttpHandler(member, transport, snapshots, log);
+        var site = new PeerHttpHandler(member, transport, snapshots, repairs, log);
         _server = new GrpcServer(new GrpcServerOptions
         {
             PlainHttp = site.AnswerAsync,
             Faulted = (place, fault) =>
             {
                 PeerLog.Faulted(log, place, fault);
-                if (fault is CorruptDataException)
-                    onDamage?.Invoke(place, fault);
+                if (fault is CorruptDataException damage)
+                    transport.Options.OnDamage?.Invoke(place, damage);
             },
         });
     }

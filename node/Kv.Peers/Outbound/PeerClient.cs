@@ -129,19 +129,20 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     public async Task<PeerResult<PeerHash>> GetHashAsync(
         Uri peer, ulong clusterId, long revision, CancellationToken cancellationToken)
     {
-        using HttpRequestMessage request = Create(HttpMethod.Get, peer, "/members/hashkv");
-        request.Headers.Remove(PeerHeaders.ClusterId);
-        request.Headers.TryAddWithoutValidation(PeerHeaders.ClusterId, PeerHeaders.ToText(clusterId));
-        request.Content = new ByteArrayContent(
+        var body = new ByteArrayContent(
             Encoding.UTF8.GetBytes(new JsonObject { ["revision"] = revision }.ToJsonString()));
-        request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-        using HttpResponseMessage response = await _http.SendAsync(request, cancellationToken);
+        body.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        using HttpResponseMessage response =
+            await SendInClusterAsync(HttpMethod.Get, peer, "/members/hashkv", clusterId, body, cancellationToken);
         if (response.StatusCode != HttpStatusCode.OK)
             return await RefusalAsync<PeerHash>(response, cancellationToken);
         JsonElement root = ParseObject(await ReadAsync(response, cancellationToken));
         long current = root.TryGetProperty("header", out JsonElement header) ? Number(header, "revision") : 0;
         return PeerResult.Of(new PeerHash(
-            current, (uint)Number(root, "hash"), Number(root, "compact_revision"), Number(root, "hash_revision")));
+            current, (uint)Number(root, "hash"), Number(root, "compact_revision"), Number(root, "hash_revision"))
+        {
+            IsCopy = root.TryGetProperty("unconfirmed_copy", out _),
+        });
     }
 
     /// <summary>Renews a lease on the leader and returns its TTL in seconds.</summary>
@@ -179,6 +180,17 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
     }
 
     public void Dispose() => _http.Dispose();
+
+    /// <summary>Sends a request that only a member of this cluster may answer.</summary>
+    internal async Task<HttpResponseMessage> SendInClusterAsync(
+        HttpMethod method, Uri peer, string path, ulong clusterId, HttpContent? body, CancellationToken cancellation)
+    {
+        using HttpRequestMessage request = Create(method, peer, path);
+        request.Headers.Remove(PeerHeaders.ClusterId);
+        request.Headers.TryAddWithoutValidation(PeerHeaders.ClusterId, PeerHeaders.ToText(clusterId));
+        request.Content = body;
+        return await _http.SendAsync(request, cancellation);
+    }
 
     private HttpRequestMessage Create(HttpMethod method, Uri peer, string path) =>
         _identity?.Create(method, peer, path) ?? PeerHttp.CreateAnonymous(method, peer, path);
@@ -236,7 +248,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
 
     // HttpClient throws IOException for a truncated body, but HttpRequestException for truncated headers. Callers get
     // the latter for both.
-    private static async Task<T> MapTruncationAsync<T>(Task<T> reading)
+    internal static async Task<T> MapTruncationAsync<T>(Task<T> reading)
     {
         try
         {

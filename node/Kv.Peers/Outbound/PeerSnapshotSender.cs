@@ -45,6 +45,8 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
         }
         catch (Exception fault)
         {
+            if (fault.GetBaseException() is Storage.CorruptDataException damage)
+                peer.Options.OnDamage?.Invoke("a snapshot for a peer", damage);
             Fail(snapshot.Message, fault.Message);
         }
         finally

@@ -35,10 +35,11 @@ public static class MemberLog
     /// <summary>Summarizes an existing member's WAL, or returns null for a new member. A WAL with no entry, term or
     /// vote is from an interrupted first start and also counts as new. Call this before opening the database file,
     /// because opening creates it.</summary>
-    /// <exception cref="CorruptDataException">The WAL is corrupt, or only one of the WAL and the database file exists.
-    /// </exception>
+    /// <exception cref="CorruptDataException">The WAL is corrupt, only one of the WAL and the database file exists, or
+    /// the database file is marked as damaged.</exception>
     public static LogSummary? Find(IDisk disk, MemberFiles files)
     {
+        new MemberMarks(disk, files).RequireUndamaged();
         LogSummary? log = LogReader.Exists(disk, files.Log) ? LogReader.Summarize(disk, files.Log) : null;
         bool isEmpty = log is not { LastIndex: > 0 };
         if (isEmpty && disk.FileExists(files.PageFile) && StoreSnapshot.ReadIndex(disk, files.PageFile) > 0)
@@ -122,7 +123,7 @@ public static class MemberLog
 
     // Returns the newest snapshot at or before the applied index. If the database lost its last commit, replay starts
     // from an older snapshot, provided that the WAL reaches back that far.
-    private static LogSnapshot StartingPoint(LogSummary summary, ulong applied, MemberFiles files)
+    internal static LogSnapshot StartingPoint(LogSummary summary, ulong applied, MemberFiles files)
     {
         LogSnapshot from = default;
         ulong newest = 0;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Storage;
 
 namespace Kv.Replication;
 
@@ -6,7 +7,11 @@ namespace Kv.Replication;
 /// <code>
 /// data-dir/member/wal/                     the write-ahead log, unless it has its own directory
 ///                /log-holds                the archivers for which log is kept; etcd ignores it
+///                /damaged                  why the database file must be replaced; etcd ignores it
+///                /unconfirmed-index        the database file is a copy of a peer's; etcd ignores it
 ///                /snap/db                  the database file
+///                     /db.damaged          the last one that a repair replaced
+///                     /db.outvoted         one that was replaced only because it differed from the peers'
 ///                     /term-index.snap     the membership at a snapshot
 ///                     /index.snap.db       a database file received from the leader
 /// </code></summary>
@@ -21,7 +26,21 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
 
     public string PageFile => Path.Combine(Snapshots, "db");
 
-    public string Holds => Path.Combine(dataDirectory, "member", "log-holds");
+    public string Member => Path.Combine(dataDirectory, "member");
+
+    public string Holds => Path.Combine(Member, "log-holds");
+
+    public string DamageMark => Path.Combine(Member, "damaged");
+
+    public string DamagedPageFile => PageFile + ".damaged";
+
+    public string OutvotedPageFile => PageFile + ".outvoted";
+
+    /// <summary>Whether the damage is in the database file, or in one that waits to replace it.</summary>
+    public bool IsInDatabase(CorruptDataException damage) =>
+        damage.Place.StartsWith(PageFile, StringComparison.Ordinal)
+        || (damage.Place.StartsWith(Snapshots, StringComparison.Ordinal)
+            && damage.Place.AsSpan(Snapshots.Length).Contains(".snap.db", StringComparison.Ordinal));
 
     public string ReceivedPageFile(ulong index) =>
         Path.Combine(Snapshots, index.ToString("x16", CultureInfo.InvariantCulture) + ".snap.db");

@@ -26,8 +26,14 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
 
     public string LogDirectory => files.Log;
 
+    public MemberMarks Marks { get; } = new(disk, files);
+
     // The index of the newest snapshot recorded since startup. Used only on the WAL thread.
     private ulong _recorded;
+    private int _admitted;
+
+    /// <summary>How many database files have been admitted. Thread-safe.</summary>
+    public int AdmittedCount => Volatile.Read(ref _admitted);
 
     /// <summary>Records a snapshot from the leader in the WAL. It takes effect once the matching commit index is on
     /// disk. Call on the WAL thread.</summary>
@@ -75,7 +81,7 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         return keep > 0 ? SnapDirectory.Purge(disk, files.Snapshots, keep) : 0;
     }
 
-    /// <summary>Validates a received database file by reading a few pages, gives it its name, and returns the message
+    /// <summary>Checks all rows of a received database file, gives it its name, and returns the message
     /// to pass to Raft. This must happen first, because recording the snapshot in the WAL cannot be undone. Until then
     /// the file needs a name of its own: an earlier file with the same reported index may be waiting for installation.
     /// <para>etcd may send a file that is newer than the index in its message. Installing it at that index would put
@@ -101,6 +107,8 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
 
         if (finding is not null)
             return false;
+        Marks.MarkCopy(found.Id.Index);
+        Interlocked.Increment(ref _admitted);
         disk.Rename(received, files.ReceivedPageFile(found.Id.Index));
         disk.SyncDirectory(files.Snapshots);
         admitted = message.With(found);
@@ -110,6 +118,7 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
     private static (Snapshot Found, string? Finding) Judge(Message message, StoreSnapshot store)
     {
         Snapshot snapshot = message.Snapshot!;
+        store.CheckRows();
         if (store.Index < snapshot.Id.Index)
             return (snapshot, Mismatch(store.Index, snapshot.Id.Index));
         bool isFurther = store.Index > snapshot.Id.Index && store.Term > 0 && store.Term <= message.Term;

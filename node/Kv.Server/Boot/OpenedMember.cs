@@ -21,6 +21,7 @@ internal sealed class OpenedMember : IDisposable
     {
         _disk = disk;
         Holds = new LogHolds(disk, files);
+        Marks = new MemberMarks(disk, files);
         Files = files;
         Lanes = lanes;
         Log = log;
@@ -38,6 +39,8 @@ internal sealed class OpenedMember : IDisposable
     public DiskActivity? Disk => _disk.Activity;
 
     public LogHolds Holds { get; }
+
+    public MemberMarks Marks { get; }
 
     public ulong MemberId => Log.Contents.Metadata.NodeId;
 
@@ -77,16 +80,27 @@ internal sealed class OpenedMember : IDisposable
         };
         var backend = Backend.Open(disk, files.PageFile, MemoryLimits.Fit(options, MemoryLimits.MemoryBytes));
         Logging.Log.OpenedBackend(diagnostics.Log, files.PageFile, TimeProvider.System.GetElapsedTime(start));
-        OpenedLog opened = MemberLog.Open(disk, files, summary, backend, logOptions);
-        new V2KeysGuard(configuration.Bootstrap.DropsV2Keys).RequireNone(opened.V2Keys, files.Root);
-        if (opened.Repairs.Count > 0)
-            Logging.Log.RepairedMembers(diagnostics.Log, files.PageFile, opened.Repairs);
-        if (opened.Contents.TornTail is { } torn)
-            Logging.Log.RepairedLog(diagnostics.Log, torn.Place.ToString(), torn.Place.Offset);
-        if (logSummary is not null && configuration.Bootstrap.ForcesNewCluster)
-            opened = ForceAlone(opened, backend, configuration, diagnostics);
-        StoreParts store = OpenStore(configuration, backend, tokens, lanes, diagnostics);
-        return new OpenedMember(disk, files, lanes, opened, store);
+        OpenedLog? opened = null;
+        try
+        {
+            opened = MemberLog.Open(disk, files, summary, backend, logOptions);
+            new V2KeysGuard(configuration.Bootstrap.DropsV2Keys).RequireNone(opened.V2Keys, files.Root);
+            if (opened.Repairs.Count > 0)
+                Logging.Log.RepairedMembers(diagnostics.Log, files.PageFile, opened.Repairs);
+            if (opened.Contents.TornTail is { } torn)
+                Logging.Log.RepairedLog(diagnostics.Log, torn.Place.ToString(), torn.Place.Offset);
+            if (logSummary is not null && configuration.Bootstrap.ForcesNewCluster)
+                opened = ForceAlone(opened, backend, configuration, diagnostics);
+            StoreParts store = OpenStore(configuration, backend, tokens, lanes, diagnostics);
+            return new OpenedMember(disk, files, lanes, opened, store);
+        }
+        catch (CorruptDataException)
+        {
+            // A repair needs the files' locks.
+            opened?.Writer.Dispose();
+            backend.Dispose();
+            throw;
+        }
     }
 
     public LogFeedCursor OpenFeed(ulong first, TimeMarks marks) => new(_disk, Files, first, marks);
@@ -158,19 +172,16 @@ internal sealed class OpenedMember : IDisposable
             Observer = new CompactionObserver(
                 diagnostics.Metrics.Mvcc.Compaction, backend, TimeProvider.System, diagnostics.Log),
         };
+        (var alarms, var members, var auth) =
+            (new AlarmStore(backend), new MembershipStore(backend), new AuthStore(backend));
+
+        // The keys come last, because a compaction may resume at once, and nothing may fail after that.
         var paced = new PacedLane(lanes.Compaction, TimeProvider.System, pause => Thread.Sleep(pause));
         var kv = MvccStore.Open(backend, leases, paced, compactions);
         kv.AnswerBytesMax = MemoryLimits.AnswerBytesMax;
         Logging.Log.RestoredStore(diagnostics.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));
         Logging.Log.RestoredIndex(diagnostics.Log, backend.ConsistentIndex);
-        return new StoreParts(
-            backend,
-            kv,
-            leases,
-            new AlarmStore(backend),
-            new MembershipStore(backend),
-            new AuthStore(backend),
-            tokens);
+        return new StoreParts(backend, kv, leases, alarms, members, auth, tokens);
     }
 
     // The minimum TTL is 1.5 election timeouts, so that a lease survives until a new leader can renew it.

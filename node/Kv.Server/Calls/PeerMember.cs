@@ -13,6 +13,7 @@ using Kv.Server.Membership;
 using Kv.Server.Tokens;
 using Kv.Server.Versions;
 using Kv.Store;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Calls;
 
@@ -26,7 +27,8 @@ internal sealed class PeerMember(
     SnapshotFiles snapshots,
     V2KeysGuard v2Keys,
     Action onRemoved,
-    Action<Exception> onRefused) : IPeerMember
+    Action<Exception> onRefused,
+    ILogger log) : IPeerMember
 {
     private const int Bad = 400;
     private const int Failed = 500;
@@ -74,7 +76,9 @@ internal sealed class PeerMember(
             return null;
         }
 
-        return snapshots.TryAdmit(message, pageFile, out Message? admitted, out _) ? admitted : null;
+        if (!snapshots.TryAdmit(message, pageFile, out Message? admitted, out string? finding))
+            Logging.Log.RejectedSnapshot(log, message.From.ToString(), finding);
+        return admitted;
     }
 
     public void ReportUnreachable(NodeId member) => inbox.TryPostMessage(ReplicaEvent.Unreachable(member));
@@ -106,8 +110,10 @@ internal sealed class PeerMember(
         try
         {
             KeyValueHash hash = await Services.StoreMaintenance.HashKvAsync(revision);
-            return PeerResult.Of(
-                new PeerHash(store.Kv.CurrentRevision, hash.Hash, hash.CompactRevision, hash.Revision));
+            return PeerResult.Of(new PeerHash(store.Kv.CurrentRevision, hash.Hash, hash.CompactRevision, hash.Revision)
+            {
+                IsCopy = snapshots.Marks.IsCopy,
+            });
         }
         catch (RpcException refused)
         {

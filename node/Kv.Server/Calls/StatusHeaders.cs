@@ -15,8 +15,10 @@ namespace Kv.Server.Calls;
 /// kv-clients     plain/10.0.0.7/0,tls/10.0.0.8/37    a dual port's users and seconds since they left; or "none"
 /// kv-writes      1200/3.41                           the number of writes served, and their total seconds
 /// kv-last-entry  3/1207                              the term and index of the last entry, committed or not
+/// kv-checked     1798761600                          since when all checks of the data have passed; 0 if not yet
+/// kv-hashes      at revision 12: 5b65=123, 73b0=456  the last comparison, by member ID; or "none"
 /// </code></summary>
-internal sealed class StatusHeaders(PortUsers users, RequestMetrics requests, ReplicaView view)
+internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, ReplicaView view)
 {
     private const int UsersMax = 16;
 
@@ -28,6 +30,8 @@ internal sealed class StatusHeaders(PortUsers users, RequestMetrics requests, Re
         Add("kv-clients", () => string.Join(',', UsersWith(false).Concat(UsersWith(true)).DefaultIfEmpty("none")));
         Add("kv-writes", Writes);
         Add("kv-last-entry", LastEntry);
+        Add("kv-checked", () => metrics.DataChecks.AllPassedSince.ToString(CultureInfo.InvariantCulture));
+        Add("kv-hashes", () => metrics.DataChecks.LastHashes is { Length: > 0 } hashes ? hashes : "none");
         return headers;
 
         void Add(string name, Func<string> read)
@@ -48,7 +52,7 @@ internal sealed class StatusHeaders(PortUsers users, RequestMetrics requests, Re
 
     private string Writes()
     {
-        HistogramReading[] readings = [.. requests.ReadSucceeded("Put", "Txn", "DeleteRange")];
+        HistogramReading[] readings = [.. metrics.Requests.ReadSucceeded("Put", "Txn", "DeleteRange")];
         return string.Create(
             CultureInfo.InvariantCulture, $"{readings.Sum(each => each.Count)}/{readings.Sum(each => each.Sum):f6}");
     }

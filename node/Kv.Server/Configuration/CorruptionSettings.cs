@@ -1,6 +1,6 @@
 namespace Kv.Server.Configuration;
 
-/// <summary>Controls when members compare hashes to detect corruption.</summary>
+/// <summary>Controls when a member looks for corruption.</summary>
 public sealed record CorruptionSettings
 {
     /// <summary>Whether a member compares its hash with its peers' at startup.</summary>
@@ -11,4 +11,7 @@ public sealed record CorruptionSettings
 
     /// <summary>How often the leader compares the current keys; null if never.</summary>
     public required TimeSpan? CurrentInterval { get; init; }
+
+    /// <summary>How long reading the files back may take, and how often each member compares; null if never.</summary>
+    public required TimeSpan? DataCheckTime { get; init; }
 }

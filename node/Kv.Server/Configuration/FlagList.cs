@@ -264,6 +264,9 @@ internal static class FlagList
             "check."),
         Duration("compact-hash-check-time", "1m",
             "How often the leader compares the hashes that members computed during compaction."),
+        Duration("data-check-time", "12h",
+            "The longest time in which a member reads its files back from the disk, and how often it compares its " +
+            "hash with the other members'; 0 disables both. Not an etcd flag."),
         Text("feature-gates", "", "Feature gates to enable or disable, in the form A=true,B=false."),
         Switch("experimental-initial-corrupt-check", "true",
             "At start-up, compare this member's data with the other members'. The etcd 3.5 flag for the feature gate " +

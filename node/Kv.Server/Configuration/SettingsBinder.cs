@@ -144,6 +144,7 @@ internal static class SettingsBinder
     private static CorruptionSettings Corruption(Settings settings, FeatureGates gates)
     {
         TimeSpan current = settings.Duration("corrupt-check-time");
+        TimeSpan data = settings.Duration("data-check-time");
         return new CorruptionSettings
         {
             HasInitialCheck = gates.IsOn(FeatureGates.InitialCorruptCheck),
@@ -151,6 +152,7 @@ internal static class SettingsBinder
                 ? settings.Duration("compact-hash-check-time")
                 : null,
             CurrentInterval = current > TimeSpan.Zero ? current : null,
+            DataCheckTime = data > TimeSpan.Zero ? data : null,
         };
     }
 

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Log messages of the corruption checks. Texts and fields match etcd's.</summary>
+/// <summary>Log messages of the corruption checks. Where etcd has the message, its text and fields match.</summary>
 internal static partial class CorruptionLog
 {
     [LoggerMessage(LogLevel.Information, "starting initial corruption check")]
@@ -99,30 +99,39 @@ internal static partial class CorruptionLog
     [LoggerMessage(LogLevel.Information, "finished peer corruption check")]
     public static partial void FinishedPeerCheck(ILogger log, int numberOfPeersChecked);
 
-    [LoggerMessage(LogLevel.Warning, "failed to check hash KV")]
-    public static partial void FailedPeerCheck(ILogger log, string error);
-
     [LoggerMessage(LogLevel.Warning, "failed to raise the CORRUPT alarm")]
     public static partial void FailedAlarm(ILogger log, string memberId, string error);
 
     [LoggerMessage(LogLevel.Warning, "found hash mismatch")]
-    public static partial void OwnHashChanged(
-        ILogger log, long revision, long compactRevision, uint hashBefore, uint hashAfter);
+    public static partial void HashesDiffer(ILogger log, long revision, long compactRevision, string hashes);
 
-    [LoggerMessage(LogLevel.Warning, "revision from follower must be less than or equal to leader's")]
-    public static partial void AheadOfLeader(
-        ILogger log, long leaderRevision, long followerRevision, string followerPeerId);
+    [LoggerMessage(
+        LogLevel.Error,
+        "the members' data differs, and no majority shows which is right; bring back any member that is down, or "
+        + "compare the keys and remove the member that is wrong, then run 'etcdctl alarm disarm'")]
+    public static partial void NeedsPerson(ILogger log, long revision, string hashes);
 
-    [LoggerMessage(LogLevel.Warning, "compact revision from follower must be less than or equal to leader's")]
-    public static partial void CompactedBeyondLeader(
-        ILogger log, long leaderCompactRevision, long followerCompactRevision, string followerPeerId);
+    [LoggerMessage(LogLevel.Error, "the database is damaged; this member stops serving and restarts to repair it")]
+    public static partial void DamagedDatabase(ILogger log, string finding);
 
-    [LoggerMessage(LogLevel.Warning, "same compact revision then hashes must match")]
-    public static partial void HashesMustMatch(
-        ILogger log,
-        long leaderCompactRevision,
-        uint leaderHash,
-        long followerCompactRevision,
-        uint followerHash,
-        string followerPeerId);
+    [LoggerMessage(LogLevel.Error, "the WAL is damaged; this member still runs, but would not start again")]
+    public static partial void DamagedLog(ILogger log, string finding, string remedy);
+
+    [LoggerMessage(LogLevel.Warning, "failed to read the files back from the disk")]
+    public static partial void SkippedScrub(ILogger log, string error);
+
+    [LoggerMessage(LogLevel.Warning, "failed to record the damage or to transfer leadership")]
+    public static partial void FailedToPrepareRepair(ILogger log, string error);
+
+    [LoggerMessage(LogLevel.Warning, "repairing the database")]
+    public static partial void StartingRepair(ILogger log, string finding, TimeSpan delay);
+
+    [LoggerMessage(LogLevel.Warning, "failed to fetch a database from a peer; will retry")]
+    public static partial void FailedToFetch(ILogger log, string remotePeerEndpoint, string error);
+
+    [LoggerMessage(LogLevel.Warning, "repaired the database")]
+    public static partial void Repaired(ILogger log, string source, string setAside);
+
+    [LoggerMessage(LogLevel.Information, "sending the database to a member that repairs itself")]
+    public static partial void SendingDatabase(ILogger log, string remotePeerId);
 }

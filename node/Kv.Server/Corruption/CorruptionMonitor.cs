@@ -1,187 +1,165 @@
-using Etcdserverpb;
-using Grpc.Core;
 using Kv.Replication;
+using Kv.Server.Boot;
 using Kv.Server.Configuration;
-using Kv.Server.Consensus;
-using Kv.Server.Housekeeping;
+using Kv.Server.Metrics;
+using Kv.Server.Observers;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>On the leader, periodically compares the members' hashes and raises the CORRUPT alarm for members that
-/// differ. Comparing compaction hashes is nearly free, because they are already computed. Comparing at the current
-/// revision makes every member scan all its keys.</summary>
+/// <summary>Decides when the members' hashes are compared. The leader compares those of compactions, which is nearly
+/// free, because they are already computed. Comparing at the current revision makes every member read all its keys, so
+/// each member does that rarely, after its database has come from a peer, and when a CORRUPT alarm comes or goes.
+/// </summary>
 internal sealed class CorruptionMonitor(
-    ulong self,
-    StoreParts store,
+    OpenedMember member,
     CorruptionMonitor.NodeParts parts,
     PeerHashClient peers,
+    DifferenceResolver resolver,
     CorruptionSettings settings,
     TimeProvider time,
-    ILogger log)
+    NodeDiagnostics diagnostics)
 {
-    private long _lastChecked;
+    // An incomplete comparison is repeated after at least this many times its duration.
+    private const int RestFactor = 20;
 
-    /// <summary>Returns when the node stops.</summary>
-    public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(
-        RepeatAsync(settings.CompactionInterval, CheckCompactionsAsync, cancellationToken),
-        RepeatAsync(settings.CurrentInterval, CheckCurrentAsync, cancellationToken));
+    private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FirstDelay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryMax = TimeSpan.FromHours(1);
 
-    /// <summary>Compares at the newest compaction at which all members have a hash.</summary>
-    internal async Task CheckCompactionsAsync(CancellationToken cancellationToken)
+    private readonly ILogger _log = diagnostics.Log;
+    private long _lastCompaction;
+
+    /// <summary>Starts the loops, which are canceled when the node stops.</summary>
+    /// <param name="initial">The comparison at the start, if there was one.</param>
+    public Task[] Start(HashComparison? initial, CancellationToken stop) =>
+    [
+        CheckOwnAsync(initial, stop),
+        RepeatOnLeaderAsync(settings.CompactionInterval, CheckCompactionsAsync, stop),
+        RepeatOnLeaderAsync(settings.CurrentInterval, CheckCurrentAsync, stop),
+    ];
+
+    /// <summary>Compares at the current revision, and acts on a difference.</summary>
+    public async Task<HashVote> CompareCurrentAsync(CancellationToken stop)
+    {
+        ulong applied = parts.View.Applied;
+        KeyValueHash own = default;
+        if (peers.HasPeers)
+            await Task.Run(() => Invariant.Require(member.Store.Kv.HashKv(0, out own) == KvError.None), stop);
+        HashComparison comparison = await peers.CompareAsync(own, isPatient: true, stop);
+        await ConcludeAsync(comparison, applied, stop);
+        return comparison.Vote;
+    }
+
+    // Counts ticks instead of reading a clock, which may be set.
+    private async Task CheckOwnAsync(HashComparison? initial, CancellationToken stop)
+    {
+        TimeSpan period = settings.DataCheckTime ?? TimeSpan.MaxValue;
+        TimeSpan left = settings.DataCheckTime is null || period < FirstDelay ? period : FirstDelay;
+        if (initial is { Vote.IsPassed: true })
+        {
+            await ConcludeAsync(initial, member.Log.State.Applied, stop);
+            left = period;
+        }
+
+        if (initial is { Vote.HasDifference: true } || member.Marks.IsCopy)
+            left = Look;
+        ((int, bool) seen, TimeSpan retry) = ((0, false), Look);
+        while (true)
+        {
+            await Task.Delay(Look, time, stop);
+            left -= Look;
+            (int, bool) reasons = (parts.Snapshots.AdmittedCount, member.Store.Alarms.IsCorrupt);
+            if (seen != reasons)
+                (seen, left, retry) = (reasons, Look, Look);
+            if (left > TimeSpan.Zero)
+                continue;
+
+            long start = time.GetTimestamp();
+            HashVote vote = await CompareCurrentAsync(stop);
+            bool isDone = vote.IsPassed && !member.Marks.IsCopy;
+            long rest = Math.Max(2 * retry.Ticks, RestFactor * time.GetElapsedTime(start).Ticks);
+            retry = isDone ? Look : TimeSpan.FromTicks(Math.Min(rest, RetryMax.Ticks));
+            left = isDone || period < retry ? period : retry;
+        }
+    }
+
+    private async Task CheckCurrentAsync(CancellationToken stop) =>
+        CorruptionLog.FinishedPeerCheck(_log, (await CompareCurrentAsync(stop)).Compared.Count() - 1);
+
+    // Compares at the newest compaction at which all members have a hash.
+    private async Task CheckCompactionsAsync(CancellationToken stop)
     {
         KeyValueHash[] hashes =
         [
-            .. store.Kv.CompactionHashes.Where(hash => hash.Revision > _lastChecked)
+            .. member.Store.Kv.CompactionHashes.Where(hash => hash.Revision > _lastCompaction)
                 .OrderByDescending(hash => hash.Revision),
         ];
         if (hashes.Length == 0)
             return;
 
-        CorruptionLog.StartingCompactionCheck(log, MemberIds.ToText(self));
+        CorruptionLog.StartingCompactionCheck(_log, MemberIds.ToText(member.MemberId));
         int count = 0;
         bool isFinal = false;
         while (!isFinal && count < hashes.Length)
-            isFinal = await CheckCompactionAsync(hashes[count++], cancellationToken);
-        CorruptionLog.FinishedCompactionCheck(log, count);
-    }
-
-    /// <summary>Compares at the current revision.</summary>
-    internal async Task CheckCurrentAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            KeyValueHash before = await parts.StoreMaintenance.HashKvAsync(0);
-            IReadOnlyList<HashReply> replies = await peers.AskAsync(before.Revision, cancellationToken);
-            await parts.Reads.ConfirmAsync();
-            KeyValueHash after = await parts.StoreMaintenance.HashKvAsync(0);
-            PeriodicFinding[] findings = [.. CorruptionRules.CompareCurrent(self, before, after, replies)];
-            foreach (PeriodicFinding finding in findings)
-                Tell(before, after, finding);
-            if (findings.Length > 0)
-                await RaiseAsync(findings[0].Member);
-            CorruptionLog.FinishedPeerCheck(log, replies.Count(reply => reply.Hash is not null));
-        }
-        catch (RpcException refused)
-        {
-            CorruptionLog.FailedPeerCheck(log, refused.Status.Detail);
-        }
+            isFinal = await CheckCompactionAsync(hashes[count++], stop);
+        CorruptionLog.FinishedCompactionCheck(_log, count);
     }
 
     // Returns true if older compactions need not be checked.
-    private async Task<bool> CheckCompactionAsync(KeyValueHash own, CancellationToken cancellationToken)
+    private async Task<bool> CheckCompactionAsync(KeyValueHash own, CancellationToken stop)
     {
-        string leader = MemberIds.ToText(self);
-        IReadOnlyList<HashReply> replies = await peers.AskAsync(own.Revision, cancellationToken);
-        CompactionVerdict verdict = CorruptionRules.CompareCompaction(self, own, replies);
-        foreach (HashReply skipped in replies.Where(reply => reply.Hash?.CompactRevision != own.CompactRevision))
+        HashComparison comparison = await peers.CompareAsync(own, isPatient: true, stop);
+        int count = comparison.Replies.Count;
+        foreach (HashReply skipped in comparison.Replies.Where(reply => HashComparison.Comparable(own, reply.Hash) is null))
         {
             string reason = skipped.Hash is { } peer
                 ? $"the peer's CompactRevision {peer.CompactRevision} doesn't match leader's CompactRevision "
                     + $"{own.CompactRevision}"
                 : "no response";
-            CorruptionLog.SkippedPeer(log, replies.Count, leader, MemberIds.ToText(skipped.Member), reason);
+            CorruptionLog.SkippedPeer(
+                _log, count, MemberIds.ToText(member.MemberId), MemberIds.ToText(skipped.Member), reason);
         }
 
-        int compared = verdict.PeersChecked;
-        if (verdict.Differing.Count > 0)
-            await TellAsync(own, verdict);
-        else if (verdict.IsComplete)
-            Pass(own, verdict);
-        else
-            CorruptionLog.SkippedRevision(log, compared, replies.Count, own.Revision, own.CompactRevision);
-        return verdict.IsFinal;
+        if (comparison.Vote.IsPassed)
+        {
+            CorruptionLog.CheckedWholeCluster(_log, count, own.Revision, own.CompactRevision);
+            _lastCompaction = Math.Max(_lastCompaction, own.Revision);
+        }
+        else if (!comparison.Vote.HasDifference)
+        {
+            CorruptionLog.SkippedRevision(_log, comparison.PeersCompared, count, own.Revision, own.CompactRevision);
+        }
+
+        // An old hash says nothing about a file that has arrived since.
+        await ConcludeAsync(comparison, applied: 0, stop);
+        return comparison.Vote.IsPassed || comparison.Vote.HasDifference;
     }
 
-    private void Pass(KeyValueHash own, CompactionVerdict verdict)
+    private async Task ConcludeAsync(HashComparison comparison, ulong applied, CancellationToken stop)
     {
-        CorruptionLog.CheckedWholeCluster(log, verdict.PeersChecked, own.Revision, own.CompactRevision);
-        _lastChecked = Math.Max(_lastChecked, own.Revision);
+        if (comparison.PeersCompared > 0)
+            diagnostics.Metrics.DataChecks.LastHashes = $"at revision {comparison.Own.Revision}: {comparison.Describe()}";
+        if (comparison.Vote.Confirms(member.MemberId))
+            member.Marks.ConfirmCopy(applied);
+        if (comparison.Vote.IsPassed)
+            DataCheckMetrics.SetToNow(diagnostics.Metrics.DataChecks.Peers, time);
+        if (comparison.Vote.HasDifference)
+            await resolver.ResolveAsync(comparison, stop);
     }
 
-    private async Task TellAsync(KeyValueHash own, CompactionVerdict verdict)
+    private async Task RepeatOnLeaderAsync(
+        TimeSpan? interval, Func<CancellationToken, Task> check, CancellationToken stop)
     {
-        string leader = MemberIds.ToText(self);
-        if (!verdict.HasMajority)
-            CorruptionLog.NobodyKnowsWho(log, leader, own.Revision, own.CompactRevision, own.Hash);
-        foreach (HashGroup group in verdict.Differing)
+        while (interval is { } rest)
         {
-            string members = string.Join(',', group.Members.Select(MemberIds.ToText));
-            CorruptionLog.OtherCompactionHash(
-                log, leader, own.Revision, own.CompactRevision, own.Hash, group.Hash, members, verdict.HasMajority);
-        }
-
-        foreach (ulong member in verdict.Alarmed)
-            await RaiseAsync(member);
-    }
-
-    private void Tell(KeyValueHash before, KeyValueHash after, PeriodicFinding finding)
-    {
-        string member = MemberIds.ToText(finding.Member);
-        switch (finding.Fault)
-        {
-            case PeriodicFault.OwnHash:
-                CorruptionLog.OwnHashChanged(log, before.Revision, before.CompactRevision, before.Hash, after.Hash);
-                break;
-            case PeriodicFault.AheadOfLeader:
-                CorruptionLog.AheadOfLeader(log, after.Revision, finding.Peer.CurrentRevision, member);
-                break;
-            case PeriodicFault.CompactedBeyondLeader:
-                CorruptionLog.CompactedBeyondLeader(
-                    log, after.CompactRevision, finding.Peer.CompactRevision, member);
-                break;
-            default:
-                CorruptionLog.HashesMustMatch(
-                    log, before.CompactRevision, before.Hash, finding.Peer.CompactRevision, finding.Peer.Hash, member);
-                break;
-        }
-    }
-
-    private async Task RaiseAsync(ulong member)
-    {
-        if (store.Alarms.Raised(AlarmType.Corrupt).Any(alarm => alarm.MemberID == member))
-            return;
-        try
-        {
-            await parts.Log.ProposeAsync(new InternalRaftRequest
-            {
-                Alarm = new AlarmRequest
-                {
-                    Action = AlarmRequest.Types.AlarmAction.Activate,
-                    Alarm = AlarmType.Corrupt,
-                    MemberID = member,
-                },
-            });
-        }
-        catch (RpcException refused)
-        {
-            // This member lost leadership or quorum. The next leader repeats the check.
-            CorruptionLog.FailedAlarm(log, MemberIds.ToText(member), refused.Status.Detail);
-        }
-    }
-
-    private async Task RepeatAsync(
-        TimeSpan? interval, Func<CancellationToken, Task> check, CancellationToken cancellationToken)
-    {
-        if (interval is not { } rest)
-            return;
-        try
-        {
-            while (true)
-            {
-                await Task.Delay(rest, time, cancellationToken);
-                if (parts.View.IsLeader && peers.HasPeers)
-                    await check(cancellationToken);
-            }
-        }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-        {
-            // The node is stopping.
+            await Task.Delay(rest, time, stop);
+            if (parts.View.IsLeader && peers.HasPeers)
+                await check(stop);
         }
     }
 
     /// <summary>The node components that the checks depend on.</summary>
-    internal sealed record NodeParts(
-        StoreMaintenance StoreMaintenance, LinearizableReads Reads, RequestProposer Log, ReplicaView View);
+    internal sealed record NodeParts(ReplicaView View, SnapshotFiles Snapshots);
 }

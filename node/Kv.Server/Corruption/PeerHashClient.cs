@@ -1,51 +1,88 @@
 using Kv.Peers;
 using Kv.Peers.Outbound;
+using Kv.Replication;
+using Kv.Server.Boot;
+using Kv.Storage.Log;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Requests the key hash at a revision from all peers in parallel.</summary>
-/// <param name="timeout">The timeout for each of a member's URLs.</param>
+/// <summary>Compares this member's hash with those of all peers, which it asks in parallel.</summary>
+/// <param name="timeout">The timeout for each of a member's URLs, without the time to read the store.</param>
 internal sealed class PeerHashClient(
-    ulong self, ulong clusterId, MembershipStore members, PeerClient peers, TimeSpan timeout, ILogger log)
+    OpenedMember member, PeerClient peers, TimeSpan timeout, TimeProvider time, ILogger log)
 {
-    public ulong Self => self;
+    // What even a slow disk reads.
+    private const long BytesPerSecond = 20 << 20;
 
-    public bool HasPeers => members.Members.Any(member => member.Id != self);
+    private static readonly TimeSpan BehindPause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Returns one reply for each peer that has a peer URL.</summary>
-    public async Task<IReadOnlyList<HashReply>> AskAsync(long revision, CancellationToken cancellationToken) =>
-        await Task.WhenAll(
-            members.Members
-                .Where(member => member.Id != self && member.PeerUrls.Count > 0)
-                .Select(member => AskAsync(member, revision, cancellationToken)));
+    private readonly PeerRepairClient _repairs = new(peers, new LogMetadata(member.MemberId, member.ClusterId));
 
-    private async Task<HashReply> AskAsync(ClusterMember member, long revision, CancellationToken cancellationToken)
+    public bool HasPeers => member.Store.Members.Members.Any(each => each.Id != member.MemberId);
+
+    private TimeSpan Patience => timeout + TimeSpan.FromSeconds(member.Store.Backend.FileBytes / BytesPerSecond);
+
+    /// <param name="isPatient">Whether to wait for peers that are behind, or that have a large store to read.</param>
+    public async Task<HashComparison> CompareAsync(KeyValueHash own, bool isPatient, CancellationToken cancellationToken)
     {
-        var reply = new HashReply(member.Id, member.PeerUrls, Hash: null);
-        foreach (string text in member.PeerUrls)
+        IReadOnlyList<ClusterMember> members = member.Store.Members.Members;
+        HashReply[] replies = await Task.WhenAll(members.Where(each => each.Id != member.MemberId)
+            .Select(each => AskAsync(each, HashComparison.RevisionToAsk(own), isPatient, cancellationToken)));
+        bool isCopy = member.Marks.IsCopy;
+        return new HashComparison(own, replies, new HashVote([.. members.Select(ToVote)]));
+
+        MemberHash ToVote(ClusterMember each)
         {
-            reply = await AskAsync(reply, text, revision, cancellationToken);
+            PeerHash? peer = Array.Find(replies, reply => reply.Member == each.Id)?.Hash;
+            return each.Id == member.MemberId
+                ? new MemberHash(each.Id, !each.IsLearner, own.Hash, isCopy)
+                : new MemberHash(each.Id, !each.IsLearner, HashComparison.Comparable(own, peer), peer is { IsCopy: true });
+        }
+    }
+
+    /// <summary>Asks a peer to check itself. Returns whether it answered, and will not repair itself.</summary>
+    public async Task<bool> InsistsAsync(HashReply peer, KeyValueHash own, CancellationToken cancellationToken) =>
+        await PeerClient.TryEachUrlAsync<bool>(
+            peer.Urls,
+            3 * Patience, // it reads its store twice, and waits for the others' hashes
+            async (url, limit) => await _repairs.AskToCheckAsync(url, HashComparison.RevisionToAsk(own), limit),
+            cancellationToken) == false;
+
+    private async Task<HashReply> AskAsync(
+        ClusterMember peer, long revision, bool isPatient, CancellationToken cancellationToken)
+    {
+        var reply = new HashReply(peer.Id, peer.PeerUrls, Hash: null);
+        foreach (string text in peer.PeerUrls)
+        {
+            long start = time.GetTimestamp();
+            reply = await AskAsync(reply, text, revision, isPatient ? Patience : timeout, cancellationToken);
+            while (isPatient && reply.Error == CorruptionTexts.Future && time.GetElapsedTime(start) < timeout)
+            {
+                await Task.Delay(BehindPause, time, cancellationToken);
+                reply = await AskAsync(reply, text, revision, Patience, cancellationToken);
+            }
+
             if (reply.Hash is not null)
                 break;
-            CorruptionLog.FailedHashRequest(log, MemberIds.ToText(self), revision, text, reply.Error);
+            CorruptionLog.FailedHashRequest(log, MemberIds.ToText(member.MemberId), revision, text, reply.Error);
         }
 
         return reply;
     }
 
     private async Task<HashReply> AskAsync(
-        HashReply reply, string text, long revision, CancellationToken cancellationToken)
+        HashReply reply, string text, long revision, TimeSpan allowed, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(timeout);
+        limit.CancelAfter(allowed);
         try
         {
             if (!PeerUrl.TryParse(text, out Uri? url))
                 return reply with { Error = "the peer has no URL" };
-            PeerResult<PeerHash> answer = await peers.GetHashAsync(url, clusterId, revision, limit.Token);
-            return answer.IsRefused ? reply with { Error = answer.Error } : reply with { Hash = answer.Value };
+            PeerResult<PeerHash> answer = await peers.GetHashAsync(url, member.ClusterId, revision, limit.Token);
+            return reply with { Error = answer.Error, Hash = answer.IsRefused ? null : answer.Value };
         }
         catch (HttpRequestException fault)
         {
@@ -53,7 +90,7 @@ internal sealed class PeerHashClient(
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return reply with { Error = $"no response within {timeout}" };
+            return reply with { Error = $"no response within {allowed}" };
         }
     }
 }

@@ -249,4 +249,7 @@ internal static partial class Log
 
     [LoggerMessage(LogLevel.Warning, "Health request error")]
     public static partial void HealthFailed(ILogger log, string path, int statusCode, string reason);
+
+    [LoggerMessage(LogLevel.Warning, "rejected a database snapshot")]
+    public static partial void RejectedSnapshot(ILogger log, string remoteSnapshotSenderId, string error);
 }

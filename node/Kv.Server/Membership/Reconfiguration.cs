@@ -33,6 +33,9 @@ internal sealed class Reconfiguration(
     // How long peer connections must have been up for the cluster to count as healthy.
     private static readonly TimeSpan Health = TimeSpan.FromSeconds(5);
 
+    /// <summary>Whether a learner has the voters' data. Set before the first request.</summary>
+    public Func<ulong, Task<bool>> IsVerified { get; set; } = _ => Task.FromResult(false);
+
     /// <summary>Adds a member that has not started yet. Throws with etcd's status if the change is not allowed.
     /// </summary>
     public async Task AddAsync(ClusterMember added)
@@ -121,7 +124,7 @@ internal sealed class Reconfiguration(
         if (status.Peers.Count == 0)
             return KvError.NotLeader;
         Raft.PeerStatus? learner = status.Peers.FirstOrDefault(peer => peer.Id.Value == id);
-        return learner is not null && learner.Match >= status.LastEntry.Index * ReadyShare
+        return learner is not null && learner.Match >= status.LastEntry.Index * ReadyShare && await IsVerified(id)
             ? KvError.None
             : KvError.LearnerNotReady;
     }

@@ -23,6 +23,7 @@ public sealed class NodeMetrics : IDisposable
         Connections = new ConnectionMetrics(Registry);
         Tokens = Registry.Gauge("kv_node_auth_tokens", "Simple auth tokens that this member stores.");
         StoreLimits = new StoreLimitMetrics(Registry);
+        DataChecks = new DataCheckMetrics(Registry);
         Peers = new PeerMetrics(Registry);
         GrpcMetrics.AddTo(Registry, methods);
         Handling = isExtensive ? new GrpcLatencyMetrics(Registry) : null;
@@ -53,6 +54,8 @@ public sealed class NodeMetrics : IDisposable
     public Gauge Tokens { get; }
 
     public StoreLimitMetrics StoreLimits { get; }
+
+    public DataCheckMetrics DataChecks { get; }
 
     public PeerMetrics Peers { get; }
 

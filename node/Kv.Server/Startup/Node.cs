@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Kv.Grpc;
+using Kv.Peers;
 using Kv.Peers.Outbound;
 using Kv.Primitives;
 using Kv.Replication;
@@ -32,7 +33,7 @@ namespace Kv.Server.Startup;
 
 /// <summary>The composition root of a node. It creates all components in order and shuts them down in reverse order.
 /// </summary>
-internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<int> exit) : IDisposable
+internal sealed class Node(NodeConfiguration configuration, ILogger log, ProcessControl process) : IDisposable
 {
     private const string QuotaName = "v3-applier"; // etcd's name
     private const int ExitFailed = 1;
@@ -54,6 +55,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     private readonly PortQuotas _quotas = PortQuotas.ForProcess(log);
     private readonly NodeTls _tls = NodeTls.Load(configuration, TimeProvider.System, log);
     private IReadOnlyList<GrpcMethod> _methods = [];
+    private DamageHandler? _damage;
     private int _exitCode = ExitFailed;
 
     /// <summary>Runs until a signal arrives or the node fails. Returns the exit code.</summary>
@@ -80,6 +82,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     private async Task<int> OpenAndServeAsync()
     {
         var disk = new RealDisk(configuration.Storage.IsSyncSkipped);
+        _damage = new DamageHandler(disk, configuration.Storage.Files, Restart, log);
         var lanes = new MemberLanes(OnFault);
         IUserTokens tokens = configuration.Auth.Jwt is { } jwt
             ? new SignedTokens(jwt.Key, jwt.Lifetime, TimeProvider.System)
@@ -91,12 +94,10 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         var diagnostics = new NodeDiagnostics(metrics, log);
         using var peers = new PeerClient(PeerNetwork.DialTimeout(configuration.Timing), _tls.CallPeer);
         disk.CreateDirectory(configuration.Storage.Files.Snapshots);
-        LogSummary? summary = MemberLog.Find(disk, configuration.Storage.Files);
-        if (summary is null)
-            DataMarker.RequireNone(configuration.Storage.DataMarker, configuration.Storage.DataDirectory);
-        JoinedCluster? joined =
-            summary is null ? await ClusterJoin.DiscoverAsync(configuration, peers, _stop.Token) : null;
-        using var member = OpenedMember.Open(disk, configuration, summary, joined, tokens, lanes, diagnostics);
+        (bool isNew, JoinedCluster? joined) = (false, null);
+        var repair = new StartupRepair(configuration, disk, peers, TimeProvider.System, diagnostics);
+        using OpenedMember member = await repair.OpenAsync(OpenAsync, process.CountRepair, _stop.Token);
+        _damage.Database = member.Store.Backend;
         DataMarker.Leave(configuration.Storage.DataMarker);
         RuntimeHeap.Settle();
         Log.StartingMember(log, MemberIds.ToText(member.MemberId), MemberIds.ToText(member.ClusterId));
@@ -105,9 +106,24 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         if (guard.IsTooOld())
             return ExitFailed;
 
-        PeerHashClient hashes = await CompareAsync(member, peers, isNew: summary is null);
+        var checks = new DataChecks(configuration, member, peers, _damage, diagnostics);
+        if (!isNew && !await checks.CompareAtStartAsync(_stop.Token))
+            return ExitFailed;
         var logins = new UserLogins(tokens, passwords);
-        return await ServeAsync(new OpenedNode(member, disk, peers, joined, guard, hashes, logins, diagnostics));
+        return await ServeAsync(new OpenedNode(member, disk, peers, joined, guard, checks, logins, diagnostics));
+
+        async Task<OpenedMember> OpenAsync()
+        {
+            LogSummary? summary = MemberLog.Find(disk, configuration.Storage.Files);
+            isNew = summary is null;
+            if (isNew)
+            {
+                DataMarker.RequireNone(configuration.Storage.DataMarker, configuration.Storage.DataDirectory);
+                joined = await ClusterJoin.DiscoverAsync(configuration, peers, _stop.Token);
+            }
+
+            return OpenedMember.Open(disk, configuration, summary, joined, tokens, lanes, diagnostics);
+        }
     }
 
     private async Task<int> ServeAsync(OpenedNode opened)
@@ -136,8 +152,9 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         using var telemetry = NodeTelemetry.Start(configuration.Telemetry, metrics, log);
 
         services.Learner.Update();
+        IPeerRepairs repairs = opened.Checks.Connect(replicated, services, peerSide, OnFault, _stop.Token);
         await peerSide.StartAsync(
-            services.ForPeers, opened.Peers, opened.Joined?.Members ?? [], OnMembersChanged, _quotas.Peers,
+            services.ForPeers, repairs, opened.Peers, opened.Joined?.Members ?? [], OnMembersChanged, _quotas.Peers,
             _stop.Token);
         replicated.Start();
         Task firstTicks = new InitialTickAdvance(configuration.Timing, peerSide.Transport, inbox, TimeProvider.System)
@@ -157,7 +174,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             services.RequireLeaderStreams.RunAsync(_stop.Token),
             services.Feed.MarkTimeAsync(_stop.Token),
             WatchVersions(member, replicated, services, opened.Peers),
-            WatchForCorruption(store, replicated, services, opened.Hashes).RunAsync(_stop.Token),
+            opened.Checks.RunAsync(opened.Disk, replicated.Wal, OnFault, _stop.Token),
             new WatchTicker(hub, TimeProvider.System).RunAsync(_stop.Token));
         await UntilStoppedAsync();
         await peerSide.HandOverAsync(services.Leadership, CancellationToken.None);
@@ -169,7 +186,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             services.Learner.Update();
             SetVersionMetric(store.Members, metrics);
             if (opened.Guard.IsTooOld())
-                exit(ExitFailed);
+                process.Exit(ExitFailed);
         }
     }
 
@@ -189,16 +206,6 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
     private AutoCompactor CreateCompactor(
         StoreParts store, ReplicatedMember replicated, NodeServices services) => new(
             configuration.Compaction.Auto, store.Kv, replicated.View, services.Log, TimeProvider.System, log);
-
-    // A new member has nothing to compare.
-    private async Task<PeerHashClient> CompareAsync(OpenedMember member, PeerClient peers, bool isNew)
-    {
-        TimeSpan timeout = configuration.Timing.RequestTimeout;
-        var hashes = new PeerHashClient(member.MemberId, member.ClusterId, member.Store.Members, peers, timeout, log);
-        if (!isNew && configuration.Corruption.HasInitialCheck)
-            await InitialCorruptionCheck.RunAsync(member, hashes, timeout, log, _stop.Token);
-        return hashes;
-    }
 
     private Task WatchVersions(
         OpenedMember member, ReplicatedMember replicated, NodeServices services, PeerClient peers)
@@ -224,16 +231,6 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         {
             Connections = _quotas.Clients,
         }.RunAsync(_stop.Token);
-
-    private CorruptionMonitor WatchForCorruption(
-        StoreParts store, ReplicatedMember replicated, NodeServices services, PeerHashClient hashes) => new(
-            hashes.Self,
-            store,
-            new CorruptionMonitor.NodeParts(services.StoreMaintenance, services.Reads, services.Log, replicated.View),
-            hashes,
-            configuration.Corruption,
-            TimeProvider.System,
-            log);
 
     private async Task CloseAsync(GrpcServer server, OpenedMember member)
     {
@@ -356,7 +353,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
             StreamsPerConnectionMax = Math.Min(configuration.Limits.ConcurrentStreamsMax, StreamsMax),
             KeepAlivePingDelay = configuration.Limits.KeepAliveInterval ?? TimeSpan.MaxValue,
             KeepAlivePingTimeout = configuration.Limits.KeepAliveTimeout,
-            Admission = services.Learner.Admit,
+            Admission = method => _damage!.IsFound ? DamageHandler.Refusal : services.Learner.Admit(method),
             Hold = services.Arrival.Hold,
             Budget = services.Budget,
             HasPriority = ApiMethods.HasPriority,
@@ -417,24 +414,33 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
 
     // The node cannot continue after a lane fails, because its data may be half written. Exit at once so that nothing
     // more is acknowledged. The next start recovers from the files.
-    private void OnFault(string lane, Exception fault)
+    private void OnFault(string lane, Exception fault) => RepairOrExit($"The {lane} loop failed", fault);
+
+    // If one page is corrupt, others may be too and could return wrong data unnoticed, so stop.
+    private void OnDamage(string place, Exception damage) => RepairOrExit($"{place} found corrupt data", damage);
+
+    private void RepairOrExit(string what, Exception fault)
     {
-        Log.Failed(log, new InvalidOperationException($"The {lane} loop failed: {fault.Message}", fault));
-        exit(ExitFailed);
+        if (_damage!.Explains(fault))
+            return;
+        Log.Failed(log, new InvalidOperationException($"{what}: {fault.Message}", fault));
+        process.Exit(ExitFailed);
     }
 
-    // If one page is corrupt, others may be too and could return wrong data unnoticed, so exit.
-    private void OnDamage(string place, Exception damage)
+    // With --force-new-cluster, a restart would remove the members that have joined since.
+    private void Restart()
     {
-        Log.Failed(log, new InvalidOperationException($"{place} found corrupt data: {damage.Message}", damage));
-        exit(ExitFailed);
+        if (_stop.IsCancellationRequested || configuration.Bootstrap.ForcesNewCluster)
+            process.Exit(ExitFailed);
+        else
+            process.Restart();
     }
 
     // The leader's snapshot was rejected, and this member cannot catch up without it.
     private void OnRefused(Exception reason)
     {
         Log.Failed(log, reason);
-        exit(ExitFailed);
+        process.Exit(ExitFailed);
     }
 
     /// <summary>The components that are opened before the node starts serving.</summary>
@@ -445,7 +451,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Action<
         PeerClient Peers,
         JoinedCluster? Joined,
         VersionGuard Guard,
-        PeerHashClient Hashes,
+        DataChecks Checks,
         UserLogins Logins,
         NodeDiagnostics NodeDiagnostics);
 }

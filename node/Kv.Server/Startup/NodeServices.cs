@@ -31,7 +31,6 @@ internal sealed class NodeServices
     private readonly ResponseHeaders _headers;
     private readonly Proposer _proposer;
     private readonly LeaseTtlHandler _leases;
-    private readonly Reconfiguration _reconfiguration;
     private readonly ProposalObserver _proposals;
     private readonly NodeDiagnostics _diagnostics;
 
@@ -70,7 +69,7 @@ internal sealed class NodeServices
             replicated.View, store.Members, peers, TimeProvider.System, configuration.Timing.RequestTimeout);
         LeadershipVerifier = CreateVerifier(replicated);
         _leases = new LeaseTtlHandler(store.Leases, expiryTracker, Log, LeadershipVerifier, Reads, leader);
-        _reconfiguration = new Reconfiguration(
+        Reconfiguration = new Reconfiguration(
             member.MemberId,
             store.Members,
             new ConfChangeProposer(replicated.Inbox, RequestIds),
@@ -97,6 +96,8 @@ internal sealed class NodeServices
     }
 
     public LogFeedGrpcService Feed { get; }
+
+    public Reconfiguration Reconfiguration { get; }
 
     public Backpressure Backpressure { get; }
 
@@ -127,7 +128,7 @@ internal sealed class NodeServices
     public PortUsers Clients { get; } = new(TimeProvider.System);
 
     /// <summary>The components that serve peer requests.</summary>
-    public PeerServices ForPeers => new(Health, _authorizer, _reconfiguration, _leases, StoreMaintenance, Reads);
+    public PeerServices ForPeers => new(Health, _authorizer, Reconfiguration, _leases, StoreMaintenance, Reads);
 
     private RequestIds RequestIds { get; }
 
@@ -141,7 +142,7 @@ internal sealed class NodeServices
         server.Add(Lease.BindService(new LeaseGrpcService(
             store.Leases, ExpiryTracker, _leases, Log, Quota, Reads, _authorizer, _headers)));
         server.Add(Cluster.BindService(new ClusterGrpcService(
-            store.Members, _reconfiguration, Reads, _authorizer, _headers, TimeProvider.System)));
+            store.Members, Reconfiguration, Reads, _authorizer, _headers, TimeProvider.System)));
         server.Add(Maintenance.BindService(new MaintenanceGrpcService(
             store,
             StoreMaintenance,
@@ -151,7 +152,7 @@ internal sealed class NodeServices
             Quota,
             _authorizer,
             _headers,
-            new StatusHeaders(Clients, _diagnostics.Metrics.Requests, Leadership.View),
+            new StatusHeaders(Clients, _diagnostics.Metrics, Leadership.View),
             _configuration.Member.AnnouncedVersion)));
         server.Add(Auth.BindService(new AuthGrpcService(
             Log, Reads, store.Auth, _authorizer, _headers, _logins)));

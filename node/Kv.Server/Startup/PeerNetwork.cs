@@ -22,9 +22,10 @@ internal sealed class PeerNetwork : IAsyncDisposable
     private readonly NodeConfiguration _configuration;
     private readonly OpenedMember _member;
     private readonly PeerMember _self;
-    private readonly PeerServer _server;
+    private readonly Func<IPeerRepairs, PeerServer> _createServer;
     private readonly NodeTls _tls;
     private readonly TaskCompletionSource _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private PeerServer? _server;
 
     public PeerNetwork(
         NodeConfiguration configuration,
@@ -33,7 +34,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
         Inbox inbox,
         IDisk disk,
         Action onRemoved,
-        Action<string, Exception> onDamage,
+        Action<string, CorruptDataException> onDamage,
         Action<Exception> onRefused,
         NodeDiagnostics diagnostics)
     {
@@ -50,7 +51,8 @@ internal sealed class PeerNetwork : IAsyncDisposable
             Snapshots,
             new V2KeysGuard(configuration.Bootstrap.DropsV2Keys),
             onRemoved,
-            onRefused);
+            onRefused,
+            diagnostics.Log);
         var options = new PeerTransportOptions
         {
             PeerUrls = [.. configuration.Member.AdvertisePeerUrls.Select(url => url.ToString())],
@@ -62,6 +64,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
             ReadTimeout = configuration.Timing.PeerRead,
             WriteTimeout = configuration.Timing.PeerWrite,
             Observer = new PeerObserver(new NodeId(member.MemberId), diagnostics.Metrics.Peers),
+            OnDamage = onDamage,
         };
         Transport = new PeerTransport(_self, options, diagnostics.Log);
         var received = new ReceivedPageFiles(
@@ -69,7 +72,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
             member.Files,
             diagnostics.Metrics.Disk.SnapshotFileSync.ObserveSince,
             diagnostics.Metrics.Disk.SnapshotFileSave.ObserveSince);
-        _server = new PeerServer(_self, Transport, received, diagnostics.Log, onDamage);
+        _createServer = repairs => new PeerServer(_self, Transport, received, diagnostics.Log, repairs);
     }
 
     public PeerTransport Transport { get; }
@@ -85,6 +88,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     /// <exception cref="IOException">An address is already in use.</exception>
     public async Task StartAsync(
         PeerServices services,
+        IPeerRepairs repairs,
         PeerClient client,
         IReadOnlyList<ClusterMember> reported,
         Action changed,
@@ -99,6 +103,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
             list.Update();
             changed();
         };
+        _server = _createServer(repairs);
         await _server.StartAsync(
             ListenEndPoints.Of(_configuration.Member.ListenPeerUrls, _tls.Peers)
                 .Select(port => port with { Quota = quota }),
@@ -133,6 +138,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
     {
         _member.Store.Members.Changed = null;
         await Transport.DisposeAsync();
-        await _server.DisposeAsync();
+        if (_server is not null)
+            await _server.DisposeAsync();
     }
 }

@@ -85,6 +85,8 @@ internal sealed class ReplicatedMember : IDisposable
 
     public QuotaMonitor QuotaMonitor { get; }
 
+    public ILog Wal => _logLane;
+
     public void Start() => _loop.Start();
 
     /// <summary>Stops the lanes, producers before their consumers. Entries already in the WAL are kept.</summary>

@@ -59,7 +59,7 @@ internal static class ServerMain
     {
         try
         {
-            using var node = new Node(configuration, log, Exit);
+            using var node = new Node(configuration, log, new ProcessControl(lines.Dispose));
             return await node.RunAsync();
         }
         catch (Exception fault) when (
@@ -67,12 +67,6 @@ internal static class ServerMain
         {
             Log.FailedToStart(log, fault);
             return ExitFailed;
-        }
-
-        void Exit(int code)
-        {
-            lines.Dispose();
-            Environment.Exit(code);
         }
     }
 

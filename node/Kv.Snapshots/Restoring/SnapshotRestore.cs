@@ -81,7 +81,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
 
     private void RewritePages(long skipped)
     {
-        using var pages = PageFile.Open(disk, _files.PageFile, new PageFileOptions());
+        using PageFile pages = OpenPages();
         var report = pages.Verify();
         if (!report.IsClean)
             CorruptDataException.Throw($"{_files.PageFile}, page {report.Faults[0].Page}", report.Faults[0].Finding);
@@ -103,6 +103,20 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
             RestoredRevision.Raise(pages, write, checked(highest + options.BumpRevision));
         options.Root?.AddTo(pages, write, ClusterId);
         write.Commit();
+    }
+
+    private PageFile OpenPages()
+    {
+        try
+        {
+            return PageFile.Open(disk, _files.PageFile, new PageFileOptions());
+        }
+        catch (CorruptDataException damage) when (damage.Finding == PageFile.WrongRows)
+        {
+            throw new CorruptDataException(
+                "the snapshot",
+                $"{damage.Finding}. If no better one exists, run 'kv-node data accept' on a copy of the file");
+        }
     }
 
     private static WriteBucket Empty(WriteTransaction write, ReadOnlySpan<byte> name)

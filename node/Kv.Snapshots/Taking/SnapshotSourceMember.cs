@@ -57,6 +57,10 @@ internal sealed class SnapshotSourceMember(
         string own = $"memberID:{status.Header.MemberId} alarm:CORRUPT";
         if (status.Errors.Any(error => error.Contains(own, StringComparison.Ordinal)))
             return "has an active CORRUPT alarm";
+
+        // etcd leaves out a member ID of 0.
+        if (status.Errors.Any(error => error.Trim() is "memberID:0 alarm:CORRUPT" or "alarm:CORRUPT"))
+            return "may be the one that a CORRUPT alarm without a member means";
         return AppliedIndex + LagMax < furthest ? $"is {furthest - AppliedIndex} entries behind" : null;
     }
 

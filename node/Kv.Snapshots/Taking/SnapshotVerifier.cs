@@ -4,13 +4,15 @@ using Kv.Store;
 
 namespace Kv.Snapshots;
 
-/// <summary>Compares the key hash of a snapshot with a live member's.</summary>
+/// <summary>Compares the key hash of a snapshot with a live member's. If one has another hash, most members must
+/// have the snapshot's.</summary>
 /// <param name="members">Tried in order. The member that sends the snapshot comes last.</param>
 internal sealed class SnapshotVerifier(IReadOnlyList<SnapshotSourceMember> members)
 {
     private static readonly TimeSpan HashLimit = TimeSpan.FromMinutes(2);
 
     private readonly List<string> _answers = [];
+    private string? _difference;
     private (Uri Endpoint, KeyValueHash Hash)? _early;
 
     /// <summary>Gets a hash just before the snapshot begins. If every transfer outlasts the time between compactions,
@@ -28,18 +30,23 @@ internal sealed class SnapshotVerifier(IReadOnlyList<SnapshotSourceMember> membe
     public async Task<long> CompareAsync(SnapshotScan scan, CancellationToken cancellationToken)
     {
         KeyValueHash history = scan.HashAt(0);
+        int agreeing = 0;
         foreach (SnapshotSourceMember member in members)
         {
             if (await AskAsync(member, history.Revision, cancellationToken) is { } hash
-                && Confirms(member.Endpoint, hash, history))
+                && Confirms(member.Endpoint, hash, history) && (++agreeing > members.Count / 2 || _difference is null))
             {
                 return history.Revision;
             }
         }
 
-        return _early is var (endpoint, early) && Confirms(endpoint, early, scan.HashAt(early.Revision))
-            ? history.Revision
-            : throw new HistoryCompactedException(history, _answers);
+        if (_difference is null && _early is var (endpoint, early)
+            && Confirms(endpoint, early, scan.HashAt(early.Revision)))
+        {
+            return history.Revision;
+        }
+
+        throw _difference is null ? new HistoryCompactedException(history, _answers) : new IOException(_difference);
     }
 
     private bool Confirms(Uri endpoint, KeyValueHash theirs, KeyValueHash ours)
@@ -50,9 +57,12 @@ internal sealed class SnapshotVerifier(IReadOnlyList<SnapshotSourceMember> membe
             return false;
         }
 
-        return theirs.Hash == ours.Hash ? true : throw new IOException(
+        if (theirs.Hash == ours.Hash)
+            return true;
+        _difference ??=
             $"the snapshot has hash {ours.Hash} at revision {ours.Revision} (compacted at {ours.CompactRevision}), "
-            + $"but {endpoint} has hash {theirs.Hash}: either the snapshot or that member is damaged");
+            + $"but {endpoint} has hash {theirs.Hash}: either the snapshot or that member is damaged";
+        return false;
     }
 
     private async Task<KeyValueHash?> AskAsync(

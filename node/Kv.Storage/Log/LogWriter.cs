@@ -44,6 +44,9 @@ public sealed class LogWriter : IDisposable
     /// does not.</summary>
     public bool NeedsSync { get; private set; }
 
+    /// <summary>The end of the records that are known to be on disk.</summary>
+    public LogPosition SyncedEnd => new(_segments.Current.Path, _syncedTo);
+
     /// <summary>Creates the WAL of a new member atomically.</summary>
     public static LogWriter Create(IDisk disk, string directory, LogMetadata metadata, LogOptions options)
     {

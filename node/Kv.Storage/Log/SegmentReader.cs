@@ -24,11 +24,12 @@ internal enum SegmentItem
 /// read.</summary>
 /// <param name="start">The offset of a frame.</param>
 /// <param name="buffer">A buffer to use as long as frames fit.</param>
-internal sealed class SegmentReader(IFile file, long start = 0, byte[]? buffer = null)
+/// <param name="uncachedEnd">If set, the file is read past the page cache, and only up to this offset.</param>
+internal sealed class SegmentReader(IFile file, long start = 0, byte[]? buffer = null, long? uncachedEnd = null)
 {
     private const int BufferBytes = 256 * 1024;
 
-    private readonly long _length = file.Length;
+    private readonly long _length = Math.Min(file.Length, uncachedEnd ?? long.MaxValue);
     private byte[] _buffer = buffer ?? new byte[Math.Min(BufferBytes, file.Length)];
     private long _bufferOffset;
     private int _bufferCount;
@@ -76,7 +77,9 @@ internal sealed class SegmentReader(IFile file, long start = 0, byte[]? buffer =
             if (count > _buffer.Length)
                 _buffer = new byte[Math.Max(count, Math.Min(2L * _buffer.Length, Array.MaxLength))];
             _bufferOffset = offset;
-            _bufferCount = file.Read(offset, _buffer);
+            _bufferCount = uncachedEnd is null
+                ? file.Read(offset, _buffer)
+                : file.ReadUncached(offset, _buffer.AsSpan(0, (int)Math.Min(_buffer.Length, _length - offset)));
             if (_bufferCount < count)
                 return [];
         }

@@ -1,7 +1,7 @@
 namespace Kv.Storage.Pages;
 
 /// <summary>The database file and its current mapping. The file grows ahead of use, so its length rarely changes. Only
-/// the writer may use this class, except for <see cref="Read"/>.</summary>
+/// the writer may use this class, except for its reads.</summary>
 internal sealed class MappedFile : IDisposable
 {
     private readonly IFile _file;
@@ -22,6 +22,8 @@ internal sealed class MappedFile : IDisposable
     public MappedView View { get; private set; }
 
     public int Read(long offset, Span<byte> destination) => _file.Read(offset, destination);
+
+    public int ReadUncached(long offset, Span<byte> destination) => _file.ReadUncached(offset, destination);
 
     public void Write(PageWriter pages)
     {

@@ -34,6 +34,9 @@ internal readonly record struct Meta(
     /// <summary>The meta page (0 or 1) that this transaction uses.</summary>
     public int Slot => (int)(TransactionId % 2);
 
+    /// <summary>The checksum of the rows; null if it is not known.</summary>
+    public uint? RowSum => RowChecksum.Decode(Sequence, TransactionId);
+
     public long Length => checked((long)HighWater * PageSize);
 
     /// <summary>Returns false if <paramref name="page"/> is not an intact meta page. Only the first bytes of the page

@@ -7,6 +7,9 @@ namespace Kv.Storage.Pages;
 /// </para></summary>
 public sealed class PageFile : IDisposable
 {
+    public const string WrongRows =
+        "the rows do not match the file's checksum, so they were damaged after they were written";
+
     // Smaller steps would be inefficient, because each step also rewrites the path from the root.
     private const int CompactedPagesMin = 64;
 
@@ -17,6 +20,7 @@ public sealed class PageFile : IDisposable
     private readonly Compactor _compactor;
     private CommittedState _current;
     private WriteTransaction? _writing;
+    private RowCheck? _scrub;
     private int _newestSlot;
     private long _inUseBytes;
     private int _openReadCount;
@@ -30,6 +34,8 @@ public sealed class PageFile : IDisposable
         _options = options;
         _file = new MappedFile(file, options);
         _current = new CommittedState(file.Path, meta, _file.View);
+        if (!options.ReadOnly)
+            SumRows();
         _pool = new PagePool(_current);
         _memory = new WriteMemory(meta.PageSize);
         _compactor = new Compactor(this);
@@ -52,7 +58,8 @@ public sealed class PageFile : IDisposable
     internal CommittedState Current => _current;
 
     /// <summary>Opens the file, or creates it if it is missing or empty. Throws <see cref="PageFileLockedException"/>
-    /// if another process has locked it, and <see cref="CorruptDataException"/> if it is corrupt.</summary>
+    /// if another process has locked it, and <see cref="CorruptDataException"/> if it is corrupt.
+    /// Unless it is read-only, all rows are compared with the checksum, or give it if it is not known.</summary>
     public static PageFile Open(IDisk disk, string path, PageFileOptions options)
     {
         if (!options.ReadOnly)
@@ -110,7 +117,19 @@ public sealed class PageFile : IDisposable
     {
         Invariant.Require(_writing is null);
         using var read = BeginRead();
-        return Verifier.Run(this, read.State, knowsFree: !_options.ReadOnly);
+        return Verifier.Run(this, read, knowsFree: !_options.ReadOnly);
+    }
+
+    /// <summary>Takes the next step of reading the file back from the disk. After the last, a new pass begins. No write
+    /// transaction may be open.</summary>
+    public ScrubStep TakeScrubStep()
+    {
+        Invariant.Require(_writing is null);
+        ReadTransaction read = BeginRead();
+        var step = new ScrubStep(this, read, _scrub ??= new RowCheck(read));
+        if (step.IsLast)
+            _scrub = null;
+        return step;
     }
 
     /// <summary>Runs one defragmentation step: moves up to about <paramref name="pagesMax"/> pages towards the start of
@@ -160,6 +179,8 @@ public sealed class PageFile : IDisposable
 
     internal int ReadRaw(long offset, Span<byte> destination) => _file.Read(offset, destination);
 
+    internal int ReadUncached(long offset, Span<byte> destination) => _file.ReadUncached(offset, destination);
+
     internal void RollBack(WriteTransaction transaction)
     {
         Invariant.Require(_writing == transaction);
@@ -174,7 +195,7 @@ public sealed class PageFile : IDisposable
     {
         Invariant.Require(_writing == transaction);
         var meta = new Meta(
-            transaction.PageSize, root, transaction.Root.Sequence, PageId.None, transaction.HighWater, transaction.Id);
+            transaction.PageSize, root, Sequence: 0, PageId.None, transaction.HighWater, transaction.Id);
         _file.Grow(meta.Length);
         _file.Write(transaction.Writer);
         _file.Cover(meta.Length);
@@ -188,7 +209,7 @@ public sealed class PageFile : IDisposable
         var meta = new Meta(
             transaction.PageSize,
             root,
-            transaction.Root.Sequence,
+            RowChecksum.Encode(unchecked(_current.Meta.RowSum + transaction.Ledger.Change), transaction.Id),
             freeList,
             transaction.HighWater,
             transaction.Id);
@@ -203,6 +224,7 @@ public sealed class PageFile : IDisposable
         _file.Cover(meta.Length);
         var next = new CommittedState(_file.Path, meta, _file.View);
         _pool.Publish(next, transaction.Freed);
+        _scrub?.Expect(transaction.Ledger.UnreadChange);
         _newestSlot = meta.Slot;
         _writing = null;
         Volatile.Write(ref _current, next);
@@ -245,7 +267,7 @@ public sealed class PageFile : IDisposable
         ulong id = _current.Id + 1;
         if ((int)(id % 2) == _newestSlot)
             id++;
-        _writing = new WriteTransaction(this, _current, id, _memory)
+        _writing = new WriteTransaction(this, _current, id, _memory, _scrub)
         {
             IsCompacting = isCompacting,
             Observer = isCompacting ? null : _options.Observer,
@@ -269,6 +291,26 @@ public sealed class PageFile : IDisposable
 
     private void NoteInUseBytes() => Volatile.Write(
         ref _inUseBytes, _current.Meta.Length - ((_pool.Free.Count + _pool.WaitingCount) * _current.Meta.PageSize));
+
+    private void SumRows()
+    {
+        CommittedState stored = _current;
+        try
+        {
+            using ReadTransaction read = BeginRead();
+            ulong sequence = RowChecksum.Encode(RowCheck.Run(read, _options.AcceptsRows), stored.Id);
+            _current = new CommittedState(stored.Path, stored.Meta with { Sequence = sequence }, _file.View);
+        }
+        catch
+        {
+            _file.Dispose();
+            throw;
+        }
+        finally
+        {
+            stored.Unpin();
+        }
+    }
 
     private void FindFreePages()
     {

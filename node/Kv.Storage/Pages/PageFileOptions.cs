@@ -27,6 +27,9 @@ public sealed record PageFileOptions
 
     public ICommitObserver? Observer { get; init; }
 
+    /// <summary>Takes the rows as they are, even if they do not match the file's checksum.</summary>
+    public bool AcceptsRows { get; init; }
+
     /// <summary>Opens the file read-only, without locking it or loading the free list.</summary>
     public bool ReadOnly { get; init; }
 }

@@ -7,6 +7,7 @@ public sealed class ReadTransaction : IDisposable
 {
     private readonly PageFile _file;
     private CommittedState? _state;
+    private RowCheck? _snapshotCheck;
 
     internal ReadTransaction(PageFile file, CommittedState state)
     {
@@ -24,15 +25,26 @@ public sealed class ReadTransaction : IDisposable
     public long Bytes => State.Meta.Length;
 
     /// <summary>The bucket that holds the top-level buckets.</summary>
-    public Bucket Root => new(this, BucketHeader.At(State.Meta.Root, State.Meta.Sequence));
+    public Bucket Root => new(this, BucketHeader.At(State.Meta.Root, sequence: 0));
 
     internal CommittedState State => _state ?? throw new ObjectDisposedException(nameof(ReadTransaction));
 
     public bool TryOpenBucket(ReadOnlySpan<byte> name, out Bucket bucket) => Root.TryOpenBucket(name, out bucket);
 
+    /// <summary>Reads all rows, and compares them with the file's checksum. Returns false if that is not known.
+    /// </summary>
+    /// <exception cref="CorruptDataException">The file is damaged.</exception>
+    public bool CheckRows()
+    {
+        RowCheck.Run(this);
+        return State.Meta.RowSum is not null;
+    }
+
     /// <summary>Reads this transaction as a standalone database file, from <paramref name="offset"/> into
     /// <paramref name="destination"/>. Returns a short count only at the end. The file has two generated meta pages,
-    /// with this transaction's ID and the previous one, followed by the unchanged data pages.</summary>
+    /// with this transaction's ID and the previous one, followed by the unchanged data pages. The rows are checked
+    /// along the way, so nobody gets the last bytes of a damaged file. For one thread at a time.</summary>
+    /// <exception cref="CorruptDataException">The file is damaged.</exception>
     public int ReadSnapshot(long offset, Span<byte> destination)
     {
         var meta = State.Meta;
@@ -53,6 +65,10 @@ public sealed class ReadTransaction : IDisposable
             filled += _file.ReadRaw(offset + filled, destination[filled..]);
         if (filled < requested)
             CorruptDataException.Throw($"{State.Path}, offset {offset + filled}", "the file is truncated");
+
+        _snapshotCheck ??= new RowCheck(this);
+        while (!_snapshotCheck.IsComplete && (_snapshotCheck.Bytes < offset || offset + filled == meta.Length))
+            _snapshotCheck.Step(State);
         return filled;
     }
 

@@ -5,7 +5,8 @@ namespace Kv.Storage.Pages;
 
 /// <summary>Checks a database file and collects all problems. In a valid file, each page after the two meta pages is
 /// either free or referenced exactly once. Each page matches its header, and its elements are in bounds and sorted. All
-/// keys under a branch element are between that element's key and the next one's.</summary>
+/// keys under a branch element are between that element's key and the next one's. The rows match the checksum, if
+/// it is known.</summary>
 internal sealed class Verifier
 {
     // Limits the report for a badly damaged file.
@@ -33,14 +34,17 @@ internal sealed class Verifier
         Reached,
     }
 
-    public static VerifyReport Run(PageFile file, CommittedState state, bool knowsFree)
+    public static VerifyReport Run(PageFile file, ReadTransaction read, bool knowsFree)
     {
+        CommittedState state = read.State;
         var verifier = new Verifier(file, state);
         verifier.CheckMetaPages();
         verifier.CheckFreeList(knowsFree);
         verifier.CheckTree(state.Meta.Root, depth: 0, nesting: 0, KeyRange.All);
         if (knowsFree || state.Meta.FreeList != PageId.None)
             verifier.CheckLost();
+        if (verifier._faults.Count == 0 && state.Meta.RowSum is not null)
+            verifier.Guard(state.Meta.Root, () => read.CheckRows());
         return new VerifyReport(
             verifier._faults,
             verifier._marks.Length,

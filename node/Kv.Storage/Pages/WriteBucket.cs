@@ -11,13 +11,15 @@ public sealed class WriteBucket
     private readonly WriteTransaction _transaction;
     private readonly Dictionary<byte[], WriteBucket> _open = new(KeyComparer.Instance);
     private readonly WriteTree _tree;
+    private readonly RowLedger.Account? _account;
     private ulong _sequence;
     private bool _hasNewSequence;
     private bool _isDropped;
 
-    internal WriteBucket(WriteTransaction transaction, BucketHeader header)
+    internal WriteBucket(WriteTransaction transaction, BucketHeader header, RowLedger.Account? account)
     {
         _transaction = transaction;
+        _account = account;
         _tree = new WriteTree(transaction, header);
         _sequence = header.Sequence;
     }
@@ -26,7 +28,8 @@ public sealed class WriteBucket
     /// later inserts.</summary>
     public double FillPercent { get; set; } = 0.5;
 
-    /// <summary>bbolt's per-bucket sequence number, for use by the application.</summary>
+    /// <summary>bbolt's per-bucket sequence number, for use by the application. The root's is not stored,
+    /// because <see cref="RowChecksum"/> has its place.</summary>
     public ulong Sequence
     {
         get => _sequence;
@@ -53,14 +56,14 @@ public sealed class WriteBucket
         RequireOpen();
         Invariant.Require(key.Length is > 0 and <= KeyBytesMax);
         Invariant.Require(value.Length <= 1 << 30);
-        _tree.Set(key, value, isBucket: false);
+        _tree.Set(key, value, isBucket: false, _account);
     }
 
     /// <summary>Returns false if the key is missing or names a bucket.</summary>
     public bool Delete(ReadOnlySpan<byte> key)
     {
         RequireOpen();
-        return _tree.Remove(key, isBucket: false);
+        return _tree.Remove(key, isBucket: false, _account);
     }
 
     public bool TryOpenBucket(ReadOnlySpan<byte> name, [NotNullWhen(true)] out WriteBucket? bucket)
@@ -72,7 +75,7 @@ public sealed class WriteBucket
             return false;
 
         var header = BucketHeader.Parse(_transaction.State, _tree.RootPage, value);
-        bucket = new WriteBucket(_transaction, header);
+        bucket = new WriteBucket(_transaction, header, _account?.OpenNested(name));
         _open.Add(name.ToArray(), bucket);
         return true;
     }
@@ -87,7 +90,7 @@ public sealed class WriteBucket
         Span<byte> empty = stackalloc byte[BucketHeaderBytes + HeaderBytes];
         empty.Clear();
         BinaryPrimitives.WriteUInt16LittleEndian(empty[(BucketHeaderBytes + FlagsOffset)..], LeafFlag);
-        _tree.Set(name, empty, isBucket: true);
+        _tree.Set(name, empty, isBucket: true, _account);
 
         bool isThere = TryOpenBucket(name, out bucket);
         Invariant.Require(isThere);
@@ -102,7 +105,7 @@ public sealed class WriteBucket
 
         bucket.Drop();
         _open.GetAlternateLookup<ReadOnlySpan<byte>>().Remove(name);
-        bool wasThere = _tree.Remove(name, isBucket: true);
+        bool wasThere = _tree.Remove(name, isBucket: true, _account);
         Invariant.Require(wasThere);
         return true;
     }
@@ -127,7 +130,7 @@ public sealed class WriteBucket
         {
             bucket.SpillBuckets();
             if (bucket._tree.HasChanged || bucket._hasNewSequence)
-                _tree.Set(name, bucket.SpillToValue(), isBucket: true);
+                _tree.Set(name, bucket.SpillToValue(), isBucket: true, account: null);
         }
     }
 

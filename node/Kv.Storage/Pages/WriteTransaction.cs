@@ -13,14 +13,15 @@ public sealed class WriteTransaction : IDisposable
     private readonly List<(PageId Start, int Count)> _taken = [];
     private CommittedState? _flushed;
 
-    internal WriteTransaction(PageFile file, CommittedState state, ulong id, WriteMemory memory)
+    internal WriteTransaction(PageFile file, CommittedState state, ulong id, WriteMemory memory, RowCheck? scrub)
     {
         _file = file;
         _memory = memory;
         State = state;
         Id = id;
         HighWater = state.Meta.HighWater;
-        Root = new WriteBucket(this, BucketHeader.At(state.Meta.Root, state.Meta.Sequence));
+        Ledger = new RowLedger(scrub);
+        Root = OpenRoot();
     }
 
     public ulong Id { get; }
@@ -30,6 +31,8 @@ public sealed class WriteTransaction : IDisposable
 
     /// <summary>The committed state on which this transaction is based, or the result of its last flush.</summary>
     internal CommittedState State { get; private set; }
+
+    internal RowLedger Ledger { get; }
 
     internal Arena Memory => _memory.Keys;
 
@@ -71,7 +74,7 @@ public sealed class WriteTransaction : IDisposable
         var next = _file.Flush(this, Root.Spill());
         _flushed?.Unpin();
         State = _flushed = next;
-        Root = new WriteBucket(this, BucketHeader.At(next.Meta.Root, next.Meta.Sequence));
+        Root = OpenRoot();
         _memory.Reset();
     }
 
@@ -160,4 +163,6 @@ public sealed class WriteTransaction : IDisposable
 
         return child;
     }
+
+    private WriteBucket OpenRoot() => new(this, BucketHeader.At(State.Meta.Root, sequence: 0), Ledger.Open([]));
 }

@@ -46,8 +46,10 @@ internal sealed unsafe class WriteTree
         return TryFind(CommittedRoot(), key, out value, out isBucket);
     }
 
-    public void Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBucket)
+    /// <param name="account">Hears of the change, unless it is null.</param>
+    public void Set(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBucket, RowLedger.Account? account)
     {
+        account?.OnAdded(key, value, isBucket);
         byte* memory = _transaction.Memory.Copy(key, value);
         var item = new NodeItem(memory, key.Length, value.Length, isBucket ? BucketFlag : 0);
         if (_hint.IsBeyondLast(key))
@@ -67,10 +69,11 @@ internal sealed unsafe class WriteTree
         // The store never uses one name for both, so the flag is damaged.
         if (leaf[index].IsBucket != isBucket)
             _transaction.State.ThrowCorrupt(leaf.Page, "a key is marked as a bucket, or a bucket as a key");
+        account?.OnRemoved(key, leaf[index].Value, isBucket);
         leaf.Replace(index, item);
     }
 
-    public bool Remove(ReadOnlySpan<byte> key, bool isBucket)
+    public bool Remove(ReadOnlySpan<byte> key, bool isBucket, RowLedger.Account? account)
     {
         // Do not dirty any pages if the key does not exist.
         if (!_hint.Covers(key) && !TryFind(key, out _, out _))
@@ -81,6 +84,7 @@ internal sealed unsafe class WriteTree
         if (!isExact || leaf[index].IsBucket != isBucket)
             return false;
 
+        account?.OnRemoved(key, leaf[index].Value, isBucket);
         leaf.RemoveAt(index);
         return true;
     }

@@ -74,6 +74,9 @@ public sealed class StoreSnapshot : IDisposable
     public bool TryGet(StoreBucket bucket, ReadOnlySpan<byte> key, out byte[] value) =>
         _reader.TryGet(bucket, key, out value);
 
+    /// <inheritdoc cref="ReadTransaction.CheckRows"/>
+    public bool CheckRows() => _read.CheckRows();
+
     /// <summary>Encodes the membership as the v2 store that etcd sends in a snapshot message.</summary>
     public byte[] ToV2StoreJson() => _members.ToV2StoreJson();
 

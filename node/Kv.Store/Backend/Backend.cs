@@ -179,6 +179,19 @@ public sealed class Backend : IBucketReader, IDisposable
         done(step);
     });
 
+    /// <summary>Passes the next step of reading the file back to <paramref name="ready"/>, on the commit thread.
+    /// </summary>
+    public void TakeScrubStep(Action<ScrubStep> ready) =>
+        _options.CommitLane.Post(() => ready(File.Pages.TakeScrubStep()));
+
+    /// <summary>Compares all committed rows with the file's checksum, at full speed. Thread-safe.</summary>
+    /// <exception cref="CorruptDataException">The file is damaged.</exception>
+    public void CheckRows()
+    {
+        using ReadTransaction read = BeginRead();
+        read.CheckRows();
+    }
+
     /// <summary>Closes the file without committing pending changes. All reads must have finished.</summary>
     public void Dispose()
     {

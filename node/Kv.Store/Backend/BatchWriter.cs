@@ -87,7 +87,10 @@ internal static class BatchWriter
         foreach ((Revision revision, bool isDelete) in rows.Rows)
         {
             int length = revision.Encode(key, isDelete);
-            keys.Delete(key[..length]);
+
+            // A damaged branch can hide a row. If its tombstone went without it, the key would come back.
+            if (!keys.Delete(key[..length]))
+                throw DamagedRow.Of(rows.File.Pages.Path, StoreBucket.Key, key[..length], "a search does not find the row");
         }
 
         if (rows.Finished is not { } finished)

@@ -4,8 +4,8 @@ using Kv.Storage;
 
 namespace Kv.Store;
 
-/// <summary>Creates the error for a corrupt row, with the file, bucket, key and remedy. Data pages have no checksums,
-/// so a flipped bit may be detected only when a row is decoded.</summary>
+/// <summary>Creates the error for a corrupt row, with the file, bucket, key and remedy. The file's checksum
+/// covers all rows together, so a flipped bit may be detected first when its row is decoded.</summary>
 public static class DamagedRow
 {
     public static CorruptDataException Of(

@@ -70,6 +70,7 @@ internal sealed class DirectoryCheck(IDisk disk, string dataDirectory, string? w
 
         try
         {
+            new MemberMarks(disk, _files).RequireUndamaged();
             using var pages = PageFile.Open(disk, PagePath, new PageFileOptions { ReadOnly = true });
             var report = pages.Verify();
             foreach (var fault in report.Faults)

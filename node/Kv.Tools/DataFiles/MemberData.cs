@@ -27,6 +27,7 @@ internal sealed record MemberData(
     /// <exception cref="CorruptDataException">The files are damaged, or entries are missing.</exception>
     public static MemberData? Read(IDisk disk, MemberFiles files)
     {
+        new MemberMarks(disk, files).RequireUndamaged();
         LogSummary? log = LogReader.Exists(disk, files.Log) ? LogReader.Summarize(disk, files.Log) : null;
         StoredState stored = ReadDatabase(disk, files, log);
         if (log is null or { LastIndex: 0 } && stored.Applied.Index == 0)

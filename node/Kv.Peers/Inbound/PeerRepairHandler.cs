@@ -1,0 +1,105 @@
+using System.Buffers;
+using System.Globalization;
+using Kv.Grpc;
+using Kv.Peers.Outbound;
+using Kv.Primitives;
+using Kv.Raft;
+using Kv.Store;
+using Microsoft.AspNetCore.Http;
+
+namespace Kv.Peers.Inbound;
+
+/// <summary>Handles the two requests with which members find and repair damage.
+/// <code>
+/// POST /members/check?revision=N      204 if this member is sound, 503 if it is damaged
+/// GET  /members/database?member=ID    the database file; 409 or 503 to try again, and any other error is final
+/// </code></summary>
+internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transport, IPeerRepairs repairs)
+{
+    public const string CheckPath = "/members/check";
+    public const string DatabasePath = "/members/database";
+
+    private const int PieceBytes = 256 * 1024;
+
+    private readonly ConcurrencyLimit _transfers = new(1);
+
+    public async ValueTask<PlainResponse> CheckAsync(PlainHttpCall call)
+    {
+        if (!HttpMethods.IsPost(call.Method))
+            return PeerHttpHandler.OnlyPost();
+        if (RefuseOtherCluster(call) is { } refusal)
+            return refusal;
+        if (!long.TryParse(call.Query("revision"), NumberStyles.None, CultureInfo.InvariantCulture, out long revision))
+            return PlainResponse.Refuse(StatusCodes.Status400BadRequest, "the revision is not a number");
+        return await repairs.CheckAsync(revision, call.CancellationToken) ? PeerHttpHandler.NoContent() : Damaged();
+    }
+
+    /// <summary>Returns null if the file was sent.</summary>
+    public async ValueTask<PlainResponse?> SendDatabaseAsync(PlainHttpCall call)
+    {
+        if (!HttpMethods.IsGet(call.Method))
+            return PlainResponse.OnlyGet();
+        _ = PeerHeaders.TryParseId(call.Query("member").ToString(), out NodeId asker);
+        if ((RefuseOtherCluster(call) ?? Refuse(asker)) is { } refusal)
+            return refusal;
+        if (!_transfers.TryTake())
+            return PlainResponse.Refuse(StatusCodes.Status409Conflict, "it is sending its database to another member");
+        try
+        {
+            using StoreSnapshot? database = await repairs.OpenDatabaseAsync(asker);
+            if (database is null)
+                return Damaged();
+            await SendAsync(call, database);
+            return null;
+        }
+        finally
+        {
+            _transfers.Return();
+        }
+    }
+
+    // A member that repairs itself does not listen, so its process cannot be confirmed. A copy of it gets nothing,
+    // because the original is still connected.
+    private PlainResponse? Refuse(NodeId asker) =>
+        member.IsRemoved(asker)
+            ? PlainResponse.Refuse(StatusCodes.Status410Gone, "the member has been removed from the cluster")
+        : asker == member.Id
+            ? PlainResponse.Refuse(StatusCodes.Status412PreconditionFailed, "it has the same member ID")
+        : member.Members.All(each => each.Id != asker.Value)
+            ? PlainResponse.Refuse(StatusCodes.Status409Conflict, "it does not know the member")
+        : transport.IsConnected(asker, TimeSpan.Zero)
+            ? PlainResponse.Refuse(StatusCodes.Status409Conflict, "a process of the member is still connected")
+        : null;
+
+    private PlainResponse? RefuseOtherCluster(PlainHttpCall call) =>
+        call.RequestHeaders[PeerHeaders.ClusterId] == PeerHeaders.ToText(member.ClusterId)
+            ? null
+            : PlainResponse.Refuse(StatusCodes.Status412PreconditionFailed, PeerHeaders.ClusterMismatch);
+
+    private async Task SendAsync(PlainHttpCall call, StoreSnapshot database)
+    {
+        call.StatusCode = StatusCodes.Status200OK;
+        call.ResponseHeaders.ContentType = "application/octet-stream";
+        call.ResponseHeaders.ContentLength = database.Bytes;
+        using var stalled = CancellationTokenSource.CreateLinkedTokenSource(call.CancellationToken);
+        byte[] piece = ArrayPool<byte>.Shared.Rent(PieceBytes);
+        try
+        {
+            for (long offset = 0; offset < database.Bytes;)
+            {
+                int length = database.Read(offset, piece);
+                stalled.CancelAfter(transport.Options.SnapshotStallTimeout);
+                await call.ResponseBody.WriteAsync(piece.AsMemory(0, length), stalled.Token);
+                stalled.Token.ThrowIfCancellationRequested();
+                offset += length;
+            }
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(piece);
+        }
+    }
+
+    private static PlainResponse Damaged() =>
+        PlainResponse.Refuse(StatusCodes.Status503ServiceUnavailable, "its database is damaged");
+}

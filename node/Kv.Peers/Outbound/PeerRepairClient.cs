@@ -1,0 +1,76 @@
+using System.Buffers;
+using System.Globalization;
+using System.Net;
+using Kv.Storage.Log;
+
+namespace Kv.Peers.Outbound;
+
+/// <summary>Sends the requests with which members find and repair damage. A missing or incomplete response throws
+/// <see cref="HttpRequestException"/>.</summary>
+public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
+{
+    private const int PieceBytes = 256 * 1024;
+
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Asks a member to check itself. Returns whether it will repair itself, which etcd never does.</summary>
+    public async Task<bool> AskToCheckAsync(Uri peer, long revision, CancellationToken cancellationToken)
+    {
+        string path = string.Create(CultureInfo.InvariantCulture, $"/members/check?revision={revision}");
+        using HttpResponseMessage response =
+            await client.SendInClusterAsync(HttpMethod.Post, peer, path, self.ClusterId, null, cancellationToken);
+        return response.StatusCode switch
+        {
+            HttpStatusCode.ServiceUnavailable => true,
+            HttpStatusCode.NoContent or HttpStatusCode.NotFound => false,
+            _ => throw new HttpRequestException($"the peer returned HTTP status {(int)response.StatusCode}"),
+        };
+    }
+
+    /// <summary>Writes a peer's database file to <paramref name="file"/>.</summary>
+    /// <returns>Null if it did, or else why this peer never will.</returns>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public async Task<string?> FetchAsync(Uri peer, IIncomingSnapshot file, CancellationToken cancellationToken)
+    {
+        using var stalled = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        stalled.CancelAfter(StallTimeout);
+        try
+        {
+            string path = $"/members/database?member={PeerHeaders.ToText(self.NodeId)}";
+            using HttpResponseMessage response =
+                await client.SendInClusterAsync(HttpMethod.Get, peer, path, self.ClusterId, null, stalled.Token);
+            if (response.StatusCode != HttpStatusCode.OK)
+                return await ReadRefusalAsync(response, stalled.Token);
+            await using Stream body = await response.Content.ReadAsStreamAsync(stalled.Token);
+            await CopyAsync(body, file, stalled);
+            return null;
+        }
+        catch (OperationCanceledException fault) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new HttpRequestException("it does not answer in time", fault);
+        }
+    }
+
+    private static async Task<string> ReadRefusalAsync(HttpResponseMessage response, CancellationToken stalled)
+    {
+        if (response.StatusCode == HttpStatusCode.NotFound)
+            return "it is etcd or an earlier release, which sends no database";
+        string error = await PeerClient.MapTruncationAsync(PeerResponseReader.ReadErrorAsync(response, stalled));
+        return response.StatusCode is HttpStatusCode.Gone or HttpStatusCode.PreconditionFailed
+            ? error
+            : throw new HttpRequestException(error);
+    }
+
+    private static async Task CopyAsync(Stream body, IIncomingSnapshot file, CancellationTokenSource stalled)
+    {
+        byte[] piece = new byte[PieceBytes];
+        while (true)
+        {
+            stalled.CancelAfter(StallTimeout);
+            int length = await PeerClient.MapTruncationAsync(body.ReadAsync(piece, stalled.Token).AsTask());
+            if (length == 0)
+                return;
+            await file.WriteAsync(new ReadOnlySequence<byte>(piece, 0, length));
+        }
+    }
+}

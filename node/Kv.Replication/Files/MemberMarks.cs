@@ -1,0 +1,119 @@
+using System.Globalization;
+using System.Text;
+using Kv.Storage;
+
+namespace Kv.Replication;
+
+/// <summary>Why a member's database file must be replaced.</summary>
+/// <param name="Finding">What was found, for a person.</param>
+public sealed record DatabaseDamage(string Finding)
+{
+    /// <inheritdoc cref="CorruptDataException.MayBeCached"/>
+    public bool MayBeCached { get; init; }
+
+    /// <summary>The majority that has other data. Empty if the member has its own evidence.</summary>
+    public IReadOnlyList<ulong> OutvotedBy { get; init; } = [];
+
+    public static DatabaseDamage Of(CorruptDataException damage) =>
+        new(damage.Message) { MayBeCached = damage.MayBeCached };
+}
+
+/// <summary>What a member knows about its database file that the file cannot tell. Thread-safe.
+/// <code>
+/// member/damaged              line 1: "rows", "disk", or "outvoted" and the majority's IDs; line 2: the finding
+/// member/unconfirmed-INDEX    empty; the file came from a peer at that index, and has not been compared since
+/// </code></summary>
+public sealed class MemberMarks(IDisk disk, MemberFiles files)
+{
+    private const string CopyPrefix = "unconfirmed-";
+    private const int DamageBytesMax = 4096;
+
+    private static readonly Lock Changing = new();
+
+    /// <summary>Whether the database is a copy of a peer's. It may share that peer's damage, so it is no second vote.
+    /// </summary>
+    public bool IsCopy => Copies().Any();
+
+    /// <summary>Call before the copy can become the database file.</summary>
+    public void MarkCopy(ulong index)
+    {
+        lock (Changing)
+        {
+            (string Path, ulong Index)[] earlier = [.. Copies()];
+            if (earlier.Any(mark => mark.Index > index))
+                return;
+            disk.Open(Path.Combine(files.Member, $"{CopyPrefix}{index:x16}"), FileAccessMode.Create).Dispose();
+            disk.SyncDirectory(files.Member);
+            foreach ((string path, _) in earlier.Where(mark => mark.Index < index))
+                disk.DeleteFile(path);
+        }
+    }
+
+    /// <param name="applied">The applied index before the hash that the others confirmed was computed.</param>
+    public void ConfirmCopy(ulong applied)
+    {
+        lock (Changing)
+        {
+            foreach ((string path, _) in Copies().Where(mark => mark.Index <= applied))
+                disk.DeleteFile(path);
+        }
+    }
+
+    public void MarkDamage(DatabaseDamage damage)
+    {
+        string kind = damage.OutvotedBy.Count > 0
+            ? $"outvoted {string.Join(' ', damage.OutvotedBy.Select(id => $"{id:x}"))}"
+            : damage.MayBeCached ? "disk" : "rows";
+        string unfinished = files.DamageMark + ".tmp";
+        using (IFile file = disk.Open(unfinished, FileAccessMode.Create))
+        {
+            file.Write(0, Encoding.UTF8.GetBytes($"{kind}\n{damage.Finding}\n"));
+            file.Sync();
+        }
+
+        disk.Rename(unfinished, files.DamageMark);
+        disk.SyncDirectory(files.Member);
+    }
+
+    public DatabaseDamage? ReadDamage()
+    {
+        if (!disk.FileExists(files.DamageMark))
+            return null;
+        using IFile file = disk.Open(files.DamageMark, FileAccessMode.Read);
+        byte[] bytes = new byte[DamageBytesMax];
+        string[] lines = Encoding.UTF8.GetString(bytes, 0, file.Read(0, bytes)).Split('\n', 2);
+        string[] words = lines[0].Split(' ');
+        return new DatabaseDamage(lines is [_, { Length: > 0 } finding] ? finding.Trim() : "no finding is recorded")
+        {
+            MayBeCached = words[0] == "disk",
+            OutvotedBy = [.. words.Skip(1).Select(ParseNumber).OfType<ulong>()],
+        };
+    }
+
+    /// <exception cref="CorruptDataException">The database file is marked as damaged.</exception>
+    public void RequireUndamaged()
+    {
+        if (ReadDamage() is { } damage)
+            CorruptDataException.Throw(files.PageFile, $"{files.DamageMark} says: {damage.Finding}");
+    }
+
+    public void ClearDamage()
+    {
+        if (!disk.FileExists(files.DamageMark))
+            return;
+        disk.DeleteFile(files.DamageMark);
+        disk.SyncDirectory(files.Member);
+    }
+
+    private IEnumerable<(string Path, ulong Index)> Copies() =>
+        from name in disk.List(files.Member)
+        where name.StartsWith(CopyPrefix, StringComparison.Ordinal)
+        let index = ParseNumber(name[CopyPrefix.Length..])
+        where index is not null
+        select (Path.Combine(files.Member, name), index.Value);
+
+    private static ulong? ParseNumber(string text) =>
+        ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number)
+            ? number
+            : null;
+}

@@ -1,0 +1,207 @@
+using System.Diagnostics.CodeAnalysis;
+using Kv.Raft;
+using Kv.Storage;
+using Kv.Storage.Log;
+using Kv.Storage.Pages;
+using Kv.Storage.Snap;
+using Kv.Store;
+
+namespace Kv.Replication;
+
+/// <summary>Replaces the damaged database file of a member that is not running with a copy of a peer's. The member
+/// keeps its ID, its vote and every entry that may be committed, so the cluster forgets nothing. The WAL stays locked
+/// meanwhile. Nothing changes before the copy is verified, and each step is durable before the next:
+/// <code>
+/// step                                                  the start after a crash in this step
+/// mark the database as a copy, set the old file aside   repairs again
+/// remove the mark of the damage                         finds no database, and repairs again
+/// record a snapshot, if the WAL lacks the copy's entry  the same
+/// rename the copy to db                                 continues from the copy
+/// </code></summary>
+public sealed class DatabaseRepair : IDisposable
+{
+    private const int CopyBytes = 1 << 20;
+
+    private readonly IDisk _disk;
+    private readonly MemberFiles _files;
+    private readonly DatabaseDamage _damage;
+    private readonly LogSummary _summary;
+    private readonly LogContents _contents;
+    private readonly LogWriter _log;
+
+    private DatabaseRepair(IDisk disk, MemberFiles files, DatabaseDamage damage, LogSummary summary, LogOptions options)
+    {
+        (_disk, _files, _damage, _summary) = (disk, files, damage, summary);
+        LogSnapshot newest = summary.Snapshots.DefaultIfEmpty().MaxBy(static snapshot => snapshot.Index);
+        _contents = LogWriter.Open(disk, files.Log, newest, options, out _log);
+    }
+
+    public LogMetadata Identity => _summary.Metadata;
+
+    /// <summary>The name under which the damaged file is kept.</summary>
+    public string SetAside => _damage.OutvotedBy.Count > 0 ? _files.OutvotedPageFile : _files.DamagedPageFile;
+
+    /// <summary>Whether the repair would overwrite a file that nothing has proved wrong.</summary>
+    public bool IsOutvotedAgain =>
+        _damage.OutvotedBy.Count > 0 && _disk.FileExists(_files.OutvotedPageFile) && _disk.FileExists(_files.PageFile);
+
+    /// <summary>Returns null if there is no WAL, and so no member to repair.</summary>
+    /// <exception cref="CorruptDataException">The WAL is damaged too.</exception>
+    /// <exception cref="IOException">Another process uses the WAL.</exception>
+    public static DatabaseRepair? Begin(IDisk disk, MemberFiles files, DatabaseDamage damage, LogOptions options) =>
+        LogReader.Exists(disk, files.Log) && LogReader.Summarize(disk, files.Log) is { State.Term: > 0 } summary
+            ? new DatabaseRepair(disk, files, damage, summary, options)
+            : null;
+
+    /// <summary>The members, as the WAL and the <c>.snap</c> file have them. The list lacks this member if that file is
+    /// lost, or if the member was still joining.</summary>
+    public IReadOnlyList<ClusterMember> ReadMembers()
+    {
+        string path = SnapDirectory.PathOf(_files.Snapshots, _contents.From);
+        SnapFile? file = _disk.FileExists(path) ? SnapDirectory.Load(_disk, path, out _) : null;
+        var members = (MembershipRecovery.TryRead(file?.Document ?? default)?.Members ?? [])
+            .ToDictionary(static member => member.Id);
+        foreach (LogEntry entry in _contents.Entries.Where(static entry => entry.Type == (int)EntryType.ConfChange))
+        {
+            if (!ConfChangeCodec.TryDecode(entry.Data, out ConfChange? change))
+                continue;
+            if (change.Type == ConfChangeType.RemoveNode && entry.Index <= _contents.State.Commit)
+                members.Remove(change.Node.Value);
+            else if (ReadMember(change) is { PeerUrls.Count: > 0 } member)
+                members[member.Id] = member;
+        }
+
+        return [.. members.Values];
+    }
+
+    /// <summary>Whether a copy from this member is good enough.</summary>
+    public bool MayCopyFrom(ulong member) =>
+        member != Identity.NodeId && (_damage.OutvotedBy.Count == 0 || _damage.OutvotedBy.Contains(member));
+
+    /// <summary>Writes the file again from the page cache, if only the disk was wrong and the cache still has it.
+    /// </summary>
+    public bool TryRewrite()
+    {
+        if (!_damage.MayBeCached || !_disk.FileExists(_files.PageFile))
+            return false;
+        string copy = Path.Combine(_files.Snapshots, "tmp-rewritten");
+        try
+        {
+            Copy(_files.PageFile, copy);
+            return TryReplace(copy, isFromPeer: false, out _);
+        }
+        catch (IOException fault) when (fault is not DiskFullException)
+        {
+            return false; // the cache has lost a page that the disk cannot read
+        }
+        finally
+        {
+            if (_disk.FileExists(copy))
+                _disk.DeleteFile(copy);
+        }
+    }
+
+    /// <param name="copy">A synced file in the snap directory, which is renamed if it is accepted.</param>
+    public bool TryReplace(string copy, [NotNullWhen(false)] out string? finding) =>
+        TryReplace(copy, isFromPeer: true, out finding);
+
+    public void Dispose() => _log.Dispose();
+
+    private bool TryReplace(string copy, bool isFromPeer, [NotNullWhen(false)] out string? finding)
+    {
+        Snapshot? snapshot = null;
+        try
+        {
+            finding = StoreSnapshot.Read(_disk, copy, store => Judge(store, out snapshot));
+        }
+        catch (CorruptDataException damage)
+        {
+            finding = damage.Finding;
+        }
+
+        if (finding is not null)
+            return false;
+        var marks = new MemberMarks(_disk, _files);
+        if (isFromPeer)
+            marks.MarkCopy(snapshot!.Id.Index);
+        PutAside();
+        marks.ClearDamage();
+        if (snapshot!.Id.Index > _contents.From.Index && TermAt(snapshot.Id.Index) != snapshot.Id.Term)
+            Record(snapshot);
+        _disk.Rename(copy, _files.PageFile);
+        _disk.SyncDirectory(_files.Snapshots);
+        return true;
+    }
+
+    private string? Judge(StoreSnapshot store, out Snapshot snapshot)
+    {
+        bool hasChecksum = store.CheckRows();
+        var id = new EntryId(store.Term, store.Index);
+        snapshot = new Snapshot(id, ConfStates.Of(store), store.ToV2StoreJson());
+        if (!hasChecksum || id.Term == 0)
+            return "it has no checksum";
+        if (store.Members.Find(Identity.NodeId) is null)
+            return "it does not list this member";
+        if (id.Index <= _contents.State.Commit && TermAt(id.Index) is { } term && term != id.Term)
+            return $"its entry {id.Index} is not the one that this member has committed, so it has another history";
+        return id.Index >= _contents.From.Index || CanReplayFrom(id.Index)
+            ? null
+            : $"it ends at entry {id.Index}, and this member's WAL does not reach back that far";
+    }
+
+    private ulong? TermAt(ulong index) => index == _contents.From.Index ? _contents.From.Term
+        : index > _contents.From.Index && index <= _contents.LastIndex
+            ? _contents.Entries[(int)(index - _contents.From.Index - 1)].Term
+            : null;
+
+    private bool CanReplayFrom(ulong index)
+    {
+        try
+        {
+            LogReader.Read(_disk, _files.Log, MemberLog.StartingPoint(_summary, index, _files));
+            return true;
+        }
+        catch (CorruptDataException)
+        {
+            return false;
+        }
+    }
+
+    private void PutAside()
+    {
+        if (!_disk.FileExists(_files.PageFile))
+            return;
+        using IFile file = _disk.Open(_files.PageFile, FileAccessMode.Read);
+        if (!file.TryLock())
+            throw new PageFileLockedException(_files.PageFile);
+        _disk.Rename(_files.PageFile, SetAside);
+        _disk.SyncDirectory(_files.Snapshots);
+    }
+
+    // As for a snapshot from the leader. Entries that the copy does not cover or contradicts were never committed.
+    private void Record(Snapshot snapshot)
+    {
+        new SnapshotFiles(_disk, _files).RecordReceived(_log, snapshot);
+        LogState state = _log.State;
+        _log.AppendState(state.Term >= snapshot.Id.Term
+            ? state with { Commit = snapshot.Id.Index }
+            : new LogState(snapshot.Id.Term, Vote: 0, snapshot.Id.Index));
+        _log.Sync();
+    }
+
+    private void Copy(string from, string to)
+    {
+        using IFile source = _disk.Open(from, FileAccessMode.Read);
+        using IFile target = _disk.Open(to, FileAccessMode.Create);
+        byte[] piece = new byte[CopyBytes];
+        for (long offset = 0; offset < source.Length; offset += CopyBytes)
+            target.Write(offset, piece.AsSpan(0, source.Read(offset, piece)));
+        target.Sync();
+    }
+
+    private static ClusterMember? ReadMember(ConfChange change) =>
+        change.Type != ConfChangeType.RemoveNode
+        && ForwardedEntries.HoldsMember((MemberChange)change.Type, change.Context.Span)
+            ? MemberJson.Decode(change.Context.Span, out _) with { Id = change.Node.Value }
+            : null;
+}

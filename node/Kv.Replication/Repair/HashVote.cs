@@ -1,0 +1,50 @@
+namespace Kv.Replication;
+
+/// <summary>One member's part in a comparison.</summary>
+/// <param name="Hash">Null if the member did not answer, or not for the same history.</param>
+/// <param name="IsCopy">See <see cref="MemberMarks.IsCopy"/>.</param>
+public readonly record struct MemberHash(ulong Member, bool IsVoter, uint? Hash, bool IsCopy = false);
+
+/// <summary>Decides what the members' hashes of one history prove. A member is wrong only if most voters agree on
+/// another hash. Silent voters count against that majority, and so do copies, which may share the damage of their
+/// source.</summary>
+/// <param name="members">All members of the cluster.</param>
+public sealed class HashVote(IReadOnlyList<MemberHash> members)
+{
+    // One member's word against another's proves nothing, even if only one of them votes.
+    private const int WitnessesMin = 2;
+
+    private readonly MemberHash[] _voters = [.. members.Where(static member => member.IsVoter)];
+
+    public IReadOnlyList<MemberHash> Members => members;
+
+    public IEnumerable<MemberHash> Compared => members.Where(static member => member.Hash is not null);
+
+    public bool HasDifference => Compared.DistinctBy(static member => member.Hash).Skip(1).Any();
+
+    /// <summary>Whether all members were compared, and agree.</summary>
+    public bool IsPassed => !HasDifference && members.All(static member => member.Hash is not null);
+
+    /// <summary>The independent voters that agree and are a majority. Empty if there are none.</summary>
+    public IReadOnlyList<MemberHash> Majority =>
+    [
+        .. _voters.Where(static voter => voter is { Hash: not null, IsCopy: false })
+            .GroupBy(static voter => voter.Hash)
+            .Where(group => group.Count() >= Math.Max(WitnessesMin, (_voters.Length / 2) + 1))
+            .SelectMany(static group => group),
+    ];
+
+    public IEnumerable<MemberHash> Outvoted =>
+        Majority is [var right, ..] ? Compared.Where(member => member.Hash != right.Hash) : [];
+
+    /// <summary>Whether a copy is now as good as any: the majority has its hash, or no voter has another.</summary>
+    public bool Confirms(ulong member) => HashOf(member) is { } hash
+        && ((Majority is [var right, ..] && right.Hash == hash) || _voters.All(voter => voter.Hash == hash));
+
+    /// <summary>Whether a learner may vote. Of two voters that agree with it, one did not supply its file.</summary>
+    public bool Admits(ulong learner) => Confirms(learner) || (HashOf(learner) is { } hash
+        && _voters.All(voter => voter.Hash is null || voter.Hash == hash)
+        && _voters.Count(voter => voter.Hash == hash) >= WitnessesMin);
+
+    private uint? HashOf(ulong id) => members.FirstOrDefault(member => member.Member == id).Hash;
+}

@@ -1,0 +1,139 @@
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Peers;
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Server.Boot;
+using Kv.Server.Consensus;
+using Kv.Server.Housekeeping;
+using Kv.Storage;
+using Kv.Store;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Corruption;
+
+/// <summary>Finds out who is wrong when hashes differ. Each suspect checks itself, against its checksum and then against
+/// the majority, and repairs itself if it is damaged. The CORRUPT alarm stops all writes, so it is raised only for a
+/// difference that remains after that: for etcd, which cannot repair itself, and without a majority.</summary>
+internal sealed class DifferenceResolver(
+    OpenedMember member,
+    StoreMaintenance maintenance,
+    RequestProposer proposer,
+    PeerHashClient peers,
+    DamageHandler damage,
+    ILogger log) : IPeerRepairs
+{
+    // etcd uses member ID 0 when the corrupt member cannot be identified.
+    private const ulong UnknownMember = 0;
+
+    private readonly OneAtATime _resolving = new();
+    private readonly OneAtATime _checking = new();
+
+    /// <summary>Acts on a comparison that found a difference.</summary>
+    public async Task ResolveAsync(HashComparison first, CancellationToken cancellationToken)
+    {
+        using OneAtATime.Exit exit = await _resolving.EnterAsync(cancellationToken);
+        KeyValueHash own = first.Own;
+        CorruptionLog.HashesDiffer(log, own.Revision, own.CompactRevision, first.Describe());
+        if (!await HasSoundRowsAsync() || IsOutvoted(first))
+            return;
+        bool[] insist = await Task.WhenAll(first.Replies
+            .Where(reply => SuspectsOf(first.Vote).Any(suspect => suspect.Member == reply.Member))
+            .Select(reply => peers.InsistsAsync(reply, own, cancellationToken)));
+        if (insist.Contains(false))
+            return;
+
+        // A suspect may have repaired itself before it was asked.
+        HashComparison second = await peers.CompareAsync(own, isPatient: true, cancellationToken);
+        if (!IsOutvoted(second) && second.Vote.HasDifference && !second.Vote.Compared.Except(first.Vote.Compared).Any())
+            await RaiseAsync(second);
+    }
+
+    public async Task<bool> CheckAsync(long revision, CancellationToken cancellationToken)
+    {
+        using OneAtATime.Exit exit = await _checking.EnterAsync(cancellationToken);
+        if (damage.IsFound || !await HasSoundRowsAsync())
+            return false;
+        (KvError error, KeyValueHash own) = await Task.Run(
+            () => (member.Store.Kv.HashKv(revision, out KeyValueHash computed), computed), cancellationToken);
+        return error != KvError.None || !IsOutvoted(await peers.CompareAsync(own, isPatient: true, cancellationToken));
+    }
+
+    public async Task<StoreSnapshot?> OpenDatabaseAsync(NodeId asker)
+    {
+        await maintenance.CommitAsync();
+        if (damage.IsFound)
+            return null;
+        CorruptionLog.SendingDatabase(log, MemberIds.ToText(asker.Value));
+        return StoreSnapshot.Begin(member.Store.Backend);
+    }
+
+    private static IEnumerable<MemberHash> SuspectsOf(HashVote vote) =>
+        vote.Majority.Count > 0 ? vote.Outvoted : vote.Compared;
+
+    private async Task<bool> HasSoundRowsAsync()
+    {
+        try
+        {
+            await maintenance.CommitAsync();
+            await Task.Run(member.Store.Backend.CheckRows);
+            return true;
+        }
+        catch (CorruptDataException found)
+        {
+            damage.OnFound(DatabaseDamage.Of(found));
+            return false;
+        }
+    }
+
+    private bool IsOutvoted(HashComparison comparison)
+    {
+        if (comparison.DamageOf(member.MemberId) is not { } found)
+            return false;
+        damage.OnFound(found);
+        return true;
+    }
+
+    private async Task RaiseAsync(HashComparison comparison)
+    {
+        (KeyValueHash own, HashVote vote) = (comparison.Own, comparison.Vote);
+        string self = MemberIds.ToText(member.MemberId);
+        if (vote.Majority.Count == 0)
+        {
+            CorruptionLog.NobodyKnowsWho(log, self, own.Revision, own.CompactRevision, own.Hash);
+            CorruptionLog.NeedsPerson(log, own.Revision, comparison.Describe());
+            await RaiseAsync(UnknownMember);
+        }
+
+        foreach (MemberHash wrong in vote.Outvoted)
+        {
+            string id = MemberIds.ToText(wrong.Member);
+            CorruptionLog.OtherCompactionHash(
+                log, self, own.Revision, own.CompactRevision, own.Hash, wrong.Hash!.Value, id, quorumExist: true);
+            await RaiseAsync(wrong.Member);
+        }
+    }
+
+    private async Task RaiseAsync(ulong id)
+    {
+        if (member.Store.Alarms.Raised(AlarmType.Corrupt).Any(alarm => alarm.MemberID == id))
+            return;
+        try
+        {
+            await proposer.ProposeAsync(new InternalRaftRequest
+            {
+                Alarm = new AlarmRequest
+                {
+                    Action = AlarmRequest.Types.AlarmAction.Activate,
+                    Alarm = AlarmType.Corrupt,
+                    MemberID = id,
+                },
+            });
+        }
+        catch (RpcException refused)
+        {
+            // The cluster has no leader. The comparison is repeated.
+            CorruptionLog.FailedAlarm(log, MemberIds.ToText(id), refused.Status.Detail);
+        }
+    }
+}

@@ -1,0 +1,37 @@
+using Kv.Peers;
+using Kv.Replication;
+using Kv.Store;
+
+namespace Kv.Server.Corruption;
+
+/// <summary>One comparison of this member's hash with its peers'.</summary>
+internal sealed record HashComparison(KeyValueHash Own, IReadOnlyList<HashReply> Replies, HashVote Vote)
+{
+    public int PeersCompared => Vote.Compared.Count() - 1;
+
+    /// <summary>The revision with which a peer gets the same kind of hash. Asked for the revision of a compaction, a
+    /// member gives the hash from before it, if it still has that.</summary>
+    public static long RevisionToAsk(KeyValueHash own) => own.Revision == own.CompactRevision ? 0 : own.Revision;
+
+    /// <summary>Two hashes are comparable only if they cover the same revisions.</summary>
+    public static uint? Comparable(KeyValueHash own, PeerHash? peer) =>
+        peer is { } hash && hash.CompactRevision == own.CompactRevision
+        && (RevisionToAsk(own) > 0 || (hash.HashRevision > 0 ? hash.HashRevision : hash.CurrentRevision) == own.Revision)
+            ? hash.Hash
+            : null;
+
+    /// <summary>Returns null unless the majority has another hash than this member.</summary>
+    public DatabaseDamage? DamageOf(ulong self) => Vote.Outvoted.Any(member => member.Member == self)
+        ? new DatabaseDamage(
+            $"{MemberIds.ToText(self)} found data inconsistency with peers: its hash at revision {Own.Revision} is "
+            + $"{Own.Hash}, and most voters have {Vote.Majority[0].Hash}")
+        {
+            OutvotedBy = [.. Vote.Majority.Select(member => member.Member)],
+        }
+        : null;
+
+    /// <summary>Each member's hash, for a person.</summary>
+    public string Describe() => string.Join(", ", Vote.Members.Select(member =>
+        $"{MemberIds.ToText(member.Member)}={(member.Hash is { } hash ? $"{hash}" : "unknown")}"
+        + (member.IsCopy ? " (a copy)" : "")));
+}

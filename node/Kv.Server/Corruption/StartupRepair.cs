@@ -1,0 +1,138 @@
+using Kv.Peers;
+using Kv.Peers.Inbound;
+using Kv.Peers.Outbound;
+using Kv.Replication;
+using Kv.Server.Configuration;
+using Kv.Server.Metrics;
+using Kv.Server.Observers;
+using Kv.Storage;
+using Kv.Storage.Log;
+using Kv.Store;
+
+namespace Kv.Server.Corruption;
+
+/// <summary>Gets a sound database for a member that cannot start with its own. It asks the peers in turn, and waits for
+/// them as long as one might still help.</summary>
+internal sealed class StartupRepair(
+    NodeConfiguration configuration, IDisk disk, PeerClient peers, TimeProvider time, NodeDiagnostics diagnostics)
+{
+    // From this repair in a row on, each waits twice as long, so that a bad disk does not keep the peers busy.
+    private const int PromptRepairs = 3;
+
+    private static readonly TimeSpan FirstRetry = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RetryMax = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan PauseMax = TimeSpan.FromMinutes(5);
+
+    private readonly MemberFiles _files = configuration.Storage.Files;
+
+    /// <summary>Opens the member, and repairs its database as often as that fails because of it.</summary>
+    /// <param name="countRepair">Returns the number of repairs shortly before this one.</param>
+    /// <exception cref="CorruptDataException">The member needs a person.</exception>
+    public async Task<T> OpenAsync<T>(Func<Task<T>> open, Func<int> countRepair, CancellationToken stop)
+    {
+        while (true)
+        {
+            try
+            {
+                return await open();
+            }
+            catch (CorruptDataException found) when (_files.IsInDatabase(found))
+            {
+                await RepairAsync(found, countRepair(), stop);
+            }
+        }
+    }
+
+    private async Task RepairAsync(CorruptDataException found, int earlier, CancellationToken stop)
+    {
+        DatabaseDamage damage = new MemberMarks(disk, _files).ReadDamage() ?? DatabaseDamage.Of(found);
+        using DatabaseRepair repair =
+            DatabaseRepair.Begin(disk, _files, damage, new LogOptions()) ?? throw Hopeless(found, "it has no WAL");
+        if (configuration.Bootstrap.ForcesNewCluster)
+            throw Hopeless(found, "--force-new-cluster is set");
+        if (repair.IsOutvotedAgain)
+            throw Hopeless(found, $"it was outvoted before, and {repair.SetAside} must be moved away first");
+
+        string[] urls = FindSources(repair);
+        if (urls.Length > 0 || damage.MayBeCached)
+        {
+            TimeSpan pause = earlier < PromptRepairs ? TimeSpan.Zero : Doubled(earlier - PromptRepairs, PauseMax);
+            CorruptionLog.StartingRepair(diagnostics.Log, damage.Finding, pause);
+            await Task.Delay(pause, time, stop);
+        }
+
+        string source = repair.TryRewrite() ? "the page cache" : await FetchAsync(repair, urls, found, stop);
+        CorruptionLog.Repaired(diagnostics.Log, source, repair.SetAside);
+        DataCheckMetrics.SetToNow(diagnostics.Metrics.DataChecks.Repaired, time);
+    }
+
+    private static TimeSpan Doubled(int times, TimeSpan most) =>
+        TimeSpan.FromSeconds(Math.Min(Math.Pow(2, times), most.TotalSeconds));
+
+    // The flag is used only if the member's own files do not tell, because it may be years old.
+    private string[] FindSources(DatabaseRepair repair)
+    {
+        IReadOnlyList<ClusterMember> members = repair.ReadMembers();
+        IEnumerable<string> flagged = members.Any(member => member.Id == repair.Identity.NodeId)
+            ? []
+            : configuration.Bootstrap.Members.Where(member => member.Name != configuration.Member.Name)
+                .SelectMany(member => member.PeerUrls).Select(url => url.ToString());
+        return
+        [
+            .. members.Where(member => repair.MayCopyFrom(member.Id)).OrderBy(member => member.IsLearner)
+                .SelectMany(member => member.PeerUrls).Concat(flagged).Distinct(),
+        ];
+    }
+
+    private async Task<string> FetchAsync(
+        DatabaseRepair repair, string[] urls, CorruptDataException found, CancellationToken stop)
+    {
+        var client = new PeerRepairClient(peers, repair.Identity);
+        var received = new ReceivedPageFiles(disk, _files);
+        var refusals = new Dictionary<string, string>();
+        for (TimeSpan retry = FirstRetry; ; retry = retry * 2 < RetryMax ? retry * 2 : RetryMax)
+        {
+            foreach (string url in urls.Where(url => !refusals.ContainsKey(url)))
+            {
+                try
+                {
+                    if (await FetchAsync(client, received, repair, url, stop) is not { } refusal)
+                        return url;
+                    refusals[url] = refusal;
+                }
+                catch (HttpRequestException fault)
+                {
+                    CorruptionLog.FailedToFetch(diagnostics.Log, url, fault.Message);
+                }
+            }
+
+            if (refusals.Count == urls.Length)
+            {
+                string answers = string.Join(", ", refusals.Select(each => $"{each.Key} ({each.Value})"));
+                throw Hopeless(found, urls.Length == 0 ? "it has no peer" : $"no peer can send a database: {answers}");
+            }
+
+            await Task.Delay(retry, time, stop);
+        }
+    }
+
+    // Returns null if the file is in place, or why this peer will never send one.
+    private static async Task<string?> FetchAsync(
+        PeerRepairClient client, ReceivedPageFiles received, DatabaseRepair repair, string text, CancellationToken stop)
+    {
+        if (!PeerUrl.TryParse(text, out Uri? url))
+            return "it is not a URL";
+        await using IIncomingSnapshot file = received.Begin(index: 0);
+        if (await client.FetchAsync(url, file, stop) is { } refusal)
+            return refusal;
+        string? finding = null;
+        await file.KeepAsync(path => repair.TryReplace(path, out finding));
+        return finding is null ? null : throw new HttpRequestException($"its database is of no use: {finding}");
+    }
+
+    private CorruptDataException Hopeless(CorruptDataException found, string why) => new(
+        found.Place,
+        $"{found.Finding.Replace($"; {Remedy.ReplaceMember}", "", StringComparison.Ordinal)}. The member cannot repair "
+        + $"itself, because {why}; {Remedy.ReplaceMember}. If no better copy exists, 'kv-node data accept "
+        + $"{_files.Root}' takes the rows as they are");
+}

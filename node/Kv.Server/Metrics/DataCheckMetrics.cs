@@ -1,0 +1,36 @@
+namespace Kv.Server.Metrics;
+
+/// <summary>When this member's data was last found sound, or repaired. A time is 0 until this process has one. etcd has
+/// no equivalent.</summary>
+public sealed class DataCheckMetrics
+{
+    public DataCheckMetrics(MetricRegistry registry)
+    {
+        ScalarFamily<Gauge> passed = registry.GaugeFamily(
+            "kv_node_data_check_timestamp_seconds", "When a complete check of the data last passed.", "check");
+        Database = passed.With("database");
+        Log = passed.With("wal");
+        Peers = passed.With("peers");
+        LogDamaged = registry.Gauge("kv_node_wal_damaged", "1 while the WAL has a damaged record.");
+        Repaired = registry.Gauge(
+            "kv_node_repair_timestamp_seconds", "When this process replaced a damaged database file.");
+    }
+
+    public Gauge Database { get; }
+
+    public Gauge Log { get; }
+
+    public Gauge Peers { get; }
+
+    public Gauge LogDamaged { get; }
+
+    public Gauge Repaired { get; }
+
+    /// <summary>The members' hashes at the last comparison, for a person. Empty if there was none.</summary>
+    public string LastHashes { get; set; } = "";
+
+    /// <summary>The time since which all checks have passed, in seconds since 1970.</summary>
+    public long AllPassedSince => (long)Math.Min(Database.Value, Math.Min(Log.Value, Peers.Value));
+
+    public static void SetToNow(Gauge gauge, TimeProvider time) => gauge.Set(time.GetUtcNow().ToUnixTimeSeconds());
+}

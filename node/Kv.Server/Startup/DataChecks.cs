@@ -1,0 +1,72 @@
+using Kv.Peers;
+using Kv.Peers.Outbound;
+using Kv.Replication;
+using Kv.Server.Boot;
+using Kv.Server.Configuration;
+using Kv.Server.Corruption;
+using Kv.Server.Observers;
+using Kv.Storage;
+
+namespace Kv.Server.Startup;
+
+/// <summary>Wires the checks of a member's data. Its methods are called in the order in which they stand.</summary>
+internal sealed class DataChecks(
+    NodeConfiguration configuration,
+    OpenedMember member,
+    PeerClient peers,
+    DamageHandler damage,
+    NodeDiagnostics diagnostics)
+{
+    private readonly PeerHashClient _hashes =
+        new(member, peers, configuration.Timing.RequestTimeout, TimeProvider.System, diagnostics.Log);
+
+    private HashComparison? _initial;
+    private CorruptionMonitor? _monitor;
+
+    /// <summary>Returns false if the member is outvoted, and could not be restarted to repair itself.</summary>
+    public async Task<bool> CompareAtStartAsync(CancellationToken stop)
+    {
+        if (configuration.Corruption.HasInitialCheck)
+        {
+            _initial = await InitialCorruptionCheck.RunAsync(
+                member, _hashes, configuration.Timing.RequestTimeout, diagnostics.Log, stop);
+        }
+
+        if (_initial?.DamageOf(member.MemberId) is { } found)
+            damage.OnFound(found);
+        await damage.Leaving;
+        return !damage.IsFound;
+    }
+
+    /// <returns>What answers the peers' requests.</returns>
+    public IPeerRepairs Connect(
+        ReplicatedMember replicated,
+        NodeServices services,
+        PeerNetwork network,
+        Action<string, Exception> onFault,
+        CancellationToken stop)
+    {
+        var resolver =
+            new DifferenceResolver(member, services.StoreMaintenance, services.Log, _hashes, damage, diagnostics.Log);
+        _monitor = new CorruptionMonitor(
+            member,
+            new CorruptionMonitor.NodeParts(replicated.View, network.Snapshots),
+            _hashes,
+            resolver,
+            configuration.Corruption,
+            TimeProvider.System,
+            diagnostics);
+        services.Reconfiguration.IsVerified = new LearnerCheck(_monitor, TimeProvider.System, onFault, stop).AdmitsAsync;
+        damage.HandOver = () => network.HandOverAsync(services.Leadership, CancellationToken.None);
+        return resolver;
+    }
+
+    /// <summary>Returns when the node stops.</summary>
+    public Task RunAsync(IDisk disk, ILog wal, Action<string, Exception> onFault, CancellationToken stop)
+    {
+        List<Task> loops = [.. _monitor!.Start(_initial, stop)];
+        if (configuration.Corruption.DataCheckTime is { } time)
+            loops.Add(new Scrubber(member, disk, wal, time, TimeProvider.System, diagnostics).RunAsync(onFault, stop));
+        return Housekeeping.BackgroundLoops.RunAsync(onFault, [.. loops]);
+    }
+}

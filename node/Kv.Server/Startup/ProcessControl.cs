@@ -1,0 +1,55 @@
+using System.Collections;
+using System.Globalization;
+using System.Runtime.InteropServices;
+
+namespace Kv.Server.Startup;
+
+/// <summary>Ends the process, or starts the program again in it.</summary>
+/// <param name="flush">Writes the last log lines.</param>
+internal sealed partial class ProcessControl(Action flush)
+{
+    private const string RepairsVariable = "KV_RECENT_REPAIRS";
+    private const nuint ExecutedFile = 31; // AT_EXECFN, which keeps a name such as etcd
+
+    // A member that has run for this long starts counting its repairs again.
+    private static readonly TimeSpan Recent = TimeSpan.FromMinutes(10);
+
+    private readonly long _started = TimeProvider.System.GetTimestamp();
+
+    private int _repairs =
+        int.TryParse(Environment.GetEnvironmentVariable(RepairsVariable), CultureInfo.InvariantCulture, out int count)
+            ? count
+            : 0;
+
+    /// <summary>Returns the number of repairs that came shortly before this one, across restarts.</summary>
+    public int CountRepair() => _repairs++;
+
+    public void Exit(int code)
+    {
+        flush();
+        Environment.Exit(code);
+    }
+
+    /// <summary>Keeps the process's ID, name and arguments. So it needs no supervisor, and a supervisor sees no exit.
+    /// Exits if the program cannot be started.</summary>
+    public void Restart()
+    {
+        int repairs = TimeProvider.System.GetElapsedTime(_started) < Recent ? _repairs : 0;
+        Environment.SetEnvironmentVariable(RepairsVariable, repairs.ToString(CultureInfo.InvariantCulture));
+        nint[] arguments = ToArray(File.ReadAllText("/proc/self/cmdline").Split('\0').SkipLast(1));
+        nint[] variables = ToArray(
+            Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(each => $"{each.Key}={each.Value}"));
+        flush();
+        _ = Execute(GetAuxiliaryValue(ExecutedFile), in arguments[0], in variables[0]);
+        Console.Error.WriteLine($"could not restart the program: {Marshal.GetLastPInvokeErrorMessage()}");
+        Environment.Exit(1);
+    }
+
+    private static nint[] ToArray(IEnumerable<string> texts) => [.. texts.Select(Marshal.StringToCoTaskMemUTF8), 0];
+
+    [LibraryImport("libc", EntryPoint = "getauxval")]
+    private static partial nint GetAuxiliaryValue(nuint type);
+
+    [LibraryImport("libc", EntryPoint = "execve", SetLastError = true)]
+    private static partial int Execute(nint path, in nint arguments, in nint variables);
+}

@@ -1,0 +1,40 @@
+using Kv.Primitives;
+using Kv.Replication;
+using Kv.Storage;
+using Kv.Storage.Pages;
+
+namespace Kv.Tools.DataFiles;
+
+/// <summary>Gives a database file the checksum of the rows that it has now. Only a meta page is written. A file whose
+/// tree is damaged is refused.</summary>
+internal static class RowAcceptance
+{
+    /// <param name="path">A data directory or a file.</param>
+    /// <returns>What was done, for a person.</returns>
+    public static string Run(IDisk disk, string path)
+    {
+        MemberFiles? files = disk.DirectoryExists(path) ? new MemberFiles(path) : null;
+        string file = files?.PageFile ?? path;
+        if (!disk.FileExists(file))
+            throw new CommandFailedException($"open {file}: no such file or directory");
+        MemberMarks? marks = files is null ? null : new MemberMarks(disk, files);
+        if (marks?.ReadDamage() is null && IsSound(disk, file))
+            return $"{file} has no known damage: nothing to accept";
+
+        using (var pages = PageFile.Open(disk, file, new PageFileOptions { AcceptsRows = true }))
+        {
+            using WriteTransaction write = pages.BeginWrite();
+            write.Commit();
+        }
+
+        marks?.ClearDamage();
+        return $"accepted the rows of {file}; some may be wrong"
+            + (files is null ? ". To restore it, add --skip-hash-check" : "");
+    }
+
+    private static bool IsSound(IDisk disk, string file)
+    {
+        using var pages = PageFile.Open(disk, file, new PageFileOptions { ReadOnly = true });
+        return pages.Verify().IsClean;
+    }
+}
