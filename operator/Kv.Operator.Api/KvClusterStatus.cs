@@ -156,7 +156,7 @@ public sealed class KvMemberStatus : ApiModel
     [Description("Lifecycle phase of the member: Joining, Ready, Leaving or Replacing.")]
     public string? Phase { get; set; }
 
-    [Description("Why the member is being replaced: BadData, Unhealthy, JoinAborted or Placement.")]
+    [Description("Why the member is being replaced: BadData, Outvoted, Unhealthy, JoinAborted or Placement.")]
     public string? Cause { get; set; }
 
     [Description("Time when the member entered its current phase.")]
@@ -191,6 +191,9 @@ public sealed class KvMemberStatus : ApiModel
 
     [Description("Approximate number of bytes in use in the database file. Updated when it changes by more than 10%.")]
     public long? DbSizeInUse { get; set; }
+
+    [Description("Time since which the member's files and its hash have passed a complete check. Updated hourly.")]
+    public DateTime? CheckedAt { get; set; }
 
     [ItemsMaximum(4)]
     [Description("Active alarms for this member (NoSpace or Corrupt), as reported by a healthy member.")]

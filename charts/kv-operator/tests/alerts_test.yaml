@@ -398,6 +398,37 @@ tests:
     alertname: KvMemberManyFiles
     exp_alerts:
     - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: warning }
+- interval: 4m
+  input_series:
+  - { series: 'kv_node_data_check_timestamp_seconds{namespace="data",job="demo",instance="demo-0",check="peers"}', values: '0x800' }
+  - { series: 'kv_node_data_check_timestamp_seconds{namespace="data",job="demo",instance="demo-1",check="peers"}', values: '0+240x400 0x400' }
+  - { series: 'kv_node_data_check_timestamp_seconds{namespace="data",job="demo",instance="demo-2",check="peers"}', values: '0x700' }
+  alert_rule_test:
+  - eval_time: 48h
+    alertname: KvMemberDataUnchecked
+  - eval_time: 50h
+    alertname: KvMemberDataUnchecked
+    exp_alerts:
+    - exp_labels: { namespace: data, job: demo, instance: demo-0, check: peers, severity: warning }
+- interval: 1m
+  input_series:
+  - { series: 'kv_node_repair_timestamp_seconds{namespace="data",job="demo",instance="demo-0"}', values: '0 60x90' }
+  - { series: 'kv_node_repair_timestamp_seconds{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
+  - { series: 'kv_node_wal_damaged{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_wal_damaged{namespace="data",job="demo",instance="demo-1"}', values: '1x90' }
+  alert_rule_test:
+  - eval_time: 5m
+    alertname: KvMemberRepaired
+    exp_alerts:
+    - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: warning }
+  - eval_time: 70m
+    alertname: KvMemberRepaired
+  - eval_time: 0m
+    alertname: KvMemberWalDamaged
+  - eval_time: 1m
+    alertname: KvMemberWalDamaged
+    exp_alerts:
+    - exp_labels: { namespace: data, job: demo, instance: demo-1, severity: critical }
 - interval: 1m
   input_series:
   - { series: 'leader_election_master_status{namespace="site",pod="a",name="kv-operator"}', values: '1 0x60' }

@@ -13,9 +13,13 @@ internal static class StatusHeaders
     private const string Clients = "kv-clients";
     private const string Writes = "kv-writes";
     private const string LastEntry = "kv-last-entry";
+    private const string Checked = "kv-checked";
+    private const string Hashes = "kv-hashes";
+
+    private static readonly string[] Names = [Release, Clients, Writes, LastEntry, Checked, Hashes];
 
     public static Metadata Request(Metadata? others) =>
-        [.. others ?? [], new(Release, "?"), new(Clients, "?"), new(Writes, "?"), new(LastEntry, "?")];
+        [.. others ?? [], .. Names.Select(name => new Metadata.Entry(name, "?"))];
 
     public static ObservedMemberStatus AddTo(ObservedMemberStatus status, Metadata headers) => status with
     {
@@ -31,6 +35,10 @@ internal static class StatusHeaders
             ulong.TryParse(second, NumberStyles.None, null, out ulong index)
                 ? (term, index)
                 : null,
+        CheckedAt = uint.TryParse(headers.GetValue(Checked), NumberStyles.None, null, out uint time) && time > 0
+            ? DateTimeOffset.FromUnixTimeSeconds(time)
+            : null,
+        Hashes = headers.GetValue(Hashes) is { Length: <= 1000 } hashes and not "none" ? hashes : "",
     };
 
     private static PortUser? ReadUser(string text) =>

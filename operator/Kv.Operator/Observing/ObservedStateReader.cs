@@ -22,6 +22,10 @@ public static class ObservedStateReader
     private static readonly string[] DataErrors =
         ["checksum", "is corrupt", "damaged", "data is missing", "remove this member"];
 
+    /// <summary>The member only differs from others. Earlier releases say so even if they are in the majority.
+    /// </summary>
+    private const string OutvotedError = "found data inconsistency with peers";
+
     public static ObservedPod Read(V1Pod pod, string member, string clusterUid)
     {
         (PodProblem problem, string text) = TroubleOf(pod);
@@ -103,7 +107,8 @@ public static class ObservedStateReader
     private static bool ReportsBadData(V1ContainerStatus? node)
     {
         string error = ContainerError.Of(node is null ? null : EndOf(node)?.Message);
-        return DataErrors.Any(each => error.Contains(each, StringComparison.OrdinalIgnoreCase));
+        return DataErrors.Any(each => error.Contains(each, StringComparison.OrdinalIgnoreCase)) &&
+            !error.Contains(OutvotedError, StringComparison.Ordinal);
     }
 
     private static V1ContainerStatus? NodeOf(V1Pod pod) =>

@@ -30,6 +30,9 @@ public enum ReplacementCause
 
     /// <summary>It shares a node or zone with too many members. It stays if the move fails.</summary>
     Placement,
+
+    /// <summary>Its data differs from the others', who may be the wrong ones. The volume is retained.</summary>
+    Outvoted,
 }
 
 /// <summary>The saved state of one member.</summary>

@@ -171,6 +171,12 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
     /// <summary>The kv-node release; empty for etcd and for releases before 10.2.0.</summary>
     public string Release { get; init; } = "";
 
+    /// <summary>Since when all checks of its data have passed; null if this process has not finished them.</summary>
+    public DateTimeOffset? CheckedAt { get; init; }
+
+    /// <summary>The hashes of its last comparison, as text with <c>ID=HASH</c> for each member; or empty.</summary>
+    public string Hashes { get; init; } = "";
+
     /// <summary>The recent clients of a port that accepts TLS and plain text; null if the member cannot have one.
     /// </summary>
     public IReadOnlyList<PortUser>? PortUsers { get; init; }

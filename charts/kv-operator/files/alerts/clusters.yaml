@@ -57,7 +57,8 @@
   annotations:
     summary: "A member of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has data that differs from the other members' data."
     description: >-
-      The operator cannot replace the corrupt member because too few other members are healthy. Repair those first.
+      No majority shows which member is right, or too few others are healthy to replace the wrong one. The Degraded
+      condition has the way out.
 - alert: KvClusterStoreFull
   expr: max by (namespace, kvcluster) (kvcluster_degraded{reason="StoreFull"}) == 1
   for: 1m

@@ -1,4 +1,4 @@
-# Alerts on the members' metrics. They use etcd's metric names and also work for etcd. The job label names the cluster.
+# Alerts on the members' metrics. Those with etcd's metric names also work for etcd. The job label names the cluster.
 - alert: KvMemberNoLeader
   expr: etcd_server_has_leader == 0
   for: 1m
@@ -53,6 +53,33 @@
     description: >-
       A NOSPACE alarm makes the cluster reject writes. A CORRUPT alarm makes it reject reads as well. Check the
       KvCluster's conditions to see whether the operator can clear the alarm.
+- alert: KvMemberDataUnchecked
+  expr: >-
+    time() - max_over_time(kv_node_data_check_timestamp_seconds[2d]) > 2 * 86400
+    and kv_node_data_check_timestamp_seconds and kv_node_data_check_timestamp_seconds offset 2d
+  for: 1h
+  labels: { severity: warning }
+  annotations:
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has not passed its {{ $labels.check }} check for two days."
+    description: >-
+      Damage may go unnoticed. The peers check needs every member to answer, and the others need the member to run
+      long enough. Check the member's log.
+- alert: KvMemberRepaired
+  expr: time() - (kv_node_repair_timestamp_seconds > 0) < 3600
+  for: 1m
+  labels: { severity: warning }
+  annotations:
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has replaced its damaged database."
+    description: >-
+      The member is sound again, but its disk or memory may be failing. The damaged file still takes up space.
+- alert: KvMemberWalDamaged
+  expr: kv_node_wal_damaged == 1
+  for: 1m
+  labels: { severity: critical }
+  annotations:
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has a damaged write-ahead log."
+    description: >-
+      The member still runs, but would not start again. Take a snapshot, and then replace the member.
 - alert: KvMemberStoreNearQuota
   expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
   for: 10m

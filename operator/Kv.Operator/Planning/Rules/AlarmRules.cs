@@ -6,9 +6,14 @@ public static class AlarmRules
     /// <summary>A database below this fraction of its quota counts as having free space again.</summary>
     private const double RoomFrom = 0.9;
 
+    /// <summary>The member ID of an alarm if no majority shows who is wrong.</summary>
+    private const ulong UnknownMember = 0;
+
     /// <summary>Replaces a corrupt member immediately, because any of its responses may be wrong.</summary>
     public static ClusterAction? ReplaceCorrupt(PlanContext context)
     {
+        if (context.HasAlarm(UnknownMember, AlarmKind.Corrupt))
+            return AwaitPerson(context);
         foreach (ObservedAlarm alarm in context.Observed.Alarms.Where(alarm => alarm.Kind == AlarmKind.Corrupt))
         {
             MemberEntry? entry = context.Observed.Members!.FirstOrDefault(entry => entry.Id == alarm.MemberId);
@@ -22,7 +27,7 @@ public static class AlarmRules
             return context.Quorum.AllowsRemovalOf(isHealthy: false)
                 ? new ClusterAction.EnterPhase(
                     member.Name, MemberPhase.Replacing, "Its data differs from the other members' data.")
-                { Cause = ReplacementCause.BadData }
+                { Cause = ReplacementCause.Outvoted }
                 : new ClusterAction.Blocked(
                     Obstacle.Corrupt,
                     $"{member.Name} has a CORRUPT alarm, but cannot be replaced without losing quorum. " +
@@ -81,6 +86,28 @@ public static class AlarmRules
                 ? $"Compaction failed and will be retried: {failure.Why}"
                 : Advice(context);
         return new ClusterAction.Blocked(Obstacle.StoreFull, "The database has reached its quota. " + text);
+    }
+
+    /// <summary>Any member may have the last good copy, so none is removed, and the alarm stays.</summary>
+    private static ClusterAction AwaitPerson(PlanContext context)
+    {
+        if (context.Ready.FirstOrDefault(member => member.Entry is null) is { } removed)
+        {
+            return new ClusterAction.EnterPhase(
+                removed.Name, MemberPhase.Replacing, "It was removed while the members' data differed.")
+            { Cause = ReplacementCause.Outvoted };
+        }
+
+        string? hashes = context.Members.OrderBy(member => !member.IsLeader)
+            .Select(member => member.Answer?.Hashes).FirstOrDefault(each => !string.IsNullOrEmpty(each));
+        foreach (MemberContext member in context.Members.Where(member => member.Entry is not null))
+            hashes = hashes?.Replace($" {member.Entry!.Id:x}=", $" {member.Name}=", StringComparison.Ordinal);
+        return new ClusterAction.Blocked(
+            Obstacle.Corrupt,
+            "The members' data differed, and no majority showed which is right. " +
+            (hashes is null ? "'etcdctl endpoint hashkv --cluster' shows the hashes. " : $"Hashes {hashes}. ") +
+            "If they still differ, compare the keys, and remove the wrong member with 'etcdctl member remove'. " +
+            "Then run 'etcdctl alarm disarm'. Or recover the cluster with a KvRestore.");
     }
 
     private static ClusterAction.Blocked? ReportFullMemory(PlanContext context) =>
