@@ -2802,8 +2802,12 @@ spec:
                       items:
                         type: string
                     cause:
-                      description: "Why the member is being replaced: BadData, Unhealthy, JoinAborted or Placement."
+                      description: "Why the member is being replaced: BadData, Outvoted, Unhealthy, JoinAborted or Placement."
                       type: string
+                    checkedAt:
+                      description: "Time since which the member's files and its hash have passed a complete check. Updated hourly."
+                      type: string
+                      format: date-time
                     dbSize:
                       description: Approximate size of the database file, in bytes. Updated when it changes by more than 10%.
                       type: integer

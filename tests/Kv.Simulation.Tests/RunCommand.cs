@@ -12,6 +12,7 @@ namespace Kv.Simulation.Tests;
 /// --threads N              parallel runs; default: one per processor
 /// --failures N             stop after N failed seeds; default: 1
 /// --trace N                trace lines to print for a failed seed
+/// --rot N                  run <see cref="RotTrial"/> instead: 1 with damage, 0 without
 /// </code>
 /// The exit code is 1 if any seed failed.</summary>
 internal static class RunCommand
@@ -19,7 +20,7 @@ internal static class RunCommand
     private const int TraceLines = 60;
 
     private static readonly string[] Names =
-        ["--seed", "--hours", "--seconds", "--seeds", "--from", "--threads", "--failures", "--trace"];
+        ["--seed", "--hours", "--seconds", "--seeds", "--from", "--threads", "--failures", "--trace", "--rot"];
 
     /// <summary>Whether the arguments are for the simulator rather than the test runner.</summary>
     public static bool IsSimulatorCommand(string[] arguments) => arguments is [var first, ..] && Names.Contains(first);
@@ -40,12 +41,15 @@ internal static class RunCommand
             options[name] = number;
         }
 
+        Func<int, int, SimulationReport> simulate = options.TryGetValue("--rot", out double rot)
+            ? (number, lines) => RotTrial.Run(number, hasDamage: rot > 0, lines)
+            : (number, lines) => Simulation.Run(number, lines);
         return options.TryGetValue("--seed", out double seed)
-            ? RunOne((int)seed, (int)options.GetValueOrDefault("--trace", TraceLines))
-            : RunMany(options);
+            ? RunOne(() => simulate((int)seed, (int)options.GetValueOrDefault("--trace", TraceLines)))
+            : RunMany(options, simulate);
     }
 
-    private static int RunMany(Dictionary<string, double> options)
+    private static int RunMany(Dictionary<string, double> options, Func<int, int, SimulationReport> simulate)
     {
         double seconds = (options.GetValueOrDefault("--hours") * 3600) + options.GetValueOrDefault("--seconds");
         var run = new SeedRun(
@@ -53,6 +57,7 @@ internal static class RunCommand
             threads: (int)options.GetValueOrDefault("--threads", Environment.ProcessorCount),
             Console.WriteLine)
         {
+            Simulate = simulate,
             FailuresMax = (int)options.GetValueOrDefault("--failures", 1),
             TraceLines = (int)options.GetValueOrDefault("--trace", TraceLines),
         };
@@ -63,11 +68,11 @@ internal static class RunCommand
         return run.Failures.Count == 0 ? 0 : 1;
     }
 
-    private static int RunOne(int seed, int traceLines)
+    private static int RunOne(Func<SimulationReport> simulate)
     {
         try
         {
-            Console.WriteLine(Simulation.Run(seed, traceLines));
+            Console.WriteLine(simulate());
             return 0;
         }
         catch (SimulationFailedException failure)

@@ -21,6 +21,9 @@ internal sealed class SeedRun(int from, int threads, Action<string> tell)
     /// <summary>The number of trace lines printed with a failure.</summary>
     public int TraceLines { get; init; } = 60;
 
+    /// <summary>Runs one seed, with a number of trace lines.</summary>
+    public Func<int, int, SimulationReport> Simulate { get; init; } = (seed, lines) => Simulation.Run(seed, lines);
+
     /// <summary>The failure messages, each with its seed.</summary>
     public IReadOnlyCollection<string> Failures => _failures;
 
@@ -39,7 +42,8 @@ internal sealed class SeedRun(int from, int threads, Action<string> tell)
                 + $"{reports.Sum(static report => (long)report.LedTerms)} terms, "
                 + $"{reports.Sum(static report => (long)report.Faults)} faults, "
                 + $"{reports.Sum(static report => (long)report.Snapshots)} snapshots, "
-                + $"{reports.Sum(static report => (long)report.MemberChanges)} changes of members in "
+                + $"{reports.Sum(static report => (long)report.MemberChanges)} changes of members, "
+                + $"{reports.Sum(static report => (long)report.Repairs)} repairs in "
                 + $"{reports.Sum(static report => report.Simulated.TotalHours):F1} simulated hours";
         }
     }
@@ -66,7 +70,7 @@ internal sealed class SeedRun(int from, int threads, Action<string> tell)
                 return;
             try
             {
-                _reports.Enqueue(Simulation.Run(seed, TraceLines));
+                _reports.Enqueue(Simulate(seed, TraceLines));
             }
             catch (SimulationFailedException failure)
             {

@@ -14,6 +14,8 @@ internal sealed record SimulationReport(
     int Snapshots,
     int MemberChanges)
 {
+    public int Repairs { get; init; }
+
     public override string ToString() =>
         $"seed {Seed}: {Simulated.TotalSeconds:F0} s, {Events} events, {Answered} of {Operations} requests answered, "
         + $"{Revisions} revisions, {LedTerms} terms, {Faults} faults, {Snapshots} snapshots sent, "

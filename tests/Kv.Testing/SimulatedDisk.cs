@@ -27,6 +27,9 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
     /// <summary>The number of operations that failed by injection or because the disk was full.</summary>
     public long FailureCount { get; private set; }
 
+    /// <summary>Sees the offset and bytes of each read past the page cache, and may change them or throw.</summary>
+    public Action<long, Span<byte>>? ChangeUncachedRead { get; set; }
+
     /// <summary>The total space available to files.</summary>
     public long CapacityBytes { get; set; } = long.MaxValue;
 

@@ -21,6 +21,13 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
         }
     }
 
+    public int ReadUncached(long offset, Span<byte> destination)
+    {
+        int count = Read(offset, destination);
+        disk.ChangeUncachedRead?.Invoke(offset, destination[..count]);
+        return count;
+    }
+
     public void Write(long offset, ReadOnlySpan<byte> source)
     {
         lock (disk.StateLock)

@@ -11,7 +11,7 @@ namespace Kv.Peers.Inbound;
 
 /// <summary>Handles the two requests with which members find and repair damage.
 /// <code>
-/// POST /members/check?revision=N      204 if this member is sound, 503 if it is damaged
+/// POST /members/check[?revision=N]    204 if this member is sound, 503 if it is damaged
 /// GET  /members/database?member=ID    the database file; 409 or 503 to try again, and any other error is final
 /// </code></summary>
 internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transport, IPeerRepairs repairs)
@@ -29,7 +29,9 @@ internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transp
             return PeerHttpHandler.OnlyPost();
         if (RefuseOtherCluster(call) is { } refusal)
             return refusal;
-        if (!long.TryParse(call.Query("revision"), NumberStyles.None, CultureInfo.InvariantCulture, out long revision))
+        string? text = call.Query("revision");
+        long? revision = long.TryParse(text, NumberStyles.None, null, out long number) ? number : null;
+        if (text is not null && revision is null)
             return PlainResponse.Refuse(StatusCodes.Status400BadRequest, "the revision is not a number");
         return await repairs.CheckAsync(revision, call.CancellationToken) ? PeerHttpHandler.NoContent() : Damaged();
     }

@@ -14,9 +14,12 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Asks a member to check itself. Returns whether it will repair itself, which etcd never does.</summary>
-    public async Task<bool> AskToCheckAsync(Uri peer, long revision, CancellationToken cancellationToken)
+    /// <param name="revision">See <see cref="IPeerRepairs.CheckAsync"/>.</param>
+    public async Task<bool> AskToCheckAsync(Uri peer, long? revision, CancellationToken cancellationToken)
     {
-        string path = string.Create(CultureInfo.InvariantCulture, $"/members/check?revision={revision}");
+        string path = revision is null
+            ? "/members/check"
+            : string.Create(CultureInfo.InvariantCulture, $"/members/check?revision={revision}");
         using HttpResponseMessage response =
             await client.SendInClusterAsync(HttpMethod.Post, peer, path, self.ClusterId, null, cancellationToken);
         return response.StatusCode switch

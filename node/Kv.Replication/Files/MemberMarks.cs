@@ -31,8 +31,21 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
     private static readonly Lock Changing = new();
 
     /// <summary>Whether the database is a copy of a peer's. It may share that peer's damage, so it is no second vote.
-    /// </summary>
-    public bool IsCopy => Copies().Any();
+    /// Also true if the marks cannot be read just now.</summary>
+    public bool IsCopy
+    {
+        get
+        {
+            try
+            {
+                return Copies().Any();
+            }
+            catch (IOException)
+            {
+                return true;
+            }
+        }
+    }
 
     /// <summary>Call before the copy can become the database file.</summary>
     public void MarkCopy(ulong index)
@@ -52,10 +65,17 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
     /// <param name="applied">The applied index before the hash that the others confirmed was computed.</param>
     public void ConfirmCopy(ulong applied)
     {
-        lock (Changing)
+        try
         {
-            foreach ((string path, _) in Copies().Where(mark => mark.Index <= applied))
-                disk.DeleteFile(path);
+            lock (Changing)
+            {
+                foreach ((string path, _) in Copies().Where(mark => mark.Index <= applied))
+                    disk.DeleteFile(path);
+            }
+        }
+        catch (IOException)
+        {
+            // The mark stays, so the comparison is repeated.
         }
     }
 

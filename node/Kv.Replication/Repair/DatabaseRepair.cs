@@ -78,21 +78,23 @@ public sealed class DatabaseRepair : IDisposable
     public bool MayCopyFrom(ulong member) =>
         member != Identity.NodeId && (_damage.OutvotedBy.Count == 0 || _damage.OutvotedBy.Contains(member));
 
-    /// <summary>Writes the file again from the page cache, if only the disk was wrong and the cache still has it.
-    /// </summary>
-    public bool TryRewrite()
+    /// <summary>Writes the file again from the page cache or from the disk, in case only the other one is wrong. Only
+    /// the checksum can tell, so other findings are not tried.</summary>
+    public bool TryRewrite(bool isFromCache)
     {
-        if (!_damage.MayBeCached || !_disk.FileExists(_files.PageFile))
+        bool isWorthTrying = _damage.MayBeCached
+            || (!isFromCache && _damage.Finding.Contains(PageFile.WrongRows, StringComparison.Ordinal));
+        if (!isWorthTrying || !_disk.FileExists(_files.PageFile))
             return false;
         string copy = Path.Combine(_files.Snapshots, "tmp-rewritten");
         try
         {
-            Copy(_files.PageFile, copy);
+            Copy(_files.PageFile, copy, isFromCache);
             return TryReplace(copy, isFromPeer: false, out _);
         }
-        catch (IOException fault) when (fault is not DiskFullException)
+        catch (IOException) when (_disk.FileExists(_files.PageFile))
         {
-            return false; // the cache has lost a page that the disk cannot read
+            return false; // a page cannot be read, or the disk has no room
         }
         finally
         {
@@ -189,13 +191,17 @@ public sealed class DatabaseRepair : IDisposable
         _log.Sync();
     }
 
-    private void Copy(string from, string to)
+    private void Copy(string from, string to, bool isFromCache)
     {
         using IFile source = _disk.Open(from, FileAccessMode.Read);
         using IFile target = _disk.Open(to, FileAccessMode.Create);
         byte[] piece = new byte[CopyBytes];
         for (long offset = 0; offset < source.Length; offset += CopyBytes)
-            target.Write(offset, piece.AsSpan(0, source.Read(offset, piece)));
+        {
+            int length = isFromCache ? source.Read(offset, piece) : source.ReadUncached(offset, piece);
+            target.Write(offset, piece.AsSpan(0, length));
+        }
+
         target.Sync();
     }
 

@@ -41,7 +41,7 @@ public sealed class HashVote(IReadOnlyList<MemberHash> members)
     public bool Confirms(ulong member) => HashOf(member) is { } hash
         && ((Majority is [var right, ..] && right.Hash == hash) || _voters.All(voter => voter.Hash == hash));
 
-    /// <summary>Whether a learner may vote. Of two voters that agree with it, one did not supply its file.</summary>
+    /// <summary>Whether a learner may vote. If two voters agree with it, one did not supply its file.</summary>
     public bool Admits(ulong learner) => Confirms(learner) || (HashOf(learner) is { } hash
         && _voters.All(voter => voter.Hash is null || voter.Hash == hash)
         && _voters.Count(voter => voter.Hash == hash) >= WitnessesMin);

@@ -129,6 +129,12 @@ internal static partial class CorruptionLog
     [LoggerMessage(LogLevel.Warning, "failed to fetch a database from a peer; will retry")]
     public static partial void FailedToFetch(ILogger log, string remotePeerEndpoint, string error);
 
+    [LoggerMessage(
+        LogLevel.Error,
+        "no peer has sent a sound database yet; start a healthy member, or, if all are damaged, restore the cluster "
+        + "from the archive or from a snapshot")]
+    public static partial void StillWaiting(ILogger log);
+
     [LoggerMessage(LogLevel.Warning, "repaired the database")]
     public static partial void Repaired(ILogger log, string source, string setAside);
 

@@ -29,6 +29,7 @@ internal sealed class CorruptionMonitor(
     private static readonly TimeSpan RetryMax = TimeSpan.FromHours(1);
 
     private readonly ILogger _log = diagnostics.Log;
+    private readonly DataCheckMetrics _metrics = diagnostics.Metrics.DataChecks;
     private long _lastCompaction;
 
     /// <summary>Starts the loops, which are canceled when the node stops.</summary>
@@ -112,8 +113,10 @@ internal sealed class CorruptionMonitor(
     {
         HashComparison comparison = await peers.CompareAsync(own, isPatient: true, stop);
         int count = comparison.Replies.Count;
-        foreach (HashReply skipped in comparison.Replies.Where(reply => HashComparison.Comparable(own, reply.Hash) is null))
+        foreach (HashReply skipped in comparison.Replies)
         {
+            if (HashComparison.Comparable(own, skipped.Hash) is not null)
+                continue;
             string reason = skipped.Hash is { } peer
                 ? $"the peer's CompactRevision {peer.CompactRevision} doesn't match leader's CompactRevision "
                     + $"{own.CompactRevision}"
@@ -140,11 +143,11 @@ internal sealed class CorruptionMonitor(
     private async Task ConcludeAsync(HashComparison comparison, ulong applied, CancellationToken stop)
     {
         if (comparison.PeersCompared > 0)
-            diagnostics.Metrics.DataChecks.LastHashes = $"at revision {comparison.Own.Revision}: {comparison.Describe()}";
+            _metrics.LastHashes = $"at revision {comparison.Own.Revision}: {comparison.Describe()}";
         if (comparison.Vote.Confirms(member.MemberId))
             member.Marks.ConfirmCopy(applied);
         if (comparison.Vote.IsPassed)
-            DataCheckMetrics.SetToNow(diagnostics.Metrics.DataChecks.Peers, time);
+            DataCheckMetrics.SetToNow(_metrics.Peers, time);
         if (comparison.Vote.HasDifference)
             await resolver.ResolveAsync(comparison, stop);
     }

@@ -20,6 +20,9 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
     private static readonly TimeSpan StepMax = TimeSpan.FromSeconds(5);
 
     private int _isFound;
+    private volatile bool _isFailing;
+
+    public bool RefusesCalls => IsFound || _isFailing;
 
     public bool IsFound => Volatile.Read(ref _isFound) != 0;
 
@@ -55,7 +58,7 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
             if (fault is CorruptDataException damage && files.IsInDatabase(damage))
                 OnFound(DatabaseDamage.Of(damage));
             else if (!IsFound && fault is not (CorruptDataException or IOException or OutOfMemoryException))
-                Database?.CheckRows();
+                CheckOutOfService();
         }
         catch (CorruptDataException damage)
         {
@@ -67,6 +70,14 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
         }
 
         return IsFound;
+    }
+
+    // The member restarts or exits after this check, which takes long on a large database.
+    private void CheckOutOfService()
+    {
+        _isFailing = true;
+        _ = TryAsync(Task.Run(HandOver));
+        Database?.CheckRows();
     }
 
     [SuppressMessage("Design", "CA1031", Justification = "The member must leave, whatever fails on the way.")]

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Finds out who is wrong when hashes differ. Each suspect checks itself, against its checksum and then against
+/// <summary>Finds out who is wrong when hashes differ. Each suspect checks itself against its checksum and
 /// the majority, and repairs itself if it is damaged. The CORRUPT alarm stops all writes, so it is raised only for a
 /// difference that remains after that: for etcd, which cannot repair itself, and without a majority.</summary>
 internal sealed class DifferenceResolver(
@@ -26,8 +26,10 @@ internal sealed class DifferenceResolver(
     // etcd uses member ID 0 when the corrupt member cannot be identified.
     private const ulong UnknownMember = 0;
 
+    // Each of these waits only for the later ones, also on other members.
     private readonly OneAtATime _resolving = new();
-    private readonly OneAtATime _checking = new();
+    private readonly OneAtATime _comparing = new();
+    private readonly OneAtATime _reading = new();
 
     /// <summary>Acts on a comparison that found a difference.</summary>
     public async Task ResolveAsync(HashComparison first, CancellationToken cancellationToken)
@@ -35,28 +37,30 @@ internal sealed class DifferenceResolver(
         using OneAtATime.Exit exit = await _resolving.EnterAsync(cancellationToken);
         KeyValueHash own = first.Own;
         CorruptionLog.HashesDiffer(log, own.Revision, own.CompactRevision, first.Describe());
-        if (!await HasSoundRowsAsync() || IsOutvoted(first))
+        if (!await HasSoundRowsAsync(cancellationToken) || await IsOutvotedAsync(first, cancellationToken))
             return;
-        bool[] insist = await Task.WhenAll(first.Replies
-            .Where(reply => SuspectsOf(first.Vote).Any(suspect => suspect.Member == reply.Member))
-            .Select(reply => peers.InsistsAsync(reply, own, cancellationToken)));
-        if (insist.Contains(false))
+        long revision = HashComparison.RevisionToAsk(own);
+        if (!await peers.AllInsistAsync(first, SuspectsOf(first.Vote), revision, cancellationToken))
             return;
 
         // A suspect may have repaired itself before it was asked.
         HashComparison second = await peers.CompareAsync(own, isPatient: true, cancellationToken);
-        if (!IsOutvoted(second) && second.Vote.HasDifference && !second.Vote.Compared.Except(first.Vote.Compared).Any())
+        bool isSame = second.Vote.Compared.SequenceEqual(first.Vote.Compared);
+        if (isSame && second.DamageOf(member.MemberId) is null)
             await RaiseAsync(second);
     }
 
-    public async Task<bool> CheckAsync(long revision, CancellationToken cancellationToken)
+    public async Task<bool> CheckAsync(long? revision, CancellationToken cancellationToken)
     {
-        using OneAtATime.Exit exit = await _checking.EnterAsync(cancellationToken);
-        if (damage.IsFound || !await HasSoundRowsAsync())
+        if (!await HasSoundRowsAsync(cancellationToken))
             return false;
+        if (revision is not { } at)
+            return true;
+        using OneAtATime.Exit exit = await _comparing.EnterAsync(cancellationToken);
         (KvError error, KeyValueHash own) = await Task.Run(
-            () => (member.Store.Kv.HashKv(revision, out KeyValueHash computed), computed), cancellationToken);
-        return error != KvError.None || !IsOutvoted(await peers.CompareAsync(own, isPatient: true, cancellationToken));
+            () => (member.Store.Kv.HashKv(at, out KeyValueHash computed), computed), cancellationToken);
+        return error != KvError.None || !await IsOutvotedAsync(
+            await peers.CompareAsync(own, isPatient: true, cancellationToken), cancellationToken);
     }
 
     public async Task<StoreSnapshot?> OpenDatabaseAsync(NodeId asker)
@@ -71,13 +75,14 @@ internal sealed class DifferenceResolver(
     private static IEnumerable<MemberHash> SuspectsOf(HashVote vote) =>
         vote.Majority.Count > 0 ? vote.Outvoted : vote.Compared;
 
-    private async Task<bool> HasSoundRowsAsync()
+    private async Task<bool> HasSoundRowsAsync(CancellationToken cancellationToken)
     {
+        using OneAtATime.Exit exit = await _reading.EnterAsync(cancellationToken);
         try
         {
-            await maintenance.CommitAsync();
-            await Task.Run(member.Store.Backend.CheckRows);
-            return true;
+            await maintenance.CommitAsync().WaitAsync(cancellationToken);
+            await Task.Run(member.Store.Backend.CheckRows, cancellationToken);
+            return !damage.IsFound;
         }
         catch (CorruptDataException found)
         {
@@ -86,9 +91,9 @@ internal sealed class DifferenceResolver(
         }
     }
 
-    private bool IsOutvoted(HashComparison comparison)
+    private async Task<bool> IsOutvotedAsync(HashComparison comparison, CancellationToken cancellationToken)
     {
-        if (comparison.DamageOf(member.MemberId) is not { } found)
+        if (await peers.FindVerdictAsync(comparison, cancellationToken) is not { } found)
             return false;
         damage.OnFound(found);
         return true;

@@ -16,7 +16,8 @@ internal sealed record HashComparison(KeyValueHash Own, IReadOnlyList<HashReply>
     /// <summary>Two hashes are comparable only if they cover the same revisions.</summary>
     public static uint? Comparable(KeyValueHash own, PeerHash? peer) =>
         peer is { } hash && hash.CompactRevision == own.CompactRevision
-        && (RevisionToAsk(own) > 0 || (hash.HashRevision > 0 ? hash.HashRevision : hash.CurrentRevision) == own.Revision)
+        && (RevisionToAsk(own) > 0
+            || (hash.HashRevision > 0 ? hash.HashRevision : hash.CurrentRevision) == own.Revision)
             ? hash.Hash
             : null;
 

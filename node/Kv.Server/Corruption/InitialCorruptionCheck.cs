@@ -1,4 +1,3 @@
-using Kv.Replication;
 using Kv.Server.Boot;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
@@ -22,9 +21,7 @@ internal static class InitialCorruptionCheck
         HashComparison comparison = await peers.CompareAsync(own, isPatient: false, cancellationToken);
         foreach (HashReply reply in comparison.Replies)
             Tell(self, own, reply, log);
-        if (comparison.DamageOf(member.MemberId) is DatabaseDamage damage)
-            CorruptionLog.FailedInitialCheck(log, damage.Finding);
-        else if (!comparison.Vote.HasDifference)
+        if (!comparison.Vote.HasDifference)
             CorruptionLog.PassedInitialCheck(log, self);
         return comparison;
     }

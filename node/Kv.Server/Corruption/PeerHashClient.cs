@@ -25,30 +25,50 @@ internal sealed class PeerHashClient(
     private TimeSpan Patience => timeout + TimeSpan.FromSeconds(member.Store.Backend.FileBytes / BytesPerSecond);
 
     /// <param name="isPatient">Whether to wait for peers that are behind, or that have a large store to read.</param>
-    public async Task<HashComparison> CompareAsync(KeyValueHash own, bool isPatient, CancellationToken cancellationToken)
+    public async Task<HashComparison> CompareAsync(
+        KeyValueHash own, bool isPatient, CancellationToken cancellationToken)
     {
         IReadOnlyList<ClusterMember> members = member.Store.Members.Members;
         HashReply[] replies = await Task.WhenAll(members.Where(each => each.Id != member.MemberId)
             .Select(each => AskAsync(each, HashComparison.RevisionToAsk(own), isPatient, cancellationToken)));
         bool isCopy = member.Marks.IsCopy;
+
+        // At a revision without keys, etcd's hash from a compaction differs from its hash on request, and so does ours.
+        bool isAmbiguous = own.CompactRevision > 0 && !member.Store.Kv.HasKeyAt(own.Revision);
         return new HashComparison(own, replies, new HashVote([.. members.Select(ToVote)]));
 
         MemberHash ToVote(ClusterMember each)
         {
             PeerHash? peer = Array.Find(replies, reply => reply.Member == each.Id)?.Hash;
+            uint? hash = isAmbiguous && peer?.Hash != own.Hash ? null : HashComparison.Comparable(own, peer);
             return each.Id == member.MemberId
                 ? new MemberHash(each.Id, !each.IsLearner, own.Hash, isCopy)
-                : new MemberHash(each.Id, !each.IsLearner, HashComparison.Comparable(own, peer), peer is { IsCopy: true });
+                : new MemberHash(each.Id, !each.IsLearner, hash, peer is { IsCopy: true });
         }
     }
 
-    /// <summary>Asks a peer to check itself. Returns whether it answered, and will not repair itself.</summary>
-    public async Task<bool> InsistsAsync(HashReply peer, KeyValueHash own, CancellationToken cancellationToken) =>
-        await PeerClient.TryEachUrlAsync<bool>(
-            peer.Urls,
-            3 * Patience, // it reads its store twice, and waits for the others' hashes
-            async (url, limit) => await _repairs.AskToCheckAsync(url, HashComparison.RevisionToAsk(own), limit),
-            cancellationToken) == false;
+    /// <summary>Returns null unless a majority has another hash than this member, and none of them fails its own
+    /// checksum. The same fault can hit several members.</summary>
+    public async Task<DatabaseDamage?> FindVerdictAsync(HashComparison comparison, CancellationToken stop) =>
+        comparison.DamageOf(member.MemberId) is { } damage
+        && await AllInsistAsync(comparison, comparison.Vote.Majority, revision: null, stop)
+            ? damage
+            : null;
+
+    /// <summary>Asks peers to check themselves. Returns whether all answered, and none will repair itself.</summary>
+    /// <param name="revision">See <see cref="IPeerRepairs.CheckAsync"/>.</param>
+    public async Task<bool> AllInsistAsync(
+        HashComparison comparison, IEnumerable<MemberHash> asked, long? revision, CancellationToken stop)
+    {
+        bool?[] isDamaged = await Task.WhenAll(comparison.Replies
+            .Where(reply => asked.Any(each => each.Member == reply.Member))
+            .Select(reply => PeerClient.TryEachUrlAsync<bool>(
+                reply.Urls,
+                4 * Patience, // it reads its store twice, and waits twice for the others
+                async (url, limit) => await _repairs.AskToCheckAsync(url, revision, limit),
+                stop)));
+        return isDamaged.All(each => each == false);
+    }
 
     private async Task<HashReply> AskAsync(
         ClusterMember peer, long revision, bool isPatient, CancellationToken cancellationToken)

@@ -84,7 +84,8 @@ internal sealed class Scrubber(
         catch (CorruptDataException damage)
         {
             _metrics.LogDamaged.Set(true);
-            CorruptionLog.DamagedLog(diagnostics.Log, damage.Message, $"take a snapshot now, then {Remedy.ReplaceMember}");
+            CorruptionLog.DamagedLog(
+                diagnostics.Log, damage.Message, $"take a snapshot now, then {Remedy.ReplaceMember}");
         }
     }
 

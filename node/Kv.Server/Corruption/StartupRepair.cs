@@ -61,7 +61,9 @@ internal sealed class StartupRepair(
             await Task.Delay(pause, time, stop);
         }
 
-        string source = repair.TryRewrite() ? "the page cache" : await FetchAsync(repair, urls, found, stop);
+        string source = repair.TryRewrite(isFromCache: true)
+            ? "the page cache"
+            : await FetchAsync(repair, urls, found, stop);
         CorruptionLog.Repaired(diagnostics.Log, source, repair.SetAside);
         DataCheckMetrics.SetToNow(diagnostics.Metrics.DataChecks.Repaired, time);
     }
@@ -108,10 +110,14 @@ internal sealed class StartupRepair(
 
             if (refusals.Count == urls.Length)
             {
+                if (repair.TryRewrite(isFromCache: false))
+                    return "the disk";
                 string answers = string.Join(", ", refusals.Select(each => $"{each.Key} ({each.Value})"));
                 throw Hopeless(found, urls.Length == 0 ? "it has no peer" : $"no peer can send a database: {answers}");
             }
 
+            if (retry == RetryMax)
+                CorruptionLog.StillWaiting(diagnostics.Log);
             await Task.Delay(retry, time, stop);
         }
     }

@@ -32,8 +32,12 @@ internal sealed class DataChecks(
                 member, _hashes, configuration.Timing.RequestTimeout, diagnostics.Log, stop);
         }
 
-        if (_initial?.DamageOf(member.MemberId) is { } found)
+        if (_initial is not null && await _hashes.FindVerdictAsync(_initial, stop) is { } found)
+        {
+            CorruptionLog.FailedInitialCheck(diagnostics.Log, found.Finding);
             damage.OnFound(found);
+        }
+
         await damage.Leaving;
         return !damage.IsFound;
     }
@@ -56,7 +60,8 @@ internal sealed class DataChecks(
             configuration.Corruption,
             TimeProvider.System,
             diagnostics);
-        services.Reconfiguration.IsVerified = new LearnerCheck(_monitor, TimeProvider.System, onFault, stop).AdmitsAsync;
+        services.Reconfiguration.IsVerified =
+            new LearnerCheck(_monitor, TimeProvider.System, onFault, stop).AdmitsAsync;
         damage.HandOver = () => network.HandOverAsync(services.Leadership, CancellationToken.None);
         return resolver;
     }

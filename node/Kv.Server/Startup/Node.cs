@@ -353,7 +353,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             StreamsPerConnectionMax = Math.Min(configuration.Limits.ConcurrentStreamsMax, StreamsMax),
             KeepAlivePingDelay = configuration.Limits.KeepAliveInterval ?? TimeSpan.MaxValue,
             KeepAlivePingTimeout = configuration.Limits.KeepAliveTimeout,
-            Admission = method => _damage!.IsFound ? DamageHandler.Refusal : services.Learner.Admit(method),
+            Admission = method => _damage!.RefusesCalls ? DamageHandler.Refusal : services.Learner.Admit(method),
             Hold = services.Arrival.Hold,
             Budget = services.Budget,
             HasPriority = ApiMethods.HasPriority,

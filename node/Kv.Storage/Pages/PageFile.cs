@@ -120,13 +120,15 @@ public sealed class PageFile : IDisposable
         return Verifier.Run(this, read, knowsFree: !_options.ReadOnly);
     }
 
-    /// <summary>Takes the next step of reading the file back from the disk. After the last, a new pass begins. No write
-    /// transaction may be open.</summary>
+    /// <summary>Takes the next step of reading the file back from the disk. After the last, or one that failed, a
+    /// new pass begins. No write transaction may be open.</summary>
     public ScrubStep TakeScrubStep()
     {
         Invariant.Require(_writing is null);
         ReadTransaction read = BeginRead();
-        var step = new ScrubStep(this, read, _scrub ??= new RowCheck(read));
+        if (_scrub is null or { HasGap: true })
+            _scrub = new RowCheck(read);
+        var step = new ScrubStep(this, read, _scrub);
         if (step.IsLast)
             _scrub = null;
         return step;

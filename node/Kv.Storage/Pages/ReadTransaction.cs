@@ -43,7 +43,7 @@ public sealed class ReadTransaction : IDisposable
     /// <summary>Reads this transaction as a standalone database file, from <paramref name="offset"/> into
     /// <paramref name="destination"/>. Returns a short count only at the end. The file has two generated meta pages,
     /// with this transaction's ID and the previous one, followed by the unchanged data pages. The rows are checked
-    /// along the way, so nobody gets the last bytes of a damaged file. For one thread at a time.</summary>
+    /// along the way, so the last bytes of a damaged file are withheld. For one thread at a time.</summary>
     /// <exception cref="CorruptDataException">The file is damaged.</exception>
     public int ReadSnapshot(long offset, Span<byte> destination)
     {

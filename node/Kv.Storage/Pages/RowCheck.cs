@@ -3,7 +3,7 @@ using static Kv.Storage.Pages.PageLayout;
 namespace Kv.Storage.Pages;
 
 /// <summary>One pass over all rows of a database file, in slices, that compares them with the file's checksum.
-/// <para>Each slice may be read from a later commit, so a slow pass pins no pages and the file does not grow. That works
+/// <para>Each slice may be read from a later commit, so a slow pass pins no pages and does not grow the file. It works
 /// because the checksum is a sum: a commit that changes an unread row adds the difference to the sum that is expected
 /// (<see cref="UnreadOf"/>, <see cref="Expect"/>). Rows after a bucket's last key are left to the next pass, so a pass
 /// ends however fast the file grows.</para></summary>
@@ -33,6 +33,9 @@ internal sealed class RowCheck
     }
 
     public bool IsComplete => _unread.Count == 0;
+
+    /// <summary>Whether a slice was taken and not read to its end, so that the sum cannot come out right.</summary>
+    public bool HasGap { get; private set; }
 
     public uint Sum { get; private set; }
 
@@ -70,6 +73,7 @@ internal sealed class RowCheck
     /// <summary>Marks the next slice as read. Call between commits, and read it from the same state.</summary>
     public RowSlice Take(CommittedState state)
     {
+        HasGap = true;
         RowSlice rest = _unread[^1];
         byte[] end = FindEnd(state, rest);
         if (end == rest.End)
@@ -85,6 +89,7 @@ internal sealed class RowCheck
         scan.Run();
         Sum = unchecked(Sum + scan.Sum);
         Bytes += scan.Bytes;
+        HasGap = false;
 
         // A leaf with large values has megabytes, and its size is not known before it is read.
         _leaves = (int)Math.Clamp(_leaves * SliceBytes / Math.Max(scan.Bytes, 1), 1, Math.Min(2 * _leaves, LeavesMax));

@@ -90,7 +90,7 @@ internal static class BatchWriter
 
             // A damaged branch can hide a row. If its tombstone went without it, the key would come back.
             if (!keys.Delete(key[..length]))
-                throw DamagedRow.Of(rows.File.Pages.Path, StoreBucket.Key, key[..length], "a search does not find the row");
+                throw DamagedRow.Of(rows.File.Pages.Path, StoreBucket.Key, key[..length], "a search misses the row");
         }
 
         if (rows.Finished is not { } finished)

@@ -297,6 +297,21 @@ public sealed class MvccStore : IHistory
         }
     }
 
+    /// <summary>Whether a revision is readable and has a key. Thread-safe.</summary>
+    public bool HasKeyAt(long revision)
+    {
+        ReadPoint point = _space.BeginRead();
+        try
+        {
+            return point.CheckReadable(revision) == KvError.None
+                && StoreHash.HasVisibleKey(_space, point.Index, revision);
+        }
+        finally
+        {
+            KeySpace.EndRead(point);
+        }
+    }
+
     /// <summary>Passes changes to <paramref name="sink"/> in order, starting at <paramref name="fromRevision"/>, and
     /// returns the next revision to read. It reads whole revisions, at least one, until it reaches
     /// <paramref name="revisionsMax"/> or <paramref name="bytesMax"/>. Compacted changes may be missing. Thread-safe.

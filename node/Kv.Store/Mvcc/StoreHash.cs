@@ -92,7 +92,7 @@ internal static class StoreHash
         }
     }
 
-    private static bool HasVisibleKey(KeySpace space, KeyIndex keys, long revision)
+    public static bool HasVisibleKey(KeySpace space, KeyIndex keys, long revision)
     {
         long counted = 0;
         var scan = new IndexScan(KeyRange.All);

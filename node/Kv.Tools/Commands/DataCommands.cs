@@ -8,8 +8,8 @@ using Kv.Tools.DataFiles;
 
 namespace Kv.Tools.Commands;
 
-/// <summary>The <c>data</c> commands, which work on a stopped member's files. The containers that prepare a pod's volume
-/// use them to turn a copied data directory into a cluster of its own.</summary>
+/// <summary>The <c>data</c> commands, which work on a stopped member's files. The containers that prepare a pod's
+/// volume use them to turn a copied data directory into a cluster of its own.</summary>
 /// <param name="guard">Runs an action and converts its exceptions to an exit code.</param>
 internal sealed class DataCommands(
     IDisk disk, TextWriter output, TextWriter error, Func<string, string?> variables, Func<Action, int> guard)
@@ -27,7 +27,8 @@ internal sealed class DataCommands(
     {
         var path = new Argument<string>("path") { Description = "a data directory, or a database or snapshot file" };
         var command = new Command("accept", "Takes damaged rows as they are, when no better copy exists") { path };
-        command.SetAction(parsed => guard(() => error.WriteLine(RowAcceptance.Run(disk, parsed.GetRequiredValue(path)))));
+        command.SetAction(
+            parsed => guard(() => error.WriteLine(RowAcceptance.Run(disk, parsed.GetRequiredValue(path)))));
         return command;
     }
 

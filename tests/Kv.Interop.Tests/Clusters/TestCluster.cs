@@ -5,6 +5,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Wire;
+using Kv.Storage;
 using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;
@@ -71,6 +72,18 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Adds a member as a learner, starts it and makes it a voter.</summary>
     public async Task JoinAsync(string name, NodeProgram program)
     {
+        ulong id = await AddLearnerAsync(name, program);
+        if (program.IsOurs)
+            await MustAnswerAsLearnerAsync(_nodes[name]);
+        await AskAsync<MemberPromoteResponse>("Cluster/MemberPromote", new MemberPromoteRequest { ID = id });
+
+        // The member applies its promotion later than the others, and rejects requests as a learner until then.
+        await UntilAsync($"{name} knows that it votes", async () => !(await StatusAsync(name)).IsLearner);
+    }
+
+    /// <summary>Adds a member as a learner, starts it and returns its ID.</summary>
+    public async Task<ulong> AddLearnerAsync(string name, NodeProgram program)
+    {
         NodeSettings settings = SettingsOf(name) with { IsJoining = true };
         var request = new MemberAddRequest { IsLearner = true, PeerURLs = { settings.PeerUrl } };
         MemberAddResponse added = await AskAsync<MemberAddResponse>("Cluster/MemberAdd", request);
@@ -80,13 +93,7 @@ public sealed class TestCluster : IAsyncDisposable
             await AllMustListAsync(added.Member.ID);
         _nodes = _nodes.Add(
             name, await NodeProcess.StartAsync(program, settings with { InitialCluster = members }));
-        if (program.IsOurs)
-            await MustAnswerAsLearnerAsync(_nodes[name]);
-        await AskAsync<MemberPromoteResponse>(
-            "Cluster/MemberPromote", new MemberPromoteRequest { ID = added.Member.ID });
-
-        // The member applies its promotion later than the others, and rejects requests as a learner until then.
-        await UntilAsync($"{name} knows that it votes", async () => !(await StatusAsync(name)).IsLearner);
+        return added.Member.ID;
     }
 
     // A joining etcd exits if the first member that it asks has not applied the addition. A kv-node asks again.
@@ -143,25 +150,15 @@ public sealed class TestCluster : IAsyncDisposable
         _stopped[name] = node;
     }
 
-    /// <summary>Simulates silent disk corruption: replaces bytes in a stopped member's database file with others of the
-    /// same length.</summary>
-    public void ChangeOnDisk(string name, string before, string after)
-    {
-        string path = Path.Combine(DirectoryOf(name), "member", "snap", "db");
-        byte[] file = File.ReadAllBytes(path);
-        byte[] expected = System.Text.Encoding.ASCII.GetBytes(before);
-        byte[] other = System.Text.Encoding.ASCII.GetBytes(after);
-        Assert.Equal(expected.Length, other.Length);
-        int count = 0;
-        for (int at = file.AsSpan().IndexOf(expected); at >= 0; at = file.AsSpan().IndexOf(expected))
-        {
-            other.CopyTo(file, at);
-            count++;
-        }
+    /// <summary>Simulates silent disk corruption: replaces bytes in a member's database file with others of the same
+    /// length. The member may be running.</summary>
+    public void ChangeOnDisk(string name, string before, string after) =>
+        DiskDamage.Replace(new RealDisk(), DatabaseOf(name), before, after);
 
-        Assert.True(count > 0, $"\"{before}\" is not in {path}");
-        File.WriteAllBytes(path, file);
-    }
+    public string DatabaseOf(string name) => Path.Combine(DirectoryOf(name), "member", "snap", "db");
+
+    /// <summary>Starts a stopped member's process without waiting for it. The caller owns the process.</summary>
+    public NodeProcess Launch(string name) => NodeProcess.Launch(_stopped[name].Program, _stopped[name].Settings);
 
     /// <summary>Restarts a member that is expected to fail, and returns its exited process.</summary>
     public Task<NodeProcess> RestartToFailAsync(string name) =>
@@ -321,7 +318,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     private NodeSettings SettingsOf(string name) => _complete(new NodeSettings(DirectoryOf(name)) { Name = name });
 
-    private string DirectoryOf(string name) => Path.Combine(_folder.Path, name);
+    public string DirectoryOf(string name) => Path.Combine(_folder.Path, name);
 
     // Tries the members in turn. If a change was applied but its response was lost, the retry is rejected.
     private async Task<T> AskAsync<T>(string method, IMessage request)

@@ -34,7 +34,7 @@ internal sealed class Workload(Random random)
                 case 4:
                     DeleteRange(bucket, model);
                     break;
-                case 5:
+                case 5 when nesting > 0: // the root's sequence number holds the checksum
                     bucket.Sequence = model.Sequence = (ulong)random.Next(100);
                     break;
                 default:

@@ -237,6 +237,7 @@ public sealed class PlanTranscripts
         StoreBytes = (long)command.Number("store", 100),
         StoreInUseBytes = (long)command.Number("used", 100),
         IsMemoryFull = command.Has("memory-full"),
+        Hashes = command.Has("compared") ? "at revision 9: 64=111, 65=222, 66=unknown" : "",
     });
 
     private string Plan()

@@ -207,6 +207,7 @@ public sealed class SimulatedCluster(Random random)
                 ChangeMembers(() => Replace(promote.Id, entry => entry with { IsLearner = false }));
                 break;
             case ClusterAction.Remove remove:
+                Demand(!Alarms.Contains(Storm.Undecided), "a removal while any member may have the last good copy");
                 ChangeMembers(() => _config.RemoveAll(entry => entry.Id == remove.Id));
                 Demand(HasQuorum, "a removal that costs the quorum");
                 break;
@@ -217,6 +218,7 @@ public sealed class SimulatedCluster(Random random)
                 Volumes[defragment.Member].Store!.Bytes = 100;
                 break;
             case ClusterAction.Disarm disarm:
+                Demand(disarm.MemberId != Storm.Undecided.MemberId, "the end of an alarm that needs a person");
                 Alarms.RemoveAll(alarm => alarm.MemberId == disarm.MemberId && alarm.Kind == disarm.Kind);
                 break;
         }
@@ -248,6 +250,9 @@ public sealed class SimulatedCluster(Random random)
         bool isMember = !Desired.IsDeleting && _config.Any(entry => entry.Member == delete.Member);
         Demand(!isMember, $"deletion of the volume of the member {delete.Member}");
         Demand(!Pods.ContainsKey(delete.Member), "deletion of a mounted volume");
+        Demand(
+            Desired.IsDeleting || Volumes[delete.Member].Store is not { IsOutvoted: true },
+            "deletion of a volume that was only outvoted");
         Volume(delete.Member, delete.Uid).IsTerminating = true;
     }
 

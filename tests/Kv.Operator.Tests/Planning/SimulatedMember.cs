@@ -11,6 +11,9 @@ public sealed class SimulatedStore(ulong memberId, ulong clusterId)
 
     public bool IsBroken { get; set; }
 
+    /// <summary>Whether it was blamed without evidence of its own, so that it may be the good copy.</summary>
+    public bool IsOutvoted { get; set; }
+
     /// <summary>The number of entries not yet applied.</summary>
     public ulong Lag { get; set; }
 

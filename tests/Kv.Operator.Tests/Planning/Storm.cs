@@ -6,10 +6,14 @@ namespace Kv.Operator.Tests.Planning;
 /// </summary>
 public sealed class Storm(SimulatedCluster world, Random random)
 {
+    public static readonly ObservedAlarm Undecided = new(MemberId: 0, AlarmKind.Corrupt);
+
     private int _templates;
 
     public void Strike()
     {
+        if (random.Next(3) == 0)
+            world.Alarms.Remove(Undecided); // a person has decided
         switch (random.Next(13))
         {
             case 0:
@@ -38,7 +42,7 @@ public sealed class Storm(SimulatedCluster world, Random random)
                 OnPod(pod => world.Silence(pod.Member, TimeSpan.FromSeconds(random.Next(1, 400))));
                 break;
             default:
-                Damage(random.Next(5));
+                Damage(random.Next(7));
                 break;
         }
     }
@@ -47,6 +51,7 @@ public sealed class Storm(SimulatedCluster world, Random random)
     public void End()
     {
         world.EndSilence();
+        world.Alarms.Remove(Undecided);
         world.Desired = world.Desired with { IsPaused = false, Template = $"t{++_templates}" };
     }
 
@@ -82,11 +87,19 @@ public sealed class Storm(SimulatedCluster world, Random random)
             case 3 when volume?.Store is not null && world.IsUp(victim.Member):
                 // The data counts as lost from now on, although the member still runs.
                 volume.Store.IsBroken = true;
+                volume.Store.IsOutvoted = world.Record.Find(victim.Member)?.Phase == MemberPhase.Ready;
                 world.Alarms.Add(new ObservedAlarm(victim.Id, AlarmKind.Corrupt));
                 break;
             case 4 when volume?.Store is not null:
                 volume.Store.Bytes = 10_000;
                 world.Alarms.Add(new ObservedAlarm(victim.Id, AlarmKind.NoSpace));
+                break;
+            case 5 when !world.Alarms.Contains(Undecided):
+                world.Alarms.Add(Undecided);
+                break;
+            case 6:
+                // The member finds its own damage, and does not answer while it repairs itself.
+                world.Silence(victim.Member, TimeSpan.FromSeconds(random.Next(1, 200)));
                 break;
         }
     }

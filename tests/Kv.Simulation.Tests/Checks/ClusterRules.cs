@@ -23,6 +23,9 @@ internal sealed class ClusterRules(SimulatedWorld world)
     /// <summary>Called with the leader's ID the first time that a term's leader is seen.</summary>
     public Action<ulong>? LeaderElected { get; set; }
 
+    /// <summary>Called with each entry, the first time that a member applies it.</summary>
+    public Action<Entry>? Committed { get; set; }
+
     public void OnLeader(ulong member, ulong term)
     {
         if (_leaders.TryAdd(term, member))
@@ -59,6 +62,7 @@ internal sealed class ClusterRules(SimulatedWorld world)
         if (entry.Index == LastApplied + 1)
         {
             _applied.Add(applied);
+            Committed?.Invoke(entry);
             return;
         }
 

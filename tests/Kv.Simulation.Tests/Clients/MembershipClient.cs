@@ -45,6 +45,9 @@ internal sealed class MembershipClient
     /// <summary>Called before each change is requested.</summary>
     public Action? Asking { get; set; }
 
+    /// <summary>Whether a learner that has caught up may vote.</summary>
+    public Func<ulong, bool> IsVerified { get; init; } = static _ => true;
+
     /// <summary>How many changes were acknowledged.</summary>
     public int Changes { get; private set; }
 
@@ -138,7 +141,7 @@ internal sealed class MembershipClient
     private void PromoteOrRemove(ulong id)
     {
         ulong? applied = _cluster.Find(id)?.Process?.View.Applied;
-        if (applied + LagMax >= _cluster.Rules.LastApplied)
+        if (applied + LagMax >= _cluster.Rules.LastApplied && IsVerified(id))
             Change(ConfChangeType.AddNode, id, MemberJson.EncodePromotion(id));
         else if (_world.Chance(0.1))
             Change(ConfChangeType.RemoveNode, id, []);

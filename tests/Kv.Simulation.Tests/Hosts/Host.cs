@@ -74,14 +74,33 @@ internal sealed class Host
     /// <summary>Whether the disk has injected a new failure, which would explain an I/O error.</summary>
     public bool HasDiskFailed => Disk.FailureCount > _failuresSeen;
 
-    public void Start()
+    /// <summary>Whether the page file has been damaged since its last repair, perhaps harmlessly.</summary>
+    public bool IsRotten { get; set; }
+
+    public void Start() => UseDisk(() =>
     {
         if (Process is not null || IsRetired)
             return;
         try
         {
             Process = MemberProcess.Start(_world, this);
-            _world.Trace.Note(_world.Now, Id, TraceKind.Started, (long)Process.View.Term);
+        }
+        catch (CorruptDataException damage) when (Options.Repairs is { } repairs && Files.IsInDatabase(damage))
+        {
+            repairs.Repair(this, damage);
+            return;
+        }
+
+        _world.Trace.Note(_world.Now, Id, TraceKind.Started, (long)Process.View.Term);
+        Options.Repairs?.OnStarted(Process);
+    });
+
+    /// <summary>Runs work outside the process's lanes, during which the disk may fail.</summary>
+    public void UseDisk(Action work)
+    {
+        try
+        {
+            work();
         }
         catch (SimulatedCrashException)
         {

@@ -17,6 +17,9 @@ internal sealed record HostOptions(
     /// machine without power.</summary>
     public bool RefusesWhenEnded { get; init; }
 
+    /// <summary>Null if members neither check nor repair their data.</summary>
+    public SimulatedRepairs? Repairs { get; init; }
+
     /// <summary>Null if all members have the same flags and start from fresh files.</summary>
     public HostHistory? History { get; init; }
 }

@@ -97,7 +97,8 @@ internal sealed class MemberProcess : Process
             if (HasEnded)
                 return;
             Edge.Poll();
-            _membership.Report();
+            if (!_host.IsRotten)
+                _membership.Report();
             if (!_isTurnPlanned && work != _turn)
             {
                 _isTurnPlanned = true;
@@ -111,6 +112,11 @@ internal sealed class MemberProcess : Process
         catch (IOException fault) when (_host.HasDiskFailed)
         {
             _host.OnDiskFailed(fault);
+        }
+        catch (Exception fault) when (_host.IsRotten && fault is not SimulationFailedException)
+        {
+            if (!_host.Options.Repairs!.Explains(this, fault))
+                throw;
         }
     }
 

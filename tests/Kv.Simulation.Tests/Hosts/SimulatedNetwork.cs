@@ -110,8 +110,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world, TimeSpan delay)
     {
         Message message = AsTold(from, snapshot.Message);
         byte[] pages = new byte[snapshot.Bytes];
-        snapshot.Read(0, pages);
-        snapshot.Dispose();
+        using (snapshot)
+            snapshot.Read(0, pages);
         SnapshotsSent++;
         world.Trace.Note(
             world.Now, from, TraceKind.Sent, (long)message.Type, (long)message.Snapshot!.Id.Index, message.To);

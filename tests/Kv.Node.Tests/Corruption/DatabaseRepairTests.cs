@@ -1,0 +1,204 @@
+using Kv.Node.Tests.Replication;
+using Kv.Replication;
+using Kv.Storage;
+using Kv.Storage.Log;
+using Kv.Storage.Pages;
+using Kv.Store;
+using Kv.Testing;
+
+namespace Kv.Node.Tests.Corruption;
+
+/// <summary>Replaces the damaged database of a stopped follower.</summary>
+public sealed class DatabaseRepairTests
+{
+    private const string Copy = "/m.etcd/member/snap/tmp-copy";
+
+    private static readonly MemberFiles Files = SteppedMember.Files;
+    private static readonly DatabaseDamage Rows = new("rows");
+
+    /// <param name="missed">The writes that the copy has and the member's log lacks.</param>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(30)]
+    public void A_repair_keeps_the_vote_and_the_old_file_after_a_power_cut_at_any_step(int missed)
+    {
+        bool hasCrashed = true;
+        for (int operation = 1; hasCrashed; operation++)
+        {
+            Assert.InRange(operation, 1, 100);
+            using var world = new World(operation, missed);
+            LogState before = LogReader.Summarize(world.Disk, Files.Log).State;
+            new MemberMarks(world.Disk, Files).MarkDamage(Rows);
+            world.Disk.CrashAtOperation = world.Disk.OperationCount + operation;
+            hasCrashed = Record.Exception(() => Assert.Null(world.Repair(Rows))) is { } fault
+                && Assert.IsType<SimulatedCrashException>(fault) is not null;
+            world.Disk.Crash();
+
+            if (Record.Exception(() => MemberLog.Find(world.Disk, Files)) is { } found)
+            {
+                Assert.True(hasCrashed && Files.IsInDatabase(Assert.IsType<CorruptDataException>(found)));
+                Assert.Null(world.Repair(Rows));
+            }
+
+            LogState after = LogReader.Summarize(world.Disk, Files.Log).State;
+            Assert.Equal((before.Term, before.Vote), (after.Term, after.Vote));
+            Assert.True(new MemberMarks(world.Disk, Files).IsCopy);
+            DiskDamage.Replace(world.Disk, Files.DamagedPageFile, "BALANCE-9000", "it was kept.");
+            Assert.Equal("BALANCE-1000", world.Cluster.Start(world.Id).Get("account"));
+            world.Cluster.Elect();
+            world.Cluster.AssertEqual();
+        }
+    }
+
+    [Fact]
+    public void Entries_after_the_copy_stay_in_the_log()
+    {
+        using var world = new World(seed: 1, missed: 0, writesAfterCopy: 3);
+        ulong last = LogReader.Summarize(world.Disk, Files.Log).LastIndex;
+
+        Assert.Null(world.Repair(Rows));
+
+        Assert.InRange(StoreSnapshot.ReadIndex(world.Disk, Files.PageFile), 1UL, last - 3);
+        Assert.Equal(last, world.Cluster.Start(world.Id).Status.LastEntry.Index);
+    }
+
+    [Fact]
+    public void A_damaged_copy_changes_nothing()
+    {
+        using var world = new World(seed: 1, missed: 0);
+
+        string? finding =
+            world.Repair(Rows, () => DiskDamage.Replace(world.Disk, Copy, "BALANCE-1000", "BALANCE-2000"));
+
+        Assert.Contains("do not match the file's checksum", finding, StringComparison.Ordinal);
+        Assert.False(world.Disk.FileExists(Files.DamagedPageFile));
+        DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "it is there.");
+    }
+
+    [Fact]
+    public void An_outvoted_file_is_never_overwritten_and_only_the_majority_may_replace_it()
+    {
+        using var world = new World(seed: 1, missed: 0);
+        var marks = new MemberMarks(world.Disk, Files);
+        marks.MarkDamage(new DatabaseDamage("it differs") { OutvotedBy = [0x1a, 0x2b] });
+        DatabaseDamage damage = marks.ReadDamage()!;
+
+        Assert.Null(world.Repair(damage));
+
+        Assert.True(world.Disk.FileExists(Files.OutvotedPageFile));
+        using DatabaseRepair again = DatabaseRepair.Begin(world.Disk, Files, damage, SteppedMember.LogOptions)!;
+        Assert.True(again.IsOutvotedAgain);
+        Assert.Equal((true, false), (again.MayCopyFrom(0x2b), again.MayCopyFrom(0x3c)));
+        Assert.Equal("1 2 3", string.Join(' ', again.ReadMembers().Select(member => member.Id).Order()));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_page_cache_repairs_the_file_only_if_it_has_the_right_bytes(bool isCached)
+    {
+        using var world = new World(seed: 1, missed: 0);
+        if (isCached)
+            DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
+        using DatabaseRepair repair =
+            DatabaseRepair.Begin(world.Disk, Files, Rows with { MayBeCached = true }, SteppedMember.LogOptions)!;
+
+        Assert.Equal(isCached, repair.TryRewrite(isFromCache: true));
+
+        Assert.Equal(isCached, world.Disk.FileExists(Files.DamagedPageFile));
+        Assert.False(new MemberMarks(world.Disk, Files).IsCopy);
+    }
+
+    [Fact]
+    public void The_disk_repairs_the_file_if_only_the_page_cache_is_wrong()
+    {
+        using var world = new World(seed: 1, missed: 0);
+        using DatabaseRepair repair = DatabaseRepair.Begin(
+            world.Disk, Files, new DatabaseDamage(PageFile.WrongRows), SteppedMember.LogOptions)!;
+        Assert.False(repair.TryRewrite(isFromCache: false));
+
+        world.Disk.ChangeUncachedRead = (_, bytes) =>
+        {
+            while (bytes.IndexOf("BALANCE-9000"u8) is >= 0 and var at)
+                "BALANCE-1000"u8.CopyTo(bytes[at..]);
+        };
+
+        Assert.True(repair.TryRewrite(isFromCache: false));
+    }
+
+    [Fact]
+    public void A_copy_stays_unconfirmed_if_the_hash_is_from_before_it()
+    {
+        using var world = new World(seed: 1, missed: 0);
+        var marks = new MemberMarks(world.Disk, Files);
+        marks.MarkCopy(70);
+        marks.MarkCopy(50);
+
+        marks.ConfirmCopy(applied: 69);
+        Assert.True(marks.IsCopy);
+        marks.ConfirmCopy(applied: 70);
+        Assert.False(marks.IsCopy);
+    }
+
+    /// <summary>A cluster with a stopped follower whose database has a changed value, and a copy of the leader's.
+    /// </summary>
+    private sealed class World : IDisposable
+    {
+        private readonly byte[] _copy;
+
+        public World(int seed, int missed, int writesAfterCopy = 0)
+        {
+            Cluster = new SteppedCluster(seed: seed, adjust: (setup, _) => setup with { SnapshotEntries = 20 });
+            SteppedMember leader = Cluster.Elect();
+            Id = Cluster.Followers.First().Id.Value;
+            Cluster.Put(leader, "account", "BALANCE-1000");
+            Write(leader, 25);
+            byte[]? earlier = writesAfterCopy > 0 ? Read(leader) : null;
+            Write(leader, writesAfterCopy);
+            Cluster.AssertEqual();
+            Cluster[Id].Commit();
+            Cluster.Kill(Id);
+            DiskDamage.Replace(Disk, Files.PageFile, "BALANCE-1000", "BALANCE-9000");
+            Write(leader, missed);
+            _copy = earlier ?? Read(leader);
+        }
+
+        public SteppedCluster Cluster { get; }
+
+        public ulong Id { get; }
+
+        public SimulatedDisk Disk => Cluster.Disk(Id);
+
+        /// <returns>Why the copy was refused, or null.</returns>
+        public string? Repair(DatabaseDamage damage, Action? copied = null)
+        {
+            using DatabaseRepair repair = DatabaseRepair.Begin(Disk, Files, damage, SteppedMember.LogOptions)!;
+            using (IFile file = Disk.Open(Copy, FileAccessMode.Create))
+            {
+                file.Write(0, _copy);
+                file.Sync();
+            }
+
+            copied?.Invoke();
+            repair.TryReplace(Copy, out string? finding);
+            return finding;
+        }
+
+        public void Dispose() => Cluster.Dispose();
+
+        private static byte[] Read(SteppedMember member)
+        {
+            member.Commit();
+            using var store = StoreSnapshot.Begin(member.Store.Backend);
+            byte[] bytes = new byte[store.Bytes];
+            store.Read(0, bytes);
+            return bytes;
+        }
+
+        private void Write(SteppedMember leader, int count)
+        {
+            for (int write = 0; write < count; write++)
+                Cluster.Put(leader, "other", $"{write}");
+        }
+    }
+}
