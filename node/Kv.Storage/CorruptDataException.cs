@@ -1,11 +1,17 @@
 using System.Diagnostics.CodeAnalysis;
+using Kv.Wire;
 
 namespace Kv.Storage;
 
 /// <summary>Thrown when data on disk is invalid or incomplete. The error is fatal. <paramref name="place"/> names the
 /// file and the offset or page. <paramref name="finding"/> describes the problem and any remedy.</summary>
-public sealed class CorruptDataException(string place, string finding) : Exception($"{place}: {finding}")
+public sealed class CorruptDataException(string place, string finding)
+    : Exception($"{place}: {finding}"), IUnavailableFault
 {
+    public const string Refusal = "etcdserver: this member's data is damaged";
+
+    public string ClientText => Refusal;
+
     /// <summary>File and offset, page or index.</summary>
     public string Place { get; } = place;
 

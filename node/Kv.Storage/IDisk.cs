@@ -61,6 +61,9 @@ public interface IFile : IDisposable
 
     long Length { get; }
 
+    /// <summary>False if the file has been deleted, moved or replaced since it was opened.</summary>
+    bool IsAtPath => true;
+
     /// <summary>Reads up to <paramref name="destination"/>'s length; fewer only at the end of the file.</summary>
     int Read(long offset, Span<byte> destination);
 

@@ -29,6 +29,7 @@ internal static partial class LinuxCalls
 
     public const int EmptyPath = 0x1000; // AT_EMPTY_PATH
     public const uint StatusLinks = 4; // STATX_NLINK
+    public const uint StatusInode = 0x100; // STATX_INO
 
     public const int NotFound = 2; // ENOENT
     public const int Interrupted = 4; // EINTR
@@ -113,6 +114,10 @@ internal static partial class LinuxCalls
         public uint BlockBytes;
         public ulong Attributes;
         public uint LinkCount;
+        public uint User;
+        public uint Group;
+        public uint Mode;
+        public ulong Inode;
     }
 
     /// <summary><c>struct flock</c>. If only the kind is set, the lock covers the whole file.</summary>

@@ -20,8 +20,9 @@ internal sealed class RotTrial : IDisposable
     private const int Keys = 40;
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan WritePause = TimeSpan.FromMilliseconds(30);
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan WritePause = TimeSpan.FromMilliseconds(40);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(120);
 
     private static readonly FaultKind[] Kinds =
@@ -36,6 +37,7 @@ internal sealed class RotTrial : IDisposable
     private readonly ClientLink _link;
     private readonly Rot _rot;
     private readonly List<Entry> _log = [];
+    private readonly bool _changesMembers;
     private bool _isStopped;
     private int _requests;
 
@@ -57,7 +59,10 @@ internal sealed class RotTrial : IDisposable
         _repairs.Cluster = _cluster = new Cluster(_world, options, TimeSpan.FromMilliseconds(0.3), founders);
         _cluster.Rules.Committed = _log.Add;
         _link = new ClientLink(_world, _cluster);
-        _rot = new Rot(_world, _cluster, hostsMax: founders / 2);
+        _changesMembers = _world.Chance(0.5);
+
+        // A cluster that changes may shrink to three voters.
+        _rot = new Rot(_world, _cluster, hostsMax: _changesMembers ? 1 : founders / 2);
     }
 
     /// <exception cref="SimulationFailedException">The run failed.</exception>
@@ -86,7 +91,7 @@ internal sealed class RotTrial : IDisposable
         var faults = new FaultInjector(_world, _cluster, _link, kinds, TimeSpan.FromSeconds(1.5));
         var members = new MembershipClient(_world, _cluster, _link)
         {
-            IsStopped = _world.Chance(0.5),
+            IsStopped = !_changesMembers,
             IsVerified = _repairs.Admits,
         };
         var compactions = new CompactionClient(
@@ -95,12 +100,13 @@ internal sealed class RotTrial : IDisposable
         _world.RunUntil(() => _cluster.Running.Any(static process => process.View.IsLeader), Tick, WaitTimeout);
         Repeat(WritePause, () => Send(workload));
         if (hasDamage)
-            Repeat(TimeSpan.FromMilliseconds(_world.Random.Next(200, 2000)), _rot.Strike);
+            Repeat(TimeSpan.FromMilliseconds(_world.Random.Next(200, 1500)), _rot.Strike);
         _world.RunFor(Duration);
 
         faults.Stop();
         _isStopped = compactions.IsStopped = members.IsStopped = true;
-        Settle(new ConvergenceCheck(_world, _cluster, members));
+        _world.RunFor(_changesMembers ? ChangeTimeout : TimeSpan.Zero);
+        Settle(new ConvergenceCheck(_world, _cluster, members) { Quiet = TimeSpan.FromSeconds(1) });
         return new SimulationReport(
             _world.Seed, _world.Trace.Hash, _world.Now, _world.EventCount, _requests, _log.Count,
             _cluster.Running[0].Member.Store.Kv.CurrentRevision, _cluster.Rules.LedTerms, faults.Count + _rot.Count,

@@ -36,11 +36,17 @@ internal sealed partial class SimulatedContent : IDisposable
     {
         long first = offset / SectorSize;
         long end = (offset + source.Length + SectorSize - 1) / SectorSize;
+
+        // A system call for each sector would take a quarter of a simulation's time.
+        byte[] all = new byte[(end - first) * SectorSize];
+        byte[] Copy(long sector) => all.AsSpan((int)(sector - first) * SectorSize, SectorSize).ToArray();
+        _memory.Read(first * SectorSize, all);
         for (long sector = first; sector < end; sector++)
-            RememberOld(sector);
+            RememberOld(sector, Copy);
         _memory.Write(offset, source);
+        source.CopyTo(all.AsSpan((int)(offset % SectorSize)));
         for (long sector = first; sector < end; sector++)
-            _unsynced[sector].Add(ReadSector(sector));
+            _unsynced[sector].Add(Copy(sector));
 
         NoteLength();
         AllocatedBytes = Math.Max(AllocatedBytes, end * SectorSize);
@@ -50,7 +56,7 @@ internal sealed partial class SimulatedContent : IDisposable
     {
         List<long> cut = [.. SectorsWithContent(from: length / SectorSize)];
         foreach (long sector in cut)
-            RememberOld(sector);
+            RememberOld(sector, ReadSector);
         _memory.SetLength(length);
         foreach (long sector in cut)
             _unsynced[sector].Add(ReadSector(sector));
@@ -97,12 +103,12 @@ internal sealed partial class SimulatedContent : IDisposable
 
     public void Dispose() => _memory.Dispose();
 
-    private void RememberOld(long sector)
+    private void RememberOld(long sector, Func<long, byte[]> read)
     {
         if (_unsynced.ContainsKey(sector))
             return;
         // A sector written again after a failed sync reaches the disk with the next one that succeeds.
-        _unsynced[sector] = _dropped.Remove(sector, out List<byte[]>? versions) ? versions : [ReadSector(sector)];
+        _unsynced[sector] = _dropped.Remove(sector, out List<byte[]>? versions) ? versions : [read(sector)];
     }
 
     private byte[] ReadSector(long sector)

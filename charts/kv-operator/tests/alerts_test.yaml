@@ -414,8 +414,8 @@ tests:
   input_series:
   - { series: 'kv_node_repair_timestamp_seconds{namespace="data",job="demo",instance="demo-0"}', values: '0 60x90' }
   - { series: 'kv_node_repair_timestamp_seconds{namespace="data",job="demo",instance="demo-1"}', values: '0x90' }
-  - { series: 'kv_node_wal_damaged{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
-  - { series: 'kv_node_wal_damaged{namespace="data",job="demo",instance="demo-1"}', values: '1x90' }
+  - { series: 'kv_node_file_damaged{namespace="data",job="demo",instance="demo-0"}', values: '0x90' }
+  - { series: 'kv_node_file_damaged{namespace="data",job="demo",instance="demo-1"}', values: '1x90' }
   alert_rule_test:
   - eval_time: 5m
     alertname: KvMemberRepaired
@@ -424,9 +424,9 @@ tests:
   - eval_time: 70m
     alertname: KvMemberRepaired
   - eval_time: 0m
-    alertname: KvMemberWalDamaged
+    alertname: KvMemberFileDamaged
   - eval_time: 1m
-    alertname: KvMemberWalDamaged
+    alertname: KvMemberFileDamaged
     exp_alerts:
     - exp_labels: { namespace: data, job: demo, instance: demo-1, severity: critical }
 - interval: 1m

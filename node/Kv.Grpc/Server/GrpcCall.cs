@@ -329,12 +329,13 @@ public sealed class GrpcCall : ServerCallContext
         {
             RpcException thrown => thrown.Status,
             BadHttpRequestException bad => new Status(StatusCode.Internal, bad.Message),
+            Kv.Wire.IUnavailableFault failed => new Status(StatusCode.Unavailable, failed.ClientText),
             _ when _cancellation.IsDeadlineOver =>
                 new Status(StatusCode.DeadlineExceeded, "context deadline exceeded"),
             OperationCanceledException => new Status(StatusCode.Cancelled, "context canceled"),
             _ => new Status(StatusCode.Unknown, "Exception was thrown by handler."),
         };
-        return status.StatusCode != StatusCode.Unknown || fault is RpcException;
+        return fault is RpcException || status.StatusCode is not (StatusCode.Unknown or StatusCode.Unavailable);
     }
 
     private bool TryUseEncoding(string name, TimeSpan timeout, out bool isGzip)

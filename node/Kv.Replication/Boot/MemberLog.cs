@@ -47,8 +47,7 @@ public static class MemberLog
             CorruptDataException.Throw(
                 files.Log,
                 $"the WAL is missing or empty, but the database file {files.PageFile} exists. The latest acknowledged "
-                + "writes may be only in the WAL. Put the WAL back, or point --wal-dir at it. If it is lost, create a "
-                + $"new data directory with 'kv-node snapshot restore --skip-hash-check {files.PageFile}'");
+                + "writes may be only in the WAL. Put the WAL back, or point --wal-dir at it. " + IfLost(files));
         }
 
         if (log is null)
@@ -79,8 +78,7 @@ public static class MemberLog
                 files.Log,
                 $"the WAL ends at index {contents.LastIndex}, but the database file {files.PageFile} contains entries "
                 + $"up to {applied}: entries {contents.LastIndex + 1} to {applied} of the WAL are missing. Put the "
-                + "missing segments back. If they are lost, create a new data directory with 'kv-node snapshot restore "
-                + $"--skip-hash-check {files.PageFile}'");
+                + "missing segments back. " + IfLost(files));
         }
 
         Entry[] entries =
@@ -97,6 +95,11 @@ public static class MemberLog
             membership.Keys,
             Repair(backend, membership));
     }
+
+    // A restore beside a running cluster would make a second one.
+    private static string IfLost(MemberFiles files) =>
+        "If that is not possible, replace the member with a new one. Only if it has no peers, create a new data "
+        + $"directory with 'kv-node snapshot restore --skip-hash-check {files.PageFile}'";
 
     // A missing database file can be rebuilt only from a WAL that has never been truncated.
     private static void RequireWholeLog(LogSummary summary, MemberFiles files)

@@ -114,7 +114,11 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
     public void RequireUndamaged()
     {
         if (ReadDamage() is { } damage)
-            CorruptDataException.Throw(files.PageFile, $"{files.DamageMark} says: {damage.Finding}");
+            CorruptDataException.Throw(files.PageFile, $"{FindingOf(damage)} (recorded in {files.DamageMark})");
+
+        string FindingOf(DatabaseDamage damage) => damage.Finding.StartsWith(files.PageFile, StringComparison.Ordinal)
+            ? damage.Finding[files.PageFile.Length..].TrimStart(':', ',', ' ')
+            : damage.Finding;
     }
 
     public void ClearDamage()

@@ -49,8 +49,8 @@ public sealed class DatabaseRepair : IDisposable
     /// <exception cref="CorruptDataException">The WAL is damaged too.</exception>
     /// <exception cref="IOException">Another process uses the WAL.</exception>
     public static DatabaseRepair? Begin(IDisk disk, MemberFiles files, DatabaseDamage damage, LogOptions options) =>
-        LogReader.Exists(disk, files.Log) && LogReader.Summarize(disk, files.Log) is { State.Term: > 0 } summary
-            ? new DatabaseRepair(disk, files, damage, summary, options)
+        LogReader.Exists(disk, files.Log)
+            ? new DatabaseRepair(disk, files, damage, LogReader.Summarize(disk, files.Log), options)
             : null;
 
     /// <summary>The members, as the WAL and the <c>.snap</c> file have them. The list lacks this member if that file is

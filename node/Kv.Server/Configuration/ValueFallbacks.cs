@@ -22,7 +22,7 @@ internal static class ValueFallbacks
     private static readonly string[] Timers =
     [
         "backend-batch-interval", "corrupt-check-time", "compact-hash-check-time", "downgrade-check-time",
-        "raft-read-timeout", "raft-write-timeout", "watch-progress-notify-interval",
+        "raft-read-timeout", "raft-write-timeout", "watch-progress-notify-interval", "data-check-time",
     ];
 
     public static void Apply(Settings settings)
@@ -32,6 +32,7 @@ internal static class ValueFallbacks
             .. Positive.Where(name => settings.Integer(name) == 0),
             .. NotNegative.Where(name => settings.Integer(name) < 0),
             .. PositiveTimes.Where(name => !IsPositive(settings.Text(name))),
+            .. settings.Text("data-check-time").StartsWith('-') ? ["data-check-time"] : Array.Empty<string>(),
         ];
         foreach (string name in unusable)
             settings.Replace(name, FlagTable.Find(name)!.Default);

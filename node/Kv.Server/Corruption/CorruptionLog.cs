@@ -111,11 +111,20 @@ internal static partial class CorruptionLog
         + "compare the keys and remove the member that is wrong, then run 'etcdctl alarm disarm'")]
     public static partial void NeedsPerson(ILogger log, long revision, string hashes);
 
+    [LoggerMessage(
+        LogLevel.Error,
+        "a member's data differs from the majority's, and it does not repair itself; remove it, then run 'etcdctl "
+        + "alarm disarm'")]
+    public static partial void NeedsRemoval(ILogger log, string memberId);
+
+    [LoggerMessage(LogLevel.Warning, "deleted the file of an earlier repair to make room")]
+    public static partial void DeletedDamaged(ILogger log, string path);
+
     [LoggerMessage(LogLevel.Error, "the database is damaged; this member stops serving and restarts to repair it")]
     public static partial void DamagedDatabase(ILogger log, string finding);
 
-    [LoggerMessage(LogLevel.Error, "the WAL is damaged; this member still runs, but would not start again")]
-    public static partial void DamagedLog(ILogger log, string finding, string remedy);
+    [LoggerMessage(LogLevel.Error, "a file is damaged; this member still runs, but may not start again")]
+    public static partial void DamagedFile(ILogger log, string finding, string remedy);
 
     [LoggerMessage(LogLevel.Warning, "failed to read the files back from the disk")]
     public static partial void SkippedScrub(ILogger log, string error);
@@ -132,7 +141,7 @@ internal static partial class CorruptionLog
     [LoggerMessage(
         LogLevel.Error,
         "no peer has sent a sound database yet; start a healthy member, or, if all are damaged, restore the cluster "
-        + "from the archive or from a snapshot")]
+        + "from the archive or from a snapshot, or stop one member and run 'kv-node data accept' on its directory")]
     public static partial void StillWaiting(ILogger log);
 
     [LoggerMessage(LogLevel.Warning, "repaired the database")]

@@ -13,8 +13,7 @@ namespace Kv.Server.Corruption;
 /// <param name="restart">Replaces or ends the process.</param>
 internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restart, ILogger log)
 {
-    public static readonly Status Refusal =
-        new(StatusCode.Unavailable, "etcdserver: this member's database is damaged and is being repaired");
+    public static readonly Status Refusal = new(StatusCode.Unavailable, CorruptDataException.Refusal);
 
     // A hung disk or peer must not keep the member in the cluster.
     private static readonly TimeSpan StepMax = TimeSpan.FromSeconds(5);

@@ -115,6 +115,7 @@ internal sealed class DifferenceResolver(
             string id = MemberIds.ToText(wrong.Member);
             CorruptionLog.OtherCompactionHash(
                 log, self, own.Revision, own.CompactRevision, own.Hash, wrong.Hash!.Value, id, quorumExist: true);
+            CorruptionLog.NeedsRemoval(log, id);
             await RaiseAsync(wrong.Member);
         }
     }

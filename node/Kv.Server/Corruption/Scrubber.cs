@@ -7,12 +7,13 @@ using Kv.Server.Observers;
 using Kv.Storage;
 using Kv.Storage.Log;
 using Kv.Storage.Pages;
+using Kv.Store;
 
 namespace Kv.Server.Corruption;
 
 /// <summary>Reads the database file and the WAL back from the disk, slowly and again and again. Damage to the database
-/// is reported as a fault, which begins the repair. Damage to the WAL harms only the next start, so it is reported, and
-/// the member goes on.</summary>
+/// is reported as a fault, which begins the repair. Damage to the WAL or a deleted file harms only the next start,
+/// so it is logged, and the member goes on.</summary>
 /// <param name="checkTime">How long a pass over either may take.</param>
 internal sealed class Scrubber(
     OpenedMember member, IDisk disk, ILog wal, TimeSpan checkTime, TimeProvider time, NodeDiagnostics diagnostics)
@@ -65,17 +66,23 @@ internal sealed class Scrubber(
             await pace.AfterAsync(await RunOnAsync(lane, step.Run), stop);
         }
 
-        DataCheckMetrics.SetToNow(_metrics.Database, time);
+        Backend backend = member.Store.Backend;
+        bool isThere = await AskAsync<bool>(ready => member.Lanes.Apply.Post(() => ready(backend.IsAtPath)));
+        _metrics.DatabaseDamaged.Set(!isThere);
+        if (isThere)
+            DataCheckMetrics.SetToNow(_metrics.Database, time);
+        else
+            Report($"{backend.Path} has been deleted or replaced", "restart this member if it has peers");
     }
 
     private async Task CheckLogAsync(ILane lane, CancellationToken stop)
     {
         LogPosition end = await AskAsync<LogPosition>(ready => wal.Post(writer => ready(writer.SyncedEnd)))
             .WaitAsync(stop);
-        LogScrub scrub = await RunOnAsync(lane, () => new LogScrub(disk, end));
-        var pace = new Pace(((scrub.SegmentCount - 1) * SegmentBytes) + end.Offset, checkTime, time);
         try
         {
+            LogScrub scrub = await RunOnAsync(lane, () => new LogScrub(disk, end));
+            var pace = new Pace(((scrub.SegmentCount - 1) * SegmentBytes) + end.Offset, checkTime, time);
             while (!scrub.IsComplete)
                 await pace.AfterAsync(await RunOnAsync(lane, scrub.Step), stop);
             _metrics.LogDamaged.Set(false);
@@ -84,10 +91,12 @@ internal sealed class Scrubber(
         catch (CorruptDataException damage)
         {
             _metrics.LogDamaged.Set(true);
-            CorruptionLog.DamagedLog(
-                diagnostics.Log, damage.Message, $"take a snapshot now, then {Remedy.ReplaceMember}");
+            Report(damage.Message, Remedy.ReplaceMember);
         }
     }
+
+    private void Report(string finding, string remedy) =>
+        CorruptionLog.DamagedFile(diagnostics.Log, finding, $"take a snapshot now, then {remedy}");
 
     private static Task<T> AskAsync<T>(Action<Action<T>> ask)
     {

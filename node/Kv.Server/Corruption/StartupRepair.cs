@@ -7,6 +7,7 @@ using Kv.Server.Metrics;
 using Kv.Server.Observers;
 using Kv.Storage;
 using Kv.Storage.Log;
+using Kv.Storage.Pages;
 using Kv.Store;
 
 namespace Kv.Server.Corruption;
@@ -18,6 +19,8 @@ internal sealed class StartupRepair(
 {
     // From this repair in a row on, each waits twice as long, so that a bad disk does not keep the peers busy.
     private const int PromptRepairs = 3;
+
+    private const string Replace = "remove this member if it is still listed, and add it with an empty data directory";
 
     private static readonly TimeSpan FirstRetry = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RetryMax = TimeSpan.FromSeconds(15);
@@ -46,12 +49,13 @@ internal sealed class StartupRepair(
     private async Task RepairAsync(CorruptDataException found, int earlier, CancellationToken stop)
     {
         DatabaseDamage damage = new MemberMarks(disk, _files).ReadDamage() ?? DatabaseDamage.Of(found);
-        using DatabaseRepair repair =
-            DatabaseRepair.Begin(disk, _files, damage, new LogOptions()) ?? throw Hopeless(found, "it has no WAL");
+        bool hasFile = disk.FileExists(_files.PageFile);
+        using DatabaseRepair repair = DatabaseRepair.Begin(disk, _files, damage, new LogOptions())
+            ?? throw Hopeless(found, "it has no WAL", Remedy.ReplaceMember);
         if (configuration.Bootstrap.ForcesNewCluster)
-            throw Hopeless(found, "--force-new-cluster is set");
+            throw Hopeless(found, "--force-new-cluster is set", $"use another member, or {AdviceForSole(found)}");
         if (repair.IsOutvotedAgain)
-            throw Hopeless(found, $"it was outvoted before, and {repair.SetAside} must be moved away first");
+            throw Hopeless(found, "it was outvoted before", $"move {repair.SetAside} away, or {Replace}");
 
         string[] urls = FindSources(repair);
         if (urls.Length > 0 || damage.MayBeCached)
@@ -64,7 +68,7 @@ internal sealed class StartupRepair(
         string source = repair.TryRewrite(isFromCache: true)
             ? "the page cache"
             : await FetchAsync(repair, urls, found, stop);
-        CorruptionLog.Repaired(diagnostics.Log, source, repair.SetAside);
+        CorruptionLog.Repaired(diagnostics.Log, source, hasFile ? repair.SetAside : "");
         DataCheckMetrics.SetToNow(diagnostics.Metrics.DataChecks.Repaired, time);
     }
 
@@ -106,6 +110,10 @@ internal sealed class StartupRepair(
                 {
                     CorruptionLog.FailedToFetch(diagnostics.Log, url, fault.Message);
                 }
+                catch (DiskFullException full)
+                {
+                    MakeRoom(full);
+                }
             }
 
             if (refusals.Count == urls.Length)
@@ -113,7 +121,9 @@ internal sealed class StartupRepair(
                 if (repair.TryRewrite(isFromCache: false))
                     return "the disk";
                 string answers = string.Join(", ", refusals.Select(each => $"{each.Key} ({each.Value})"));
-                throw Hopeless(found, urls.Length == 0 ? "it has no peer" : $"no peer can send a database: {answers}");
+                throw urls.Length == 0
+                    ? Hopeless(found, "it has no peer", AdviceForSole(found))
+                    : Hopeless(found, $"no peer can send a database: {answers}", Replace);
             }
 
             if (retry == RetryMax)
@@ -136,9 +146,23 @@ internal sealed class StartupRepair(
         return finding is null ? null : throw new HttpRequestException($"its database is of no use: {finding}");
     }
 
-    private CorruptDataException Hopeless(CorruptDataException found, string why) => new(
+    private static CorruptDataException Hopeless(CorruptDataException found, string why, string advice) => new(
         found.Place,
         $"{found.Finding.Replace($"; {Remedy.ReplaceMember}", "", StringComparison.Ordinal)}. The member cannot repair "
-        + $"itself, because {why}; {Remedy.ReplaceMember}. If no better copy exists, 'kv-node data accept "
-        + $"{_files.Root}' takes the rows as they are");
+        + $"itself, because {why}; {advice}");
+
+    // The earlier file has failed its checks, and a verified one has replaced it.
+    private void MakeRoom(DiskFullException full)
+    {
+        if (!disk.FileExists(_files.DamagedPageFile) || !disk.FileExists(_files.PageFile))
+            throw new IOException($"{full.Message}; the repair needs room for a second database file", full);
+        disk.DeleteFile(_files.DamagedPageFile);
+        CorruptionLog.DeletedDamaged(diagnostics.Log, _files.DamagedPageFile);
+    }
+
+    private string AdviceForSole(CorruptDataException found) =>
+        "restore it from the archive (kv-node archive restore) or from a snapshot (kv-node snapshot restore)"
+        + (found.Finding.Contains(PageFile.WrongRows, StringComparison.Ordinal)
+            ? $". If you have neither, 'kv-node data accept {_files.Root}' takes the rows as they are"
+            : "");
 }

@@ -11,7 +11,10 @@ public sealed class DataCheckMetrics
         Database = passed.With("database");
         Log = passed.With("wal");
         Peers = passed.With("peers");
-        LogDamaged = registry.Gauge("kv_node_wal_damaged", "1 while the WAL has a damaged record.");
+        ScalarFamily<Gauge> damaged = registry.GaugeFamily(
+            "kv_node_file_damaged", "1 while a file is damaged or gone, and the member runs all the same.", "file");
+        DatabaseDamaged = damaged.With("database");
+        LogDamaged = damaged.With("wal");
         Repaired = registry.Gauge(
             "kv_node_repair_timestamp_seconds", "When this process replaced a damaged database file.");
     }
@@ -21,6 +24,8 @@ public sealed class DataCheckMetrics
     public Gauge Log { get; }
 
     public Gauge Peers { get; }
+
+    public Gauge DatabaseDamaged { get; }
 
     public Gauge LogDamaged { get; }
 

@@ -41,7 +41,11 @@ internal sealed partial class ProcessControl(Action flush)
             Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(each => $"{each.Key}={each.Value}"));
         flush();
         _ = Execute(GetAuxiliaryValue(ExecutedFile), in arguments[0], in variables[0]);
-        Console.Error.WriteLine($"could not restart the program: {Marshal.GetLastPInvokeErrorMessage()}");
+
+        // An upgrade may have deleted the program's file.
+        _ = Execute(Marshal.StringToCoTaskMemUTF8("/proc/self/exe"), in arguments[0], in variables[0]);
+        string error = Marshal.GetLastPInvokeErrorMessage();
+        Console.Error.WriteLine($"could not restart the program: {error}; start it again to repair the database");
         Environment.Exit(1);
     }
 

@@ -15,13 +15,17 @@ public sealed class LogScrub
     private uint? _checksum;
 
     /// <param name="end">The end of the synced records, at which the pass ends.</param>
+    /// <exception cref="CorruptDataException">The segment that is being written is missing.</exception>
     public LogScrub(IDisk disk, LogPosition end)
     {
         _disk = disk;
         _directory = Path.GetDirectoryName(end.File)!;
         _lastEnd = end.Offset;
-        _segments = new Queue<SegmentName>(SegmentName.In(disk, _directory)
-            .Where(name => string.CompareOrdinal(name.ToString(), Path.GetFileName(end.File)) <= 0));
+        IReadOnlyList<SegmentName> all = disk.DirectoryExists(_directory) ? SegmentName.In(disk, _directory) : [];
+        int Order(SegmentName name) => string.CompareOrdinal(name.ToString(), Path.GetFileName(end.File));
+        if (all.All(name => Order(name) < 0))
+            CorruptDataException.Throw(end.File, "the segment has been deleted or moved");
+        _segments = new Queue<SegmentName>(all.Where(name => Order(name) <= 0));
         SegmentCount = _segments.Count;
     }
 

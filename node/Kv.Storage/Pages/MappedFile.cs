@@ -17,6 +17,8 @@ internal sealed class MappedFile : IDisposable
 
     public string Path => _file.Path;
 
+    public bool IsAtPath => _file.IsAtPath;
+
     public long Length { get; private set; }
 
     public MappedView View { get; private set; }

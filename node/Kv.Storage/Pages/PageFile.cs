@@ -44,6 +44,9 @@ public sealed class PageFile : IDisposable
 
     public string Path => Volatile.Read(ref _current).Path;
 
+    /// <inheritdoc cref="IFile.IsAtPath"/>
+    public bool IsAtPath => _file.IsAtPath;
+
     /// <summary>The size of the tree with its free pages, as etcd reports it; the file may be longer.</summary>
     public long FileBytes => Volatile.Read(ref _current).Meta.Length;
 

@@ -71,7 +71,7 @@ internal sealed class PagePool
                 if (older is not null && run.AllocatedIn <= older.Id)
                     older.PendingFree.Add(run);
                 else
-                    _free.Add(run.Start, run.Count);
+                    Release(state, run);
             }
 
             _states.RemoveAt(index);
@@ -86,5 +86,17 @@ internal sealed class PagePool
         for (int index = Math.Max(0, _states.Count - 2); index < _states.Count; index++)
             _states[index].Unpin();
         _states.Clear();
+    }
+
+    // A lost write can leave a branch that leads to free pages with the same rows, which the checksum does not show.
+    private void Release(CommittedState state, FreedRun run)
+    {
+        for (ulong page = run.Start.Value; page < run.Start.Value + (ulong)run.Count; page++)
+        {
+            if (_free.Contains(new PageId(page)))
+                state.ThrowCorrupt(new PageId(page), "the page was in use, but listed as free");
+        }
+
+        _free.Add(run.Start, run.Count);
     }
 }

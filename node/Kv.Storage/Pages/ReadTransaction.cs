@@ -56,7 +56,9 @@ public sealed class ReadTransaction : IDisposable
         {
             byte[] metas = new byte[2 * meta.PageSize];
             meta.Write(metas.AsSpan(0, meta.PageSize), slot: 0);
-            (meta with { TransactionId = meta.TransactionId - 1 }).Write(metas.AsSpan(meta.PageSize), slot: 1);
+            ulong before = meta.TransactionId - 1;
+            (meta with { TransactionId = before, Sequence = RowChecksum.Encode(meta.RowSum, before) })
+                .Write(metas.AsSpan(meta.PageSize), slot: 1);
             filled = (int)Math.Min(requested, metas.Length - offset);
             metas.AsSpan((int)offset, filled).CopyTo(destination);
         }

@@ -44,6 +44,9 @@ public sealed class Backend : IBucketReader, IDisposable
     /// <summary>The path of the database file.</summary>
     public string Path => File.Pages.Path;
 
+    /// <summary>Whether a start would open this file. Call on the apply thread, which replaces it.</summary>
+    public bool IsAtPath => File.Pages.IsAtPath;
+
     /// <summary>The size of the database as etcd reports it. Thread-safe.</summary>
     public long FileBytes => File.Pages.FileBytes;
 

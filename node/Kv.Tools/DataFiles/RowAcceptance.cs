@@ -21,10 +21,17 @@ internal static class RowAcceptance
         if (marks?.ReadDamage() is null && IsSound(disk, file))
             return $"{file} has no known damage: nothing to accept";
 
-        using (var pages = PageFile.Open(disk, file, new PageFileOptions { AcceptsRows = true }))
+        try
         {
+            using var pages = PageFile.Open(disk, file, new PageFileOptions { AcceptsRows = true });
             using WriteTransaction write = pages.BeginWrite();
             write.Commit();
+        }
+        catch (CorruptDataException damage)
+        {
+            throw new CommandFailedException(
+                $"cannot accept a file whose structure is damaged: {damage.Message}. Use another member's data, the "
+                + "archive or a snapshot");
         }
 
         marks?.ClearDamage();
@@ -34,7 +41,14 @@ internal static class RowAcceptance
 
     private static bool IsSound(IDisk disk, string file)
     {
-        using var pages = PageFile.Open(disk, file, new PageFileOptions { ReadOnly = true });
-        return pages.Verify().IsClean;
+        try
+        {
+            using var pages = PageFile.Open(disk, file, new PageFileOptions { ReadOnly = true });
+            return pages.Verify().IsClean;
+        }
+        catch (CorruptDataException)
+        {
+            return false;
+        }
     }
 }

@@ -135,6 +135,7 @@ public sealed class SelfRepairTests
         await node.WaitForExitAsync();
 
         Assert.False(saved.Succeeded || File.Exists(snapshot), saved.ToString());
+        Assert.DoesNotContain("Exception was thrown", saved.Errors, StringComparison.Ordinal);
         Assert.Equal(1, node.ExitCode);
         Assert.Contains("kv-node archive restore", node.Output, StringComparison.Ordinal);
         ProgramRun restored = await NodeProgram.Ours.RunAsync(
@@ -149,15 +150,21 @@ public sealed class SelfRepairTests
         Assert.Equal(False, found.Kvs[0].Value.ToStringUtf8());
     }
 
-    [Fact]
-    public async Task A_damaged_log_is_reported_and_the_member_goes_on()
+    [Theory]
+    [InlineData("a changed log", "the record is damaged")]
+    [InlineData("a deleted log", "the segment has been deleted")]
+    [InlineData("a deleted database", "db has been deleted or replaced")]
+    public async Task Damage_that_harms_only_the_next_start_is_reported(string damage, string finding)
     {
         await using TestCluster cluster = await StartAsync("ours", OftenChecked);
         string log = Directory.GetFiles(Path.Combine(cluster.DirectoryOf("m1"), "member", "wal"), "*.wal").Single();
 
-        DiskDamage.Replace(new RealDisk(), log, True, False);
+        if (damage == "a changed log")
+            DiskDamage.Replace(new RealDisk(), log, True, False);
+        else
+            File.Delete(damage == "a deleted log" ? log : cluster.DatabaseOf("m1"));
 
-        await MustSayAsync(cluster.Nodes["m1"], "the WAL is damaged");
+        await MustSayAsync(cluster.Nodes["m1"], finding);
         await PutAsync(cluster, "m1", "b", "goes on");
     }
 

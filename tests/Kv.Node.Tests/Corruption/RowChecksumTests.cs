@@ -67,6 +67,19 @@ public sealed class RowChecksumTests : IDisposable
         Assert.True(IsChecksumKnown());
     }
 
+    [Fact]
+    public void Both_meta_pages_of_a_snapshot_have_the_checksum()
+    {
+        using PageFile file = Fill();
+        using ReadTransaction read = file.BeginRead();
+        byte[] metas = new byte[2 * PageSize];
+        read.ReadSnapshot(0, metas);
+
+        Assert.True(Meta.TryRead(metas, out Meta first) & Meta.TryRead(metas.AsSpan(PageSize), out Meta second));
+        Assert.NotNull(first.RowSum);
+        Assert.Equal(first.RowSum, second.RowSum);
+    }
+
     /// <summary>Files keep this number, so a later release must compute the same.</summary>
     [Fact]
     public void The_format_does_not_change()

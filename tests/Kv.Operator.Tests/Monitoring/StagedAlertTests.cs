@@ -26,7 +26,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         ["KvClusterArchiveUnverified"] = "takes a damaged archive and the hour until the next trial restore",
         ["KvMemberDataUnchecked"] = "takes two days",
         ["KvMemberRepaired"] = "takes a damaged disk",
-        ["KvMemberWalDamaged"] = "takes a damaged disk",
+        ["KvMemberFileDamaged"] = "takes a damaged disk",
         ["KvMemberLagging"] = "takes a member that answers while it is 5000 entries behind",
         ["KvMemberFragmented"] = "takes a store of more than 1 GiB",
         ["KvMemberSlowFsync"] = "takes a slow disk",

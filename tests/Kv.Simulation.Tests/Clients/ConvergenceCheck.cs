@@ -15,8 +15,8 @@ internal sealed class ConvergenceCheck(SimulatedWorld world, Cluster cluster, Me
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(173.205);
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(120);
 
-    // Longer than any request timeout, so all pending requests have finished by then.
-    private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(10);
+    /// <summary>By default longer than any request timeout, so all pending requests have finished by then.</summary>
+    public TimeSpan Quiet { get; init; } = TimeSpan.FromSeconds(10);
 
     public void Reach()
     {

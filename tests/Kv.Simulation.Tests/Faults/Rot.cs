@@ -29,17 +29,17 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
         Host[] choices = rotten.Length >= hostsMax ? rotten : [.. cluster.Hosts];
         Host victim = choices.FirstOrDefault(static host => host.Process is { View.IsLeader: true }) is { } leader
             && world.Chance(0.5) ? leader : world.Pick(choices);
-        foreach (Host host in cluster.Hosts.Where(static host => host.Disk.FileExists(Host.Files.PageFile)))
-            host.UseDisk(() => Visit(host, isVictim: host == victim));
+        if (victim.Disk.FileExists(Host.Files.PageFile))
+            victim.UseDisk(() => Strike(victim));
     }
 
-    private void Visit(Host host, bool isVictim)
+    private void Strike(Host host)
     {
         using IFile file = host.Disk.Open(Host.Files.PageFile, FileAccessMode.ReadWrite);
         byte[] now = new byte[file.Length];
         file.Read(0, now);
         RotKind kind = world.Pick(Enum.GetValues<RotKind>());
-        if (isVictim && Draw(kind, now, _earlier.GetValueOrDefault(host.Id)) is var (offset, bytes))
+        if (Draw(kind, now, _earlier.GetValueOrDefault(host.Id)) is var (offset, bytes))
         {
             world.Trace.Note(world.Now, host.Id, TraceKind.Fault, offset / PageBytes, offset % PageBytes, kind);
             host.IsRotten = true;

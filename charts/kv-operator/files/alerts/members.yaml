@@ -72,14 +72,14 @@
     summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has replaced its damaged database."
     description: >-
       The member is sound again, but its disk or memory may be failing. The damaged file still takes up space.
-- alert: KvMemberWalDamaged
-  expr: kv_node_wal_damaged == 1
+- alert: KvMemberFileDamaged
+  expr: kv_node_file_damaged == 1
   for: 1m
   labels: { severity: critical }
   annotations:
-    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has a damaged write-ahead log."
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has a damaged {{ $labels.file }} file."
     description: >-
-      The member still runs, but would not start again. Take a snapshot, and then replace the member.
+      The member still runs, but may not start again. Take a snapshot before you restart it.
 - alert: KvMemberStoreNearQuota
   expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
   for: 10m
