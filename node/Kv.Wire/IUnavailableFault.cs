@@ -3,6 +3,6 @@ namespace Kv.Wire;
 /// <summary>An exception that takes this member out of service. A client that meets it should try another.</summary>
 public interface IUnavailableFault
 {
-    /// <summary>What the client is told. It has no paths or data.</summary>
+    /// <summary>The text that the client gets. It has no paths or data.</summary>
     string ClientText { get; }
 }

@@ -70,7 +70,19 @@ public static class MemberLog
     {
         ulong applied = backend.ConsistentIndex;
         LogSnapshot from = StartingPoint(summary, applied, files);
-        LogContents contents = LogWriter.Open(disk, files.Log, from, options, out LogWriter writer);
+        LogContents contents;
+        LogWriter writer;
+        try
+        {
+            contents = LogWriter.Open(disk, files.Log, from, options, out writer);
+        }
+        catch (CorruptDataException damage) when (summary.Snapshots.Any(snapshot => snapshot.Index > from.Index))
+        {
+            // The records have passed their checksums, so it is the database that has lost commits.
+            throw new CorruptDataException(
+                files.PageFile, $"the database file contains entries only up to {applied}, and {damage.Message}");
+        }
+
         if (applied > contents.LastIndex)
         {
             writer.Dispose();

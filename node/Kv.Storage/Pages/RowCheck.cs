@@ -14,6 +14,7 @@ internal sealed class RowCheck
 
     private readonly List<RowSlice> _unread = [];
     private uint? _expected;
+    private PageClaims? _claims;
     private int _leaves = 1;
 
     public RowCheck(ReadTransaction read)
@@ -68,7 +69,9 @@ internal sealed class RowCheck
     /// <summary>Takes a commit's change to the sum of the unread rows; null if the change is not known.</summary>
     public void Expect(uint? change) => _expected = unchecked(_expected + change);
 
-    public void Step(CommittedState state) => Read(state, Take(state), visit: null);
+    /// <summary>Reads the next slice of a pass that stays with one commit, which also shows pages that overlap.
+    /// </summary>
+    public void Step(CommittedState state) => Read(state, Take(state), (_claims ??= new PageClaims(state)).Add);
 
     /// <summary>Marks the next slice as read. Call between commits, and read it from the same state.</summary>
     public RowSlice Take(CommittedState state)

@@ -36,6 +36,19 @@ public sealed class RowChecksumTests : IDisposable
     }
 
     [Fact]
+    public void A_page_that_claims_its_neighbor_is_found_before_a_snapshot_ends()
+    {
+        using PageFile file = Fill();
+        using ReadTransaction read = file.BeginRead();
+        using (IFile raw = _disk.Open(Path, FileAccessMode.ReadWrite))
+            raw.Write((50 * PageSize) + PageLayout.OverflowOffset, [1]);
+
+        var damage = Assert.Throws<CorruptDataException>(() => read.ReadSnapshot(read.Bytes - 1, new byte[1]));
+
+        Assert.Equal("the page is referenced twice", damage.Finding);
+    }
+
+    [Fact]
     public void Damage_is_remembered_after_its_row_is_deleted()
     {
         using PageFile file = Fill();

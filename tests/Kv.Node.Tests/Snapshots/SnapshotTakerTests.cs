@@ -151,6 +151,35 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
         Assert.False(File.Exists(Target));
     }
 
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(2, 1)]
+    public async Task A_snapshot_that_one_member_disputes_needs_a_majority(int disputing, int exit)
+    {
+        var hash = new HashKVResponse(_member.HashAnswer);
+        await using var third = new SnapshotServer { File = _member.File, HashAnswer = hash };
+        await third.StartAsync();
+        foreach (SnapshotServer server in new[] { _other, third }.Take(disputing))
+            server.HashAnswer = new HashKVResponse(hash) { Hash = hash.Hash + 1 };
+
+        (int found, _, string error) = NodeCommandsTests.Run(
+            "snapshot", "take", "--endpoints", $"{_member.Address},{_other.Address},{third.Address}",
+            "--to", $"file://{Target}", "--owner", "me", "--scratch", _folder.Path);
+
+        Assert.True(found == exit, error);
+    }
+
+    [Theory]
+    [InlineData("memberID:0 alarm:CORRUPT ")]
+    [InlineData("alarm:CORRUPT ")]
+    public void No_snapshot_is_taken_while_any_member_may_be_the_corrupt_one(string alarm)
+    {
+        _member.Told.Errors.Add(alarm);
+        _other.Told.Errors.Add(alarm);
+
+        Assert.Contains("a CORRUPT alarm without a member", Take("me").Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Without_a_comparable_hash_the_snapshot_is_retried_and_then_fails()
     {

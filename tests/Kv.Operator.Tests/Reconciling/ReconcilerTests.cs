@@ -56,6 +56,23 @@ public sealed class ReconcilerTests
     }
 
     [Fact]
+    public async Task The_time_of_the_last_check_changes_hourly_and_outlasts_a_restart()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        var shown = new List<double?>();
+
+        foreach (int? minutes in new int?[] { null, 10, 69, 70, null })
+        {
+            harness.Members.CheckedAt = DateTimeOffset.UnixEpoch + (minutes * TimeSpan.FromMinutes(1));
+            await harness.StepAsync();
+            shown.Add((harness.Cluster!.Status.Members![0].CheckedAt - DateTime.UnixEpoch)?.TotalMinutes);
+        }
+
+        Assert.Equal([null, 10, 10, 70, 70], shown);
+    }
+
+    [Fact]
     public async Task Scaling_follows_replicas_and_never_reuses_a_serial()
     {
         using var harness = new Harness();

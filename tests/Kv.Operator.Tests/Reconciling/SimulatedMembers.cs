@@ -352,6 +352,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
         Demand(!isReplaced || !serves || VoterCount > cluster.Spec.Replicas, "a removal before the replacement votes");
     }
 
+    /// <summary>What all members report as the time of their last complete check.</summary>
+    internal DateTimeOffset? CheckedAt { get; set; }
+
     internal void Discard(long revision)
     {
         Demand(revision > Revision, $"a revision that goes from {Revision} to {revision}");
@@ -395,6 +398,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             StoreInUseBytes = FullStores.Contains(member) ? StoreBytes.GetValueOrDefault(member) : RoomyBytes,
             Version = isEtcd ? EtcdVersion : VersionOf(member),
             Release = isEtcd ? "" : ReleaseOf(member),
+            CheckedAt = CheckedAt,
             PortUsers = isEtcd ? null : [],
         };
         return new MemberReport(answer, serves ? [.. Lines] : null, Alarms.Count > 0) { IsAuthEnabled = NeedsLogin };
