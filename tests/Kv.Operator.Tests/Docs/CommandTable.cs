@@ -130,7 +130,7 @@ internal static class CommandTable
         "helm uninstall", "helm upgrade", "kubectl apply", "kubectl describe", "kubectl describe certificate",
         "kubectl drain", "kubectl logs --previous", "kubectl scale", "kv-node snapshot restore --from URL",
         "kv-node snapshot take", "kv-operator probe URL", "etcdctl member add",
-        "etcdctl member update", "etcdutl snap stat",
+        "etcdctl member update", "etcdctl alarm disarm", "etcdutl snap stat",
         "etcdctl member list", "etcdctl help COMMAND", "etcdctl options", "etcdctl downgrade",
     };
 
