@@ -52,7 +52,7 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
     {
         lock (Changing)
         {
-            (string Path, ulong Index)[] earlier = [.. Copies()];
+            CopyMark[] earlier = [.. Copies()];
             if (earlier.Any(mark => mark.Index > index))
                 return;
             disk.Open(Path.Combine(files.Member, $"{CopyPrefix}{index:x16}"), FileAccessMode.Create).Dispose();
@@ -106,7 +106,7 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
         return new DatabaseDamage(lines is [_, { Length: > 0 } finding] ? finding.Trim() : "no finding is recorded")
         {
             MayBeCached = words[0] == "disk",
-            OutvotedBy = [.. words.Skip(1).Select(ParseNumber).OfType<ulong>()],
+            OutvotedBy = Array.ConvertAll(words[1..], ParseNumber),
         };
     }
 
@@ -129,15 +129,16 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
         disk.SyncDirectory(files.Member);
     }
 
-    private IEnumerable<(string Path, ulong Index)> Copies() =>
-        from name in disk.List(files.Member)
-        where name.StartsWith(CopyPrefix, StringComparison.Ordinal)
-        let index = ParseNumber(name[CopyPrefix.Length..])
-        where index is not null
-        select (Path.Combine(files.Member, name), index.Value);
+    private IEnumerable<CopyMark> Copies() => disk.List(files.Member)
+        .Where(static name => name.StartsWith(CopyPrefix, StringComparison.Ordinal))
+        .Select(name => new CopyMark(Path.Combine(files.Member, name), ParseNumber(name[CopyPrefix.Length..])));
 
-    private static ulong? ParseNumber(string text) =>
+    // No member has the ID 0, and any comparison confirms a copy at that index.
+    private static ulong ParseNumber(string text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number)
             ? number
-            : null;
+            : 0;
+
+    // Not a struct: a query that selects a new value type adds hundreds of kilobytes to the native program.
+    private sealed record CopyMark(string Path, ulong Index);
 }

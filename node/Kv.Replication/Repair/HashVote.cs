@@ -3,7 +3,7 @@ namespace Kv.Replication;
 /// <summary>One member's part in a comparison.</summary>
 /// <param name="Hash">Null if the member did not answer, or not for the same history.</param>
 /// <param name="IsCopy">See <see cref="MemberMarks.IsCopy"/>.</param>
-public readonly record struct MemberHash(ulong Member, bool IsVoter, uint? Hash, bool IsCopy = false);
+public sealed record MemberHash(ulong Member, bool IsVoter, uint? Hash, bool IsCopy = false);
 
 /// <summary>Decides what the members' hashes of one history prove. A member is wrong only if most voters agree on
 /// another hash. Silent voters count against that majority, and so do copies, which may share the damage of their
@@ -20,19 +20,21 @@ public sealed class HashVote(IReadOnlyList<MemberHash> members)
 
     public IEnumerable<MemberHash> Compared => members.Where(static member => member.Hash is not null);
 
-    public bool HasDifference => Compared.DistinctBy(static member => member.Hash).Skip(1).Any();
+    public bool HasDifference => Compared.Any(member => member.Hash != Compared.First().Hash);
 
     /// <summary>Whether all members were compared, and agree.</summary>
     public bool IsPassed => !HasDifference && members.All(static member => member.Hash is not null);
 
     /// <summary>The independent voters that agree and are a majority. Empty if there are none.</summary>
-    public IReadOnlyList<MemberHash> Majority =>
-    [
-        .. _voters.Where(static voter => voter is { Hash: not null, IsCopy: false })
-            .GroupBy(static voter => voter.Hash)
-            .Where(group => group.Count() >= Math.Max(WitnessesMin, (_voters.Length / 2) + 1))
-            .SelectMany(static group => group),
-    ];
+    public IReadOnlyList<MemberHash> Majority
+    {
+        get
+        {
+            MemberHash[] independent = Array.FindAll(_voters, static each => each is { Hash: not null, IsCopy: false });
+            int needed = Math.Max(WitnessesMin, (_voters.Length / 2) + 1);
+            return Array.FindAll(independent, voter => independent.Count(other => other.Hash == voter.Hash) >= needed);
+        }
+    }
 
     public IEnumerable<MemberHash> Outvoted =>
         Majority is [var right, ..] ? Compared.Where(member => member.Hash != right.Hash) : [];
@@ -46,5 +48,5 @@ public sealed class HashVote(IReadOnlyList<MemberHash> members)
         && _voters.All(voter => voter.Hash is null || voter.Hash == hash)
         && _voters.Count(voter => voter.Hash == hash) >= WitnessesMin);
 
-    private uint? HashOf(ulong id) => members.FirstOrDefault(member => member.Member == id).Hash;
+    private uint? HashOf(ulong id) => members.FirstOrDefault(member => member.Member == id)?.Hash;
 }

@@ -67,7 +67,7 @@ internal sealed class PeerHashClient(
                 4 * Patience, // it reads its store twice, and waits twice for the others
                 async (url, limit) => await _repairs.AskToCheckAsync(url, revision, limit),
                 stop)));
-        return isDamaged.All(each => each == false);
+        return Array.TrueForAll(isDamaged, each => each == false);
     }
 
     private async Task<HashReply> AskAsync(
