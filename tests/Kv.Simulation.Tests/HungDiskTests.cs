@@ -41,6 +41,24 @@ public sealed class HungDiskTests
         quiet.Convergence.RequireEqual();
     }
 
+    /// <summary>Nothing commits, because the quorum needs either the leader's WAL or a snapshot from it.</summary>
+    [Fact]
+    public void A_hung_leader_is_replaced_while_the_only_other_follower_waits_for_a_snapshot()
+    {
+        using var quiet = new QuietCluster(checkpointEntries: 10);
+        MemberProcess leader = quiet.Leader;
+        MemberProcess[] followers = quiet.Followers;
+        quiet.Cluster.Network[leader.Host.Id, followers[0].Host.Id].IsCut = true;
+        quiet.WriteFor(30, leader);
+        leader.Host.Delay(HostFiles.All, Forever);
+        quiet.Cluster.Network[leader.Host.Id, followers[0].Host.Id].IsCut = false;
+
+        quiet.WriteFor(1, followers[1], static error => Assert.Equal(KvError.None, error));
+
+        quiet.Require(() => followers[1].View.IsLeader && followers[0].SnapshotsReceived == 1, seconds: 10);
+        quiet.WriteFor(10, followers[1], static error => Assert.Equal(KvError.None, error));
+    }
+
     [Fact]
     public void Syncs_of_two_seconds_are_no_stall()
     {

@@ -3,7 +3,7 @@ namespace Kv.Raft;
 /// <summary>Chooses a successor for a leader whose disk has stalled. Such a leader still sends heartbeats, so no
 /// follower would campaign. But it applies nothing, so leases would be neither renewed nor expired.
 /// <para>A new leader helps only if its disk is better. So the leader appends an empty entry as a probe, and hands over
-/// only if the probe commits while the stall lasts. If all disks are equally slow, the leader's earlier call completes
+/// only if a quorum takes it while the stall lasts. If all disks are equally slow, the leader's earlier call completes
 /// first. The probe tests only the followers' WALs; they report other slow files in their heartbeat responses.</para>
 /// </summary>
 internal sealed class StallHandover(RaftState state, Leader leader)
@@ -30,7 +30,7 @@ internal sealed class StallHandover(RaftState state, Leader leader)
             _pauseTicks--;
         else if (_probeIndex == 0)
             Probe();
-        else if (state.Log.Committed >= _probeIndex && leader.TransferTo == NodeId.None)
+        else if (HasProbePassed() && leader.TransferTo == NodeId.None)
             return Choose();
         return NodeId.None;
     }
@@ -40,6 +40,13 @@ internal sealed class StallHandover(RaftState state, Leader leader)
         if (leader.Propose(EntryType.Normal, default, tag: null) == ProposeOutcome.Appended)
             _probeIndex = state.Log.LastIndex;
     }
+
+    // A follower that waits for a snapshot cannot take the probe, and a stalled leader cannot send the snapshot. Its
+    // successor can, so that follower counts as if it had the probe.
+    private bool HasProbePassed() =>
+        state.Log.Committed >= _probeIndex
+        || state.Tracker.Quorum.Count(member => member.Match >= _probeIndex
+            || member is { State: ProgressState.Snapshot, IsActive: true, HasSlowDisk: false }) == VoteResult.Won;
 
     // The candidates take turns, because one of them may ignore the transfer every time.
     private NodeId Choose()
