@@ -41,8 +41,7 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
     {
         var record = new LogSnapshot(snapshot.Id.Index, snapshot.Id.Term, ConfStates.ToLog(snapshot.Conf));
 
-        // etcd up to 3.6 needs this v2 store to start. An etcd 3.8 leader sends none, and a .snap file without it would
-        // be invalid.
+        // A .snap file without a v2 store would be invalid. TryAdmit adds one if the leader sent none.
         if (!snapshot.Data.IsEmpty)
             Save(record, snapshot.Data);
         _recorded = Math.Max(_recorded, record.Index);
@@ -123,7 +122,7 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
             return (snapshot, Mismatch(store.Index, snapshot.Id.Index));
         bool isFurther = store.Index > snapshot.Id.Index && store.Term > 0 && store.Term <= message.Term;
         if (!isFurther)
-            return (snapshot, null);
+            return (WithMembers(snapshot, store), null);
         if (LaterConf(snapshot.Conf, store) is not { } conf)
         {
             return (snapshot, "the membership changed while the snapshot was taken, and the records of it in the "
@@ -133,6 +132,12 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         MemberList members = MembershipRecovery.After(snapshot, conf, store.Members);
         return (new Snapshot(new EntryId(store.Term, store.Index), conf, members.ToV2StoreJson()), null);
     }
+
+    // An etcd 3.8 leader sends no v2 store. Without one there would be no .snap file, which etcd up to 3.6 needs to
+    // start, and in which a member with a damaged database finds its peers.
+    private static Snapshot WithMembers(Snapshot snapshot, StoreSnapshot store) => snapshot.Data.IsEmpty
+        ? new Snapshot(snapshot.Id, snapshot.Conf, MembershipRecovery.Of(snapshot, store.Members).ToV2StoreJson())
+        : snapshot;
 
     // Returns the membership at the database file's index, if the message describes an earlier one. The file has two
     // membership records, and older etcd versions may have left either one wrong; see MembershipRecovery.

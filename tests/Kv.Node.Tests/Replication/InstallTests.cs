@@ -36,6 +36,23 @@ public sealed class InstallTests
     }
 
     [Fact]
+    public void A_snapshot_without_a_v2_store_still_leaves_a_snap_file_with_the_members()
+    {
+        using var world = new LaggingFollowerCluster();
+        world.Cluster.Network.OmitsV2Store = true;
+        world.Miss();
+        world.CatchUp();
+        world.Cluster.Kill(world.Id);
+        world.Cluster.Start(world.Id);
+
+        string path = SnapDirectory.PathOf(SteppedMember.Files.Snapshots, world.Follower.Opened.Contents.From);
+        Assert.True(world.Cluster.Disk(world.Id).FileExists(path));
+        SnapFile file = SnapDirectory.Load(world.Cluster.Disk(world.Id), path, out _)!;
+        Assert.Equal(["m1", "m2", "m3"], V2Document.Read(file.Document.Span).Members.Select(member => member.Name));
+        world.Cluster.AssertEqual();
+    }
+
+    [Fact]
     public void A_snapshot_carries_all_parts_of_the_store()
     {
         using var world = new LaggingFollowerCluster();

@@ -30,6 +30,9 @@ internal sealed class MemoryNetwork
     /// not identify their last entry.</summary>
     public bool TrustsSnapshotMessage { get; set; }
 
+    /// <summary>Sends snapshots without a v2 store, as etcd 3.8 does.</summary>
+    public bool OmitsV2Store { get; set; }
+
     public INetwork For(ulong id) => new Port(this, new NodeId(id));
 
     public void Connect(SteppedMember member, IDisk disk) => _members[member.Id] = (member, disk);
@@ -134,6 +137,8 @@ internal sealed class MemoryNetwork
 
         private Message Understated(Message message)
         {
+            if (network.OmitsV2Store)
+                message = message.With(new Snapshot(message.Snapshot!.Id, message.Snapshot.Conf));
             if (network.Understate is null)
                 return message;
             (EntryId id, ConfState conf) = network.Understate(message.Snapshot!.Id);
