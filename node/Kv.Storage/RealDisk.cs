@@ -51,6 +51,7 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
 
     public void CreateDirectory(string path)
     {
+        FollowUps.RequireMayBlock();
         string? parent = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(path));
         if (!string.IsNullOrEmpty(parent) && !Directory.Exists(parent))
             CreateDirectory(parent);
@@ -94,6 +95,7 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
 
     public void DeleteDirectory(string path)
     {
+        FollowUps.RequireMayBlock();
         try
         {
             Directory.Delete(path, recursive: true);
@@ -131,6 +133,7 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
     // Tracks a single call until the result is disposed.
     private DiskCalls Track(string name, string path)
     {
+        FollowUps.RequireMayBlock();
         DiskCalls calls = Activity.Track(path);
         _ = calls.Begin(name);
         return calls;

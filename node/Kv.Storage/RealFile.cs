@@ -30,6 +30,7 @@ internal sealed class RealFile(
 
     public int Read(long offset, Span<byte> destination)
     {
+        FollowUps.RequireMayBlock();
         int done = 0;
         while (done < destination.Length)
         {
@@ -46,12 +47,16 @@ internal sealed class RealFile(
         return done;
     }
 
-    public int ReadUncached(long offset, Span<byte> destination) =>
-        (_uncached ??= UncachedReader.TryOpen(handle, path))?.Read(offset, destination) ?? Read(offset, destination);
+    public int ReadUncached(long offset, Span<byte> destination)
+    {
+        FollowUps.RequireMayBlock();
+        _uncached ??= UncachedReader.TryOpen(handle, path);
+        return _uncached?.Read(offset, destination) ?? Read(offset, destination);
+    }
 
     public void Write(long offset, ReadOnlySpan<byte> source)
     {
-        using DiskCall? call = calls?.Begin("write");
+        using DiskCall? call = Begin("write");
         int done = 0;
         while (done < source.Length)
         {
@@ -66,14 +71,14 @@ internal sealed class RealFile(
 
     public void SetLength(long length)
     {
-        using DiskCall? call = calls?.Begin("resize");
+        using DiskCall? call = Begin("resize");
         while (LinuxCalls.SetLength(handle, length) != 0)
             ThrowUnlessInterrupted("set length of");
     }
 
     public void Preallocate(long length)
     {
-        using DiskCall? call = calls?.Begin("allocate");
+        using DiskCall? call = Begin("allocate");
         while (LinuxCalls.Allocate(handle, mode: 0, offset: 0, length) != 0)
         {
             // Some network file systems cannot preallocate. There, a full disk shows up as a failed write.
@@ -89,7 +94,7 @@ internal sealed class RealFile(
 
     public void Sync()
     {
-        using DiskCall? call = calls?.Begin(DiskCalls.Sync);
+        using DiskCall? call = Begin(DiskCalls.Sync);
         while (!skipsSyncs && LinuxCalls.SyncContent(handle) != 0)
             ThrowUnlessInterrupted("sync");
     }
@@ -134,6 +139,12 @@ internal sealed class RealFile(
             Unlock();
         _uncached?.Dispose();
         handle.Dispose();
+    }
+
+    private DiskCall? Begin(string name)
+    {
+        FollowUps.RequireMayBlock();
+        return calls?.Begin(name);
     }
 
     // Unlock explicitly. If another thread is starting a process, the child holds copies of all descriptors until exec,

@@ -18,6 +18,7 @@ public static class FollowUps
     // The most that a thread does for others before it returns to its own work.
     private const int StepsMax = 8;
     private const int PoolBacklogMax = 2;
+    private const string PollingThreadName = ".NET Sockets";
 
     [ThreadStatic]
     private static Steps? _steps;
@@ -26,6 +27,15 @@ public static class FollowUps
     public static bool IsRunning => _steps is { IsRunning: true };
 
     public static bool IsPoolBusy => ThreadPool.PendingWorkItemCount > PoolBacklogMax;
+
+    /// <summary>Call it before anything that waits for a disk or for another thread. A follow-up that waited would hold
+    /// up the lane whose thread it has borrowed, and the thread that polls the sockets would hold up all connections.
+    /// </summary>
+    public static void RequireMayBlock()
+    {
+        Invariant.Require(!IsRunning, "a follow-up must not block");
+        Invariant.Require(Thread.CurrentThread.Name != PollingThreadName, "the polling thread must not block");
+    }
 
     /// <summary>Collects follow-ups until the scope ends, and then runs them. The thread must not wait for one of them
     /// within the scope, and must hold no lock at its end.</summary>

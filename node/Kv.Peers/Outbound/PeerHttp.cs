@@ -106,13 +106,27 @@ public sealed class PeerHttp : IDisposable
         var plain = new NetworkStream(await PeerConnector.ConnectAsync(address, cancellationToken), ownsSocket: true);
         bool isSecured = tls is not null && context.InitialRequestMessage.RequestUri!.Scheme == Uri.UriSchemeHttps;
         Stream stream = isSecured ? await SecureAsync(plain, () => tls!(host), cancellationToken) : plain;
-        ContinueOnPollingThread(plain.Socket, isPolled);
+        if (isPolled)
+            TryContinueOnPollingThread(plain.Socket);
         return stream;
     }
 
-    // The runtime's public switch is for all sockets of the process, and most of their readers may block.
+    // Without this, three members take 15% more CPU for the puts of one client. The setter is private, but the
+    // runtime's public switch is for all sockets of the process, and most of their readers may block.
+    private static void TryContinueOnPollingThread(Socket socket)
+    {
+        try
+        {
+            SetPreferInlineCompletions(socket, value: true);
+        }
+        catch (MissingMemberException)
+        {
+            // This runtime has no such setter, so reads continue in the thread pool.
+        }
+    }
+
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_PreferInlineCompletions")]
-    private static extern void ContinueOnPollingThread(Socket socket, bool value);
+    private static extern void SetPreferInlineCompletions(Socket socket, bool value);
 
     private static async Task<Stream> SecureAsync(
         Stream plain, Func<SslClientAuthenticationOptions> options, CancellationToken cancellationToken)

@@ -52,6 +52,7 @@ public sealed class LogLane : ILog, IDisposable
     /// <summary>Writes all queued batches, then closes the WAL cleanly.</summary>
     public void Dispose()
     {
+        FollowUps.RequireMayBlock();
         lock (_lock)
         {
             _isStopping = true;

@@ -31,6 +31,7 @@ public sealed class ReplicaLoop : IDisposable
 
     public void Dispose()
     {
+        FollowUps.RequireMayBlock();
         _stopping = true;
         _inbox.Post(ReplicaEvent.Nothing);
         if (_thread.IsAlive)

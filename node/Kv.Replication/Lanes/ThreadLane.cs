@@ -39,6 +39,7 @@ public sealed class ThreadLane : ILane, IDisposable
     /// the next start.</summary>
     public void Dispose()
     {
+        FollowUps.RequireMayBlock();
         lock (_lock)
         {
             if (_isStopping)

@@ -75,6 +75,7 @@ public sealed class Inbox(int requestsMax) : IFollowUp, IDisposable
     /// the next call, it stays valid and no other thread takes a turn.</summary>
     public ReadOnlySpan<ReplicaEvent> Take(TimeSpan timeout)
     {
+        FollowUps.RequireMayBlock();
         ForgetTaken();
         bool sleeps;
         lock (_lock)

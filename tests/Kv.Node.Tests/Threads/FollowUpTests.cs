@@ -1,4 +1,6 @@
 using Kv.Replication;
+using Kv.Storage;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Threads;
 
@@ -127,6 +129,35 @@ public sealed class FollowUpTests
             }
 
             Volatile.Write(ref inTurn, 0);
+        }
+    }
+
+    [Fact]
+    public void A_follow_up_may_neither_use_the_disk_nor_wait_for_a_lane()
+    {
+        using var folder = new TempDirectory();
+        var disk = new RealDisk();
+        using IFile file = disk.Open(folder["file"], FileAccessMode.Create);
+        using var inbox = new Inbox(requestsMax: 1);
+        using var lane = new ThreadLane("test", static (_, _) => { });
+        Action[] blocking =
+        [
+            () => file.Write(0, [1]),
+            () => file.Read(0, new byte[1]),
+            file.Sync,
+            () => disk.SyncDirectory(folder.Path),
+            () => inbox.Take(TimeSpan.Zero),
+            lane.Dispose,
+        ];
+
+        foreach (Action call in blocking)
+        {
+            Assert.Throws<InvariantViolationException>(() =>
+            {
+                using (FollowUps.Collect())
+                    FollowUps.Add(new Work(this, "blocking", call));
+            });
+            call(); // the same thread may block afterwards
         }
     }
 
