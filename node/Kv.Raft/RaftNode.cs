@@ -74,6 +74,13 @@ public sealed class RaftNode
         }
     }
 
+    /// <inheritdoc cref="RaftState.KeepFrom"/>
+    public ulong KeepFrom
+    {
+        get => _state.KeepFrom;
+        set => _state.KeepFrom = value;
+    }
+
     /// <summary>The current membership. A change takes effect when it is applied.</summary>
     public ConfState Conf => _state.Tracker.Conf;
 
@@ -88,7 +95,28 @@ public sealed class RaftNode
         Role == RaftRole.Leader ? [.. _state.Tracker.Members.Select(StatusOf)] : []);
 
     /// <summary>Advances the logical clock by one tick; see <see cref="RaftOptions.ElectionTicks"/>.</summary>
-    public void Tick() => _roles.Tick();
+    public void Tick()
+    {
+        foreach (Progress member in Role == RaftRole.Leader ? _state.Tracker.Members : [])
+            member.OnTick();
+        _roles.Tick();
+    }
+
+    /// <summary>Returns the lowest match index among the voters that have been silent for less than
+    /// <paramref name="ticks"/> and can still catch up from this leader's log; null if there are none.</summary>
+    /// <param name="ifUnknown">The index to assume for a voter that has accepted no append in this term.</param>
+    public ulong? OldestSilentMatch(long ticks, ulong ifUnknown)
+    {
+        ulong? oldest = null;
+        foreach (Progress member in Role == RaftRole.Leader ? _state.Tracker.Members : [])
+        {
+            ulong match = member.Match > 0 ? member.Match : ifUnknown;
+            if (member.IsSilent && !member.IsLearner && member.SilentTicks < ticks && match + 1 >= FirstIndex)
+                oldest = Math.Min(oldest ?? ulong.MaxValue, match);
+        }
+
+        return oldest;
+    }
 
     /// <summary>Processes a message from another node. Never throws, whatever the message contains.</summary>
     public void Step(Message message)

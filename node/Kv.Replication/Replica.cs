@@ -22,6 +22,7 @@ public sealed class Replica
     private readonly PendingRequests _pending;
     private readonly PendingReads _reads;
     private readonly SnapshotTransferTracker _sends;
+    private readonly LogRetention _retention;
     private readonly DiskMonitor _disk;
     private ulong _applied;
     private HardState? _unwrittenState;
@@ -43,6 +44,7 @@ public sealed class Replica
         _pending = new PendingRequests(raft, store.Forwarded, _reasons, options.RequestTicksMax, options.ElectionTicks);
         _reads = new PendingReads(ids, options.RequestTicksMax, options.ReadRetryTicks);
         _sends = new SnapshotTransferTracker((long)(options.SnapshotKept / options.TickInterval));
+        _retention = new LogRetention(raft);
         _disk = new DiskMonitor(options);
         View.OnLastEntry(raft.LastEntry);
     }
@@ -220,6 +222,7 @@ public sealed class Replica
         _pending.OnTick();
         _reads.OnTick(_raft);
         _sends.Expire(_ticks);
+        _retention.OnTick(_options);
         Compact();
     }
 
@@ -263,8 +266,7 @@ public sealed class Replica
         ulong index = Math.Max(tooMany, _raft.IndexBeforeLastBytes(_options.CatchUpBytesMax));
         if (!IsLogFull)
             index = Math.Min(index, _sends.OldestIndex ?? ulong.MaxValue);
-        if (_raft.LogBytes <= _options.SlowMemberBytesMax)
-            index = Math.Min(index, _raft.SlowestMatch ?? ulong.MaxValue);
+        index = Math.Min(index, _retention.KeptAfter(_options) ?? ulong.MaxValue);
         _raft.Compact(Math.Min(index, applied));
     }
 

@@ -17,6 +17,10 @@ internal sealed class Simulation : IDisposable
     private const int FullLogEvery = 17;
     private const int FullLogBytes = 2000;
 
+    // In one run out of this many, members keep the log for a silent voter, within limits that the run can reach.
+    private const int KeptLogEvery = 19;
+    private const int KeptLogBytes = 30_000;
+
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(120);
 
@@ -43,6 +47,18 @@ internal sealed class Simulation : IDisposable
         };
         if (seed % FullLogEvery == 0)
             hosts = hosts with { Replica = hosts.Replica with { LogBytesMax = FullLogBytes } };
+        if (seed % KeptLogEvery == 0)
+        {
+            hosts = hosts with
+            {
+                Replica = hosts.Replica with
+                {
+                    SilentVoterKept = TimeSpan.FromSeconds(3),
+                    SlowMemberBytesMax = KeptLogBytes,
+                },
+            };
+        }
+
         _cluster = new Cluster(_world, hosts, _plan.LinkDelay, _plan.Founders);
         _watched = new WatchedRevisions(_history);
         _link = new ClientLink(_world, _cluster);

@@ -13,6 +13,7 @@ namespace Kv.Raft;
 internal sealed class RaftLog
 {
     private const int RingLengthMin = 64;
+    private const int SparseRingPart = 8;
 
     private readonly WriteQueue _writes;
     private Entry[] _ring;
@@ -266,6 +267,11 @@ internal sealed class RaftLog
     public void Compact(ulong index)
     {
         Invariant.Require(index <= Applied);
+
+        // The entries are counted before the drop, so that a steady load does not shrink and grow the ring in turn.
+        int count = (int)(LastIndex - _compacted.Index);
+        if (_ring.Length > RingLengthMin && count < _ring.Length / SparseRingPart)
+            Resize(RingLength(2 * count));
         if (index <= _compacted.Index)
             return;
 
@@ -336,7 +342,7 @@ internal sealed class RaftLog
     private void Put(in Entry entry)
     {
         if (LastIndex - _compacted.Index == (ulong)_ring.Length)
-            Grow();
+            Resize(2 * _ring.Length);
 
         LastIndex = entry.Index;
         _ring[Slot(LastIndex)] = entry;
@@ -349,10 +355,10 @@ internal sealed class RaftLog
         entry = default;
     }
 
-    private void Grow()
+    private void Resize(int length)
     {
         Entry[] old = _ring;
-        _ring = new Entry[2 * old.Length];
+        _ring = new Entry[length];
         for (ulong index = FirstIndex; index <= LastIndex; index++)
             _ring[Slot(index)] = old[(int)(index & (ulong)(old.Length - 1))];
     }

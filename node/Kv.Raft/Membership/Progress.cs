@@ -46,6 +46,11 @@ internal sealed class Progress(NodeId id, Inflights inflights)
     public bool IsFollowing =>
         State == ProgressState.Replicate || (State == ProgressState.Probe && IsActive && Match > 0);
 
+    /// <summary>Whether the member has stopped responding, or has accepted no append in this term.</summary>
+    public bool IsSilent => State == ProgressState.Probe && !IsFollowing;
+
+    public long SilentTicks { get; private set; }
+
     /// <summary>Whether the member's last heartbeat response reported a slow or stalled disk.</summary>
     public bool HasSlowDisk { get; set; }
 
@@ -82,8 +87,11 @@ internal sealed class Progress(NodeId id, Inflights inflights)
         IsAhead = false;
         Vote = null;
         AckedRound = 0;
+        SilentTicks = 0;
         _sentCommit = 0;
     }
+
+    public void OnTick() => SilentTicks = IsSilent ? SilentTicks + 1 : 0;
 
     public void BecomeProbe()
     {

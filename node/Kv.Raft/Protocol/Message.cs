@@ -40,7 +40,8 @@ public sealed class Message
     public ulong LogTerm { get; init; }
 
     /// <summary>In an append: the index before <see cref="Entries"/>. In a vote request: the candidate's last index. In
-    /// an append response: the last matching index, or the rejected index.</summary>
+    /// an append response: the last matching index, or the rejected index. In a heartbeat:
+    /// <see cref="RaftNode.KeepFrom"/>; etcd neither sets nor reads it there.</summary>
     public ulong Index { get; init; }
 
     public ReadOnlyMemory<Entry> Entries { get; init; }

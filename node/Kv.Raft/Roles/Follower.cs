@@ -63,6 +63,7 @@ internal sealed class Follower(RaftState state)
             state.Contradict(ContradictionKind.EntryIsMissing, message.From, message.Commit);
         else
             Log.TryCommit(message.Commit);
+        state.KeepFrom = message.Index;
         state.Outbox.Send(new Message
         {
             Type = MessageType.HeartbeatResponse,

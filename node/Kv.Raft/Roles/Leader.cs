@@ -312,6 +312,7 @@ internal sealed class Leader
                 To = member.Id,
                 From = _state.Id,
                 Term = _state.Term,
+                Index = _state.KeepFrom,
                 Commit = Math.Min(member.Match, Log.Committed), // the follower may lack later entries
                 Context = context,
             });

@@ -40,6 +40,11 @@ internal sealed class RaftState
 
     public DiskState Disk { get; set; }
 
+    /// <summary>The first entry that all members should keep for one that is behind, or zero. The leader's owner sets
+    /// it, and heartbeats carry it to the followers. It is only advice to the owners, and Raft does not act on it.
+    /// </summary>
+    public ulong KeepFrom { get; set; }
+
     public WriteQueue Writes { get; } = new();
 
     public RaftLog Log { get; }

@@ -10,6 +10,8 @@ namespace Kv.Replication;
 public sealed record ReplicaOptions(
     TimeSpan TickInterval, int RequestTicksMax, int ReadRetryTicks, ulong CatchUpEntries)
 {
+    private const ulong DefaultCatchUpEntries = 5000;
+
     /// <summary>As in <see cref="Raft.RaftOptions.ElectionTicks"/>.</summary>
     public int ElectionTicks { get; init; } = 10;
 
@@ -19,10 +21,15 @@ public sealed record ReplicaOptions(
     /// <summary>The maximum total size of the catch-up entries. If entries are large, fewer are kept.</summary>
     public long CatchUpBytesMax { get; init; } = 256 * 1024 * 1024;
 
-    /// <summary>The maximum size of the log that a leader keeps in memory for its slowest follower. etcd's 10,000
-    /// entries last only 0.1 s at this node's throughput, so a follower that stalls that briefly would need a snapshot.
+    /// <summary>The maximum memory of a log that is kept for a slow follower or a silent voter. etcd's 10,000 entries
+    /// last only 0.1 s at this node's throughput, so a follower that stalls that briefly would need a snapshot.
     /// </summary>
     public long SlowMemberBytesMax { get; init; } = 64 * 1024 * 1024;
+
+    /// <summary>How long the log is kept for a voter that does not respond. A user who lowers the number of catch-up
+    /// entries wants a short log, so it is then not kept.</summary>
+    public TimeSpan SilentVoterKept { get; init; } =
+        CatchUpEntries < DefaultCatchUpEntries ? TimeSpan.Zero : TimeSpan.FromMinutes(5);
 
     /// <summary>The size at which the log in memory is full. The member then takes entries from its peers only as fast
     /// as it applies them, and keeps none for a member that is receiving a snapshot.</summary>

@@ -22,6 +22,9 @@ internal sealed record MemberSetup(ulong Id, IReadOnlyList<ClusterMember> Founde
     /// <summary>See <see cref="ReplicaOptions.LogBytesMax"/>.</summary>
     public long FullLogBytes { get; init; } = long.MaxValue;
 
+    /// <summary>See <see cref="ReplicaOptions.SilentVoterKept"/>.</summary>
+    public TimeSpan SilentVoterKept { get; init; }
+
     /// <summary>A number that differs for each start of the member, so that request IDs are never reused.</summary>
     public int Life { get; init; }
 

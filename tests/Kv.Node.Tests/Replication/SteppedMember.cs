@@ -54,6 +54,7 @@ internal sealed class SteppedMember : IDisposable
             TimeSpan.FromMilliseconds(100), RequestTicksMax: 70, ReadRetryTicks: 5, setup.CatchUpEntries)
         {
             SlowMemberBytesMax = SlowMemberBytesMax,
+            SilentVoterKept = setup.SilentVoterKept,
             CatchUpBytesMax = setup.LogBytesMax,
             LogBytesMax = setup.FullLogBytes,
         };
