@@ -34,6 +34,8 @@ internal sealed class LeaseExpiry(
 
     private readonly List<long> _expired = [];
     private readonly List<LeaseCheckpoint> _checkpoints = [];
+    private ulong _passTerm;
+    private volatile int _appliedCheckpoints;
 
     /// <summary>Promotes or demotes the lease clock if leadership has changed. Call this only from the loop or before
     /// the loop starts.</summary>
@@ -58,8 +60,8 @@ internal sealed class LeaseExpiry(
             Task tick = timer.WaitForNextTickAsync(cancellationToken).AsTask();
             for (int look = 1; ; look++)
             {
-                // During a mass expiry, the next pass starts as soon as the previous one ends.
-                bool isBehind = _expired.Count >= ParallelMax;
+                // If many leases are due, the next pass starts as soon as the previous one ends.
+                bool isBehind = _expired.Count >= ParallelMax || _appliedCheckpoints >= ParallelMax;
                 if (!isBehind || await Task.WhenAny(tick, underWay) == tick)
                 {
                     await tick;
@@ -67,7 +69,10 @@ internal sealed class LeaseExpiry(
                 }
 
                 SyncLeadership();
-                if (!underWay.IsCompleted || (!isBehind && look % TicksPerPass != 0))
+
+                // A new leader repeats its predecessor's checkpoints at once, because its own term may be short.
+                bool isDue = isBehind || look % TicksPerPass == 0 || expiryTracker.Term != _passTerm;
+                if (!underWay.IsCompleted || !isDue)
                     continue;
                 await underWay; // rethrows any exception in this loop
                 if (await TryTakeAsync() is not 0 and var term)
@@ -86,7 +91,8 @@ internal sealed class LeaseExpiry(
     {
         _expired.Clear();
         _checkpoints.Clear();
-        ulong term = expiryTracker.Term;
+        _appliedCheckpoints = 0;
+        ulong term = _passTerm = expiryTracker.Term;
         if (term == 0 || expiryTracker.IsIdle || await leadership.ProveAsync() != term)
             return 0;
         expiryTracker.TakeExpired(_expired);
@@ -96,6 +102,8 @@ internal sealed class LeaseExpiry(
 
     private async Task CarryOutAsync(ulong term, CancellationToken cancellationToken)
     {
+        // Renewals of these leases wait for the checkpoints, so those must not wait for the revocations.
+        Task checkpoints = _checkpoints.Count > 0 ? ProposeCheckpointsAsync(term) : Task.CompletedTask;
         await Parallel.ForEachAsync(
             _expired,
             new ParallelOptions { MaxDegreeOfParallelism = ParallelMax },
@@ -105,8 +113,7 @@ internal sealed class LeaseExpiry(
                 if (leadership.Term == term && !cancellationToken.IsCancellationRequested)
                     await RevokeAsync(id, term);
             });
-        if (_checkpoints.Count > 0)
-            await ProposeCheckpointsAsync(term);
+        await checkpoints;
     }
 
     // If a revocation fails, the lease clock reports the lease as expired again later.
@@ -131,15 +138,17 @@ internal sealed class LeaseExpiry(
     private async Task ProposeCheckpointsAsync(ulong term)
     {
         var request = new LeaseCheckpointRequest();
-        request.Checkpoints.AddRange(_checkpoints.Select(checkpoint =>
-            new Etcdserverpb.LeaseCheckpoint { ID = checkpoint.Id, RemainingTTL = checkpoint.RemainingTtl }));
+        foreach (LeaseCheckpoint each in _checkpoints)
+            request.Checkpoints.Add(new Etcdserverpb.LeaseCheckpoint { ID = each.Id, RemainingTTL = each.Encoded });
         try
         {
             await requests.ProposeAsync(new InternalRaftRequest { LeaseCheckpoint = request }, onlyInTerm: term);
+            expiryTracker.OnCheckpointsApplied();
+            _appliedCheckpoints = _checkpoints.Count;
         }
         catch (RpcException)
         {
-            // The leader changed. The new leader writes its own checkpoints later.
+            // If this member is still the leader, the next pass proposes them again.
         }
     }
 }

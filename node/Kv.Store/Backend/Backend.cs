@@ -30,6 +30,7 @@ public sealed class Backend : IBucketReader, IDisposable
     private PendingBatch _active;
     private StoreView _view;
     private TimeSpan _lastSeal;
+    private ulong _previousTerm;
     private bool _isCommitWanted;
     private bool _isDisposed;
 
@@ -124,6 +125,8 @@ public sealed class Backend : IBucketReader, IDisposable
     public void SetConsistentIndex(ulong index, ulong term)
     {
         Invariant.Require(index >= _active.ConsistentIndex);
+        if (term != _active.Term)
+            Interlocked.Exchange(ref _previousTerm, _active.Term);
         _active.ConsistentIndex = index;
         _active.Term = term;
         if (_isCommitWanted)
@@ -209,6 +212,15 @@ public sealed class Backend : IBucketReader, IDisposable
 
     /// <summary>The current database file. Thread-safe.</summary>
     internal StoreFile File => Volatile.Read(ref _view).Pages.File;
+
+    /// <summary>The term of the last entry before those of <paramref name="term"/>. Only for that term's leader, once
+    /// it has applied the entries of all earlier terms. Thread-safe.</summary>
+    internal ulong TermBefore(ulong term)
+    {
+        ulong applied = Term;
+        Interlocked.MemoryBarrier();
+        return applied < term ? applied : Volatile.Read(ref _previousTerm);
+    }
 
     /// <summary>Opens a second database file without affecting the current one.</summary>
     internal OpenedStore OpenOther(IDisk disk, string path) => OpenedStore.Open(disk, path, _options.Pages);

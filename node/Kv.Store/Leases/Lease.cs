@@ -4,7 +4,15 @@ namespace Kv.Store.Leases;
 /// thread. Its expiry time exists only on the leader and is managed by <see cref="LeaseExpiryTracker"/>.</summary>
 internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl)
 {
+    /// <summary>The <see cref="RenewalGap"/> of a lease that was granted in this term and not yet renewed.</summary>
+    public const int NeverRenewed = 0;
+
+    /// <summary>The <see cref="RenewalGap"/> of a lease from an earlier term that was not yet renewed.</summary>
+    public const int Inherited = -1;
+
     private long _remainingTtl = remainingTtl;
+    private int _renewalGap;
+    private int _checkpointBatch;
     private bool _isRevoked;
 
     // In ticks of the leader's clock. Request threads and the expiry loop update it with interlocked operations.
@@ -18,12 +26,26 @@ internal sealed class Lease(long id, long loggedTtl, long ttl, long remainingTtl
     /// <summary>The effective TTL in seconds: the logged TTL, raised to this member's minimum.</summary>
     public long Ttl { get; } = ttl;
 
-    /// <summary>The seconds remaining at the last checkpoint, from which a new leader continues. 0 if there has been no
+    /// <summary>The last checkpoint as it is stored; see <see cref="LeaseCheckpoint"/>. 0 if there has been no
     /// checkpoint since the last renewal.</summary>
     public long RemainingTtl
     {
         get => Volatile.Read(ref _remainingTtl);
         set => Volatile.Write(ref _remainingTtl, value);
+    }
+
+    /// <summary>The longest time between two renewals that this leader has seen, in seconds.</summary>
+    public int RenewalGap
+    {
+        get => Volatile.Read(ref _renewalGap);
+        set => Volatile.Write(ref _renewalGap, value);
+    }
+
+    /// <summary>The number of the last batch with a checkpoint of this lease. Setting it is a full barrier.</summary>
+    public int CheckpointBatch
+    {
+        get => Volatile.Read(ref _checkpointBatch);
+        set => Interlocked.Exchange(ref _checkpointBatch, value);
     }
 
     public bool IsRevoked

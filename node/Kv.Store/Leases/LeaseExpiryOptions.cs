@@ -14,7 +14,7 @@ public sealed record LeaseExpiryOptions
     /// </summary>
     public int ExpiriesPerSecondMax { get; init; } = 25_000;
 
-    /// <summary>How often the remaining TTL of long leases is replicated; null disables checkpoints.</summary>
+    /// <summary>The time between checkpoints of a long lease that is not renewed; null disables checkpoints.</summary>
     public TimeSpan? CheckpointInterval { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Called for each renewal, on the renewing thread. Must be fast.</summary>

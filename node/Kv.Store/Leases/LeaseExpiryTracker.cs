@@ -1,7 +1,7 @@
 namespace Kv.Store.Leases;
 
 /// <summary>Tracks when leases expire. Only the leader does this, and the state is not replicated. It is valid for one
-/// term: each new leadership restarts all leases' timers, even if the same member is re-elected.
+/// term: each new leadership starts from the leases' checkpoints, even if the same member is re-elected.
 /// <para>A renewal only updates the lease's expiry field, without a lock. The expiry loop keeps a heap of times at
 /// which to check each lease. If the lease was renewed, the check is rescheduled. Otherwise a compare-and-swap marks it
 /// as expired, so a lease is never both renewed and revoked.</para>
@@ -35,7 +35,7 @@ public sealed class LeaseExpiryTracker
         _time = time;
         _options = options;
         _start = time.GetTimestamp();
-        _checkpoints = new CheckpointSchedule(options);
+        _checkpoints = new CheckpointSchedule(leases, options);
         leases.ExpiryTracker = this;
     }
 
@@ -67,10 +67,14 @@ public sealed class LeaseExpiryTracker
         // From now on new grants are reported, and the loop below finds existing leases. A lease may be seen both ways.
         _takesGrants = true;
         long now = Now;
+        ulong previousTerm = _leases.TermBefore(term);
+        _checkpoints.Begin(term, previousTerm, now);
         var leases = new List<(long Expiry, Lease Lease)>();
         foreach (Lease lease in _leases.Leases)
         {
-            long seconds = lease.RemainingTtl > 0 ? lease.RemainingTtl : lease.Ttl;
+            long left = LeaseCheckpoint.Decode(lease.RemainingTtl, previousTerm);
+            long seconds = left > 0 ? left : lease.Ttl;
+            lease.RenewalGap = Lease.Inherited;
             leases.Add((now + extension.Ticks + (seconds * TimeSpan.TicksPerSecond), lease));
         }
 
@@ -122,7 +126,8 @@ public sealed class LeaseExpiryTracker
         }
     }
 
-    /// <summary>Adds the checkpoints that should be proposed now to <paramref name="due"/>.</summary>
+    /// <summary>Adds the checkpoints that should be proposed now to <paramref name="due"/>. Their leases cannot be
+    /// renewed until <see cref="OnCheckpointsApplied"/> is called.</summary>
     public void TakeCheckpoints(List<LeaseCheckpoint> due)
     {
         if (Term == 0)
@@ -131,6 +136,9 @@ public sealed class LeaseExpiryTracker
         TakeGranted(now);
         _checkpoints.Take(now, due);
     }
+
+    /// <summary>Reports that the checkpoints that were taken last have been applied.</summary>
+    public void OnCheckpointsApplied() => _checkpoints.OnApplied();
 
     /// <summary>Renews a lease and returns its full TTL in <paramref name="ttl"/>, in seconds.</summary>
     /// <param name="term">The term in which this member's leadership is confirmed, or 0.</param>
@@ -150,14 +158,18 @@ public sealed class LeaseExpiryTracker
                 return LeaseRenewal.NotPrimary; // leadership just changed; the expiry may be stale
             if (expiry <= now)
                 return LeaseRenewal.NotFound;
-            if (lease.RemainingTtl > 0)
+            long renewed = now + (lease.Ttl * TimeSpan.TicksPerSecond);
+            if (!lease.TrySetExpiry(renewed, expiry))
+                continue;
+
+            // The new expiry also keeps the lease alive while its checkpoint is being cleared.
+            int gap = (int)Math.Clamp(((renewed - expiry) / TimeSpan.TicksPerSecond) + 1, 1, int.MaxValue);
+            lease.RenewalGap = Math.Max(lease.RenewalGap, gap);
+            if (_checkpoints.IsPending(lease) || lease.RemainingTtl != 0)
                 return LeaseRenewal.MustClearCheckpoint;
-            if (lease.TrySetExpiry(now + (lease.Ttl * TimeSpan.TicksPerSecond), expiry))
-            {
-                ttl = lease.Ttl;
-                _options.Renewed?.Invoke();
-                return LeaseRenewal.Renewed;
-            }
+            ttl = lease.Ttl;
+            _options.Renewed?.Invoke();
+            return LeaseRenewal.Renewed;
         }
     }
 
@@ -281,6 +293,7 @@ public sealed class LeaseExpiryTracker
 
         _looks.Clear();
         _looks.EnqueueRange(kept);
+        _checkpoints.DropRevoked();
         Interlocked.Add(ref _stale, -stale);
     }
 }

@@ -12,7 +12,7 @@ public enum LeaseRenewal
     /// <summary>This member is not the leader. The renewal must go to the leader.</summary>
     NotPrimary,
 
-    /// <summary>The lease has a checkpoint, from which a new leader would continue. Apply a checkpoint of 0 to clear
-    /// it, then retry.</summary>
+    /// <summary>The lease has a checkpoint or is about to get one, from which a new leader would continue. Apply a
+    /// checkpoint of 0 to clear it, then retry.</summary>
     MustClearCheckpoint,
 }

@@ -209,6 +209,9 @@ public sealed class LeaseStore : ILeaseAttachments
         _leases = Load(from);
     }
 
+    /// <inheritdoc cref="Backend.TermBefore"/>
+    internal ulong TermBefore(ulong term) => _backend.TermBefore(term);
+
     internal bool TryFind(long id, [NotNullWhen(true)] out Lease? lease) => _leases.TryGetValue(id, out lease);
 
     private ConcurrentDictionary<long, Lease> Load(IBucketReader from)

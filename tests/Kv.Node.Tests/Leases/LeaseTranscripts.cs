@@ -9,6 +9,7 @@ public sealed class LeaseTranscripts : IDisposable
 {
     private readonly BackendOnDisk _disk = new();
     private readonly ManualTime _time = new();
+    private readonly List<LeaseCheckpoint> _proposed = [];
     private readonly LeaseStore _leases;
     private readonly LeaseExpiryTracker _expiryTracker;
 
@@ -32,9 +33,12 @@ public sealed class LeaseTranscripts : IDisposable
         switch (command.Verb)
         {
             case "lead":
+                _disk.Backend.SetConsistentIndex(_disk.Backend.ConsistentIndex + 1, command.Number("term", 1));
                 _expiryTracker.Promote(command.Number("term", 1), TimeSpan.FromSeconds(command.Number("extension", 0)));
                 return "";
             case "follow":
+                _disk.Backend.SetConsistentIndex(
+                    _disk.Backend.ConsistentIndex + 1, command.Number("term", _disk.Backend.Term));
                 _expiryTracker.Demote();
                 return "";
             case "grant":
@@ -46,6 +50,12 @@ public sealed class LeaseTranscripts : IDisposable
                 return renewal == LeaseRenewal.Renewed ? $"{renewal}, {ttl} s\n" : $"{renewal}\n";
             case "checkpoint":
                 return $"{_leases.Checkpoint(Id(command), (long)command.Number("remaining"))}\n";
+            case "propose":
+                return Propose();
+            case "apply":
+                _proposed.ForEach(one => _leases.Checkpoint(one.Id, one.Encoded));
+                _expiryTracker.OnCheckpointsApplied();
+                return "";
             case "wait":
                 _time.Advance(TimeSpan.FromMilliseconds(command.Number("ms")));
                 return "";
@@ -66,10 +76,14 @@ public sealed class LeaseTranscripts : IDisposable
     {
         var expired = new List<long>();
         _expiryTracker.TakeExpired(expired);
-        var due = new List<LeaseCheckpoint>();
-        _expiryTracker.TakeCheckpoints(due);
-        string ended = expired.Count > 0 ? $"ended: {string.Join(' ', expired)}\n" : "";
-        return ended + string.Concat(due.Select(one => $"checkpoint: {one.Id} has {one.RemainingTtl} s\n"));
+        return expired.Count > 0 ? $"ended: {string.Join(' ', expired)}\n" : "";
+    }
+
+    private string Propose()
+    {
+        _proposed.Clear();
+        _expiryTracker.TakeCheckpoints(_proposed);
+        return string.Concat(_proposed.Select(one => $"checkpoint: {one.Id} has {one.RemainingTtl} s\n"));
     }
 
     private static long Id(Command command) => long.Parse(command.Words[0], CultureInfo.InvariantCulture);

@@ -133,24 +133,31 @@ public sealed class LeadershipTests
         Grant(cluster, ttl: 3600);
         expiryTracker.TakeExpired([]);
         time.Advance(TimeSpan.FromMinutes(5));
-        var due = new List<Kv.Store.Leases.LeaseCheckpoint>();
-        expiryTracker.TakeCheckpoints(due);
-        var request = new LeaseCheckpointRequest();
-        request.Checkpoints.AddRange(due.Select(one =>
-            new Etcdserverpb.LeaseCheckpoint { ID = one.Id, RemainingTTL = one.RemainingTtl }));
-        Task<KvError> reported = first.Decide(new() { LeaseCheckpoint = request }, expiryTracker.Term);
-        cluster.Settle();
-        Assert.Equal(KvError.None, Error(reported));
+        Checkpoint(cluster, first, expiryTracker);
 
         cluster.Kill(first.Id.Value);
         SteppedMember second = cluster.Elect();
+        Checkpoint(cluster, second, Lead(second, time));
         Assert.Equal(3300, RemainingAt(second, time));
 
         second.Commit();
         cluster.Kill(second.Id.Value);
         SteppedMember again = cluster.Start(second.Id.Value);
         cluster.Elect();
+        cluster.Settle();
         Assert.Equal(3300, RemainingAt(again, time));
+    }
+
+    private static void Checkpoint(SteppedCluster cluster, SteppedMember leader, LeaseExpiryTracker expiryTracker)
+    {
+        var due = new List<Kv.Store.Leases.LeaseCheckpoint>();
+        expiryTracker.TakeCheckpoints(due);
+        var request = new LeaseCheckpointRequest();
+        request.Checkpoints.AddRange(due.Select(one =>
+            new Etcdserverpb.LeaseCheckpoint { ID = one.Id, RemainingTTL = one.Encoded }));
+        Task<KvError> reported = leader.Decide(new() { LeaseCheckpoint = request }, expiryTracker.Term);
+        cluster.Settle();
+        Assert.Equal(KvError.None, Error(reported));
     }
 
     private static LeaseExpiryTracker Lead(SteppedMember member, ManualTime time)
