@@ -51,7 +51,11 @@ internal sealed class FileReader(string path, Settings settings)
             (YamlValue.Text key, YamlValue value) = pairs.Last();
             if (value.IsNull)
                 continue;
-            if (section.Length > 0 || !IsSection(pairs.Key))
+            if ((section, pairs.Key, value) is (DiscoverySection, "client", YamlValue.Mapping client))
+                ReadSection(client, section);
+            else if (section.Length > 0 && !BelongsTo(section, pairs.Key))
+                Ignore(FlagName(section, pairs.Key), key);
+            else if (section.Length > 0 || !IsSection(pairs.Key))
                 ReadKey(FlagName(section, pairs.Key), key, value);
             else if (value is YamlValue.Mapping nested)
                 ReadSection(nested, pairs.Key);
@@ -64,8 +68,7 @@ internal sealed class FileReader(string path, Settings settings)
     {
         if (FlagTable.Find(name) is not { Name: not ("version" or "config-file") } flag)
         {
-            string? nearest = FlagTable.Nearest(name);
-            Warn("unrecognized configuration key is ignored", key, nearest == name ? null : nearest);
+            WarnOfUnknown(name, key);
         }
         else if (ToText(flag, value) is not { } text)
         {
@@ -76,6 +79,31 @@ internal sealed class FileReader(string path, Settings settings)
             settings.Give(flag, text, SettingOrigin.File, Place(value.Line));
         }
     }
+
+    private void Ignore(string name, YamlValue.Text key)
+    {
+        if ((FlagTable.Find(name) ?? FlagTable.Find(key.Value.ToLowerInvariant())) is { } flag)
+            Warn($"configuration key is ignored in this section; set {flag.Name} at the top level instead", key);
+        else
+            WarnOfUnknown(name, key);
+    }
+
+    private void WarnOfUnknown(string name, YamlValue.Text key)
+    {
+        string? nearest = FlagTable.Nearest(name);
+        Warn("unrecognized configuration key is ignored", key, nearest == name ? null : nearest);
+    }
+
+    // etcd ignores all other keys of a section, so a file that works with etcd can have any value for them.
+    private static bool BelongsTo(string section, string key) => section switch
+    {
+        SocketSection => key is "reuse-port" or "reuse-address",
+        DiscoverySection => FlagName(section, key) is "discovery-endpoints" or "discovery-token"
+            or "discovery-dial-timeout" or "discovery-request-timeout" or "discovery-keepalive-time"
+            or "discovery-keepalive-timeout",
+        _ => key is "cert-file" or "key-file" or "client-cert-file" or "client-key-file" or "client-cert-auth"
+            or "trusted-ca-file" or "auto-tls" or "allowed-cn" or "allowed-hostname" or "skip-client-san-verification",
+    };
 
     private static bool IsSection(string key) =>
         key is ClientSection or PeerSection or DiscoverySection or SocketSection;
@@ -119,9 +147,7 @@ internal sealed class FileReader(string path, Settings settings)
         ("", "experimental-snapshot-catch-up-entries") => "experimental-snapshot-catchup-entries",
         ("", _) => key,
         (ClientSection, "allowed-cn" or "allowed-hostname") => $"client-cert-{key}",
-
-        // etcd ignores a key such as "name" that is indented into this section by mistake.
-        (ClientSection, _) => FlagTable.Find(key) is null or { Group: "Security" } ? key : $"client-{key}",
+        (ClientSection, _) => key,
         (PeerSection, "allowed-cn" or "allowed-hostname") => $"peer-cert-{key}",
         (PeerSection, _) => $"peer-{key}",
         (SocketSection, _) => $"socket-{key}",

@@ -11,9 +11,32 @@ public sealed class FileReaderTests
     [InlineData("corrupt-check-time: 5e9", "corrupt-check-time", "5000000000ns")]
     [InlineData("experimental-snapshot-catch-up-entries: 7", "snapshot-catchup-entries", "7")]
     [InlineData("discovery-config: {endpoints: [a, b]}", "discovery-endpoints", "a,b")]
+    [InlineData("discovery-config: {client: {endpoints: [a, b]}}", "discovery-endpoints", "a,b")]
     [InlineData("x: &x {key-file: k}\npeer-transport-security: {<<: *x}", "peer-key-file", "k")]
     public void A_value_means_what_it_means_to_etcd(string yaml, string flag, string value) =>
         Assert.Equal(value, Read(yaml).Text(flag));
+
+    [Theory]
+    [InlineData("client-transport-security")]
+    [InlineData("peer-transport-security")]
+    [InlineData("discovery-config")]
+    [InlineData("socket-options")]
+    public void A_key_that_etcd_ignores_in_a_section_only_causes_a_warning(string section)
+    {
+        string[] keys =
+        [
+            "cipher-suites", "tls-min-version", "self-signed-cert-validity", "crl-file", "client-crl-file",
+            "peer-cert-file", "cert-allowed-cn", "name", "srv", "fallback", "socket-options",
+        ];
+        foreach (string value in (string[])["x", "[1, {a: b}]"])
+        {
+            Settings settings = Read($"{section}:\n" + string.Concat(keys.Select(key => $"  {key}: {value}\n")));
+
+            Assert.Empty(settings.Faults);
+            Assert.Empty(settings.Changed());
+            Assert.Equal(keys.Length, settings.Notices.Count);
+        }
+    }
 
     [Theory]
     [InlineData("\tdata-dir: d")]
