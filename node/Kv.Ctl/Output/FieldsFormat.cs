@@ -21,9 +21,9 @@ internal sealed class FieldsFormat(bool isHex)
         .. Header(status.Header), Quoted("Version", status.Version), Quoted("StorageVersion", status.StorageVersion),
         Field("DBSize", status.DbSize), Field("DBSizeInUse", status.DbSizeInUse),
         Field("DBSizeQuota", status.DbSizeQuota), Field("Leader", status.Leader), Field("IsLearner", status.IsLearner),
-        Field("RaftIndex", status.RaftIndex), Field("RaftTerm", status.RaftTerm),
-        Field("RaftAppliedIndex", status.RaftAppliedIndex), Field("Errors", status.Errors),
-        Quoted("Endpoint", endpoint), Quoted("DowngradeTargetVersion", status.DowngradeInfo?.TargetVersion ?? ""),
+        Field("RaftIndex", status.RaftIndex), Field("RaftAppliedIndex", status.RaftAppliedIndex),
+        Field("Errors", status.Errors), Quoted("Endpoint", endpoint),
+        Quoted("DowngradeTargetVersion", status.DowngradeInfo?.TargetVersion ?? ""),
         Field("DowngradeEnabled", status.DowngradeInfo?.Enabled ?? false),
     ];
 

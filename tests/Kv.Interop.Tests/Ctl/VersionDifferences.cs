@@ -22,6 +22,7 @@ internal static class VersionDifferences
             @"^""(StorageVersion|DBSizeInUse|DBSizeQuota|Downgrade\w+|HashRevision)"" : .*\n", ""),
         ("3.7 has more fields", "endpoint",
             @",""(storageVersion|dbSizeQuota|hash_revision)"":[^,}]+|,""downgradeInfo"":\{\}", ""),
+        ("etcdctl prints the term twice", "endpoint status", @"^(""RaftIndex"" : .*\n)""RaftTerm"" : .*\n", "$1"),
         ("3.7 omits a revision of 0", "fields", @"^""Revision"" : 0\n", ""),
         ("3.7 waits before it deletes a range", "del", @"^(Warning: Keys between|In etcd v3\.6,) .*\n", ""),
         ("3.7 prints the time taken", "defrag", @"\. took T", ""),
