@@ -47,8 +47,8 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
     {
-        authorizer.RequireUser(context);
-        if (context is GrpcCall call && extras.For(call) is { Count: > 0 } asked)
+        Caller caller = authorizer.RequireUser(context);
+        if (context is GrpcCall call && extras.For(call, authorizer.IsRoot(caller)) is { Count: > 0 } asked)
             await context.WriteResponseHeadersAsync(asked);
         ReplicaView view = leadership.View;
         TermView now = view.Now;

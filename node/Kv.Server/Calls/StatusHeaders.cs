@@ -22,12 +22,14 @@ internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, Replic
 {
     private const int UsersMax = 16;
 
+    /// <param name="isRoot">Whether the caller may see the addresses of other clients.</param>
     /// <returns>Empty if the caller asks for none.</returns>
-    public Metadata For(GrpcCall call)
+    public Metadata For(GrpcCall call, bool isRoot)
     {
         var headers = new Metadata();
         Add("kv-release", () => NodeVersions.Release);
-        Add("kv-clients", () => string.Join(',', UsersWith(false).Concat(UsersWith(true)).DefaultIfEmpty("none")));
+        if (isRoot)
+            Add("kv-clients", () => string.Join(',', UsersWith(false).Concat(UsersWith(true)).DefaultIfEmpty("none")));
         Add("kv-writes", Writes);
         Add("kv-last-entry", LastEntry);
         Add("kv-checked", () => metrics.DataChecks.AllPassedSince.ToString(CultureInfo.InvariantCulture));

@@ -41,6 +41,22 @@ public sealed class ExposureTests
     }
 
     [Fact]
+    public async Task Plain_text_is_not_refused_while_the_members_do_not_list_their_clients()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        harness.Change(cluster => cluster.Spec.Tls = new TlsSpec { Client = new() });
+        await harness.StepUntilAsync(() => harness.Tell().Contains("no client uses", StringComparison.Ordinal));
+
+        harness.Members.HidesClients = true;
+        await harness.RunAsync(minutes: 10);
+        Assert.Contains("to list its clients", harness.Cluster!.Status.Message);
+
+        harness.Members.HidesClients = false;
+        await harness.SettleAsync();
+    }
+
+    [Fact]
     public async Task A_cluster_is_open_until_its_last_member_requires_certificates()
     {
         using var harness = new Harness(tls: new TlsSpec { Client = new(), Peer = new() });

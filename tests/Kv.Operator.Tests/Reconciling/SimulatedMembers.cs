@@ -54,6 +54,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     /// <summary>Whether authentication is enabled: members then answer only an operator with a login.</summary>
     public bool NeedsLogin { get; set; }
 
+    /// <summary>Whether the members answer as they do to a user without the role root.</summary>
+    public bool HidesClients { get; set; }
+
     public string EtcdVersion { get; set; } = "3.5.30";
 
     /// <summary>The peer URL scheme of the external etcd.</summary>
@@ -399,7 +402,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             Version = isEtcd ? EtcdVersion : VersionOf(member),
             Release = isEtcd ? "" : ReleaseOf(member),
             CheckedAt = CheckedAt,
-            PortUsers = isEtcd ? null : [],
+            PortUsers = isEtcd || HidesClients ? null : [],
         };
         return new MemberReport(answer, serves ? [.. Lines] : null, Alarms.Count > 0) { IsAuthEnabled = NeedsLogin };
     }

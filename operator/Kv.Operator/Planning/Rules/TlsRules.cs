@@ -141,6 +141,8 @@ public static class TlsRules
                 Recheck);
         }
 
+        if (context.Members.FirstOrDefault(member => member.Answer is { PortUsers: null }) is { } silent)
+            return new ClusterAction.Wait($"{silent.Name} to list its clients, which needs the role root", Recheck);
         return context.Members.All(member => context.Now - member.Pod!.ReadySince >= period)
             ? null
             : new ClusterAction.Wait(quiet, Recheck);
