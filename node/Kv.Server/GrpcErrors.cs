@@ -13,6 +13,10 @@ internal static class GrpcErrors
 
     public static RpcException ToException(KvError error) => new(ToStatus(error));
 
+    /// <summary>Adds an explanation to etcd's text. etcd's Go client then recognizes only the status code.</summary>
+    public static RpcException ToException(KvError error, string explanation) =>
+        new(new Status((StatusCode)KvErrorTable.Code(error), $"{KvErrorTable.Text(error)}: {explanation}"));
+
     public static void ThrowIfRefused(KvError error)
     {
         if (error != KvError.None)

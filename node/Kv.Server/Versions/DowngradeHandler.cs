@@ -46,6 +46,10 @@ internal sealed class DowngradeHandler(MembershipStore members, RequestProposer 
 
     private static string Short(string version) => version[..Math.Max(0, version.LastIndexOf('.'))];
 
+    // kv-node holds the cluster version below its own, so the step that etcd's users expect is often unnecessary.
+    private static bool IsAlreadyCompatible(PeerVersion cluster, PeerVersion target) =>
+        target >= cluster && PeerVersion.TryParse(ProductText.ServerVersion, out PeerVersion own) && target < own;
+
     private async Task<PeerVersion> CheckAsync(string version)
     {
         if (!TryParse(version, out PeerVersion target))
@@ -54,6 +58,14 @@ internal sealed class DowngradeHandler(MembershipStore members, RequestProposer 
             throw GrpcErrors.ToException(KvError.ClusterVersionUnavailable);
         await reads.ConfirmAsync();
         bool isKnown = PeerVersion.TryParse(members.Version, out PeerVersion cluster);
+        if (isKnown && members.Downgrade is null && IsAlreadyCompatible(cluster, target))
+        {
+            throw GrpcErrors.ToException(
+                KvError.InvalidDowngradeTargetVersion,
+                $"no downgrade is needed, because the cluster version is {Short(members.Version)}; "
+                + $"you can replace the members with etcd {target.Major}.{target.Minor} one at a time");
+        }
+
         if (!isKnown || target != cluster with { Minor = cluster.Minor - 1 })
             throw GrpcErrors.ToException(KvError.InvalidDowngradeTargetVersion);
         if (members.Downgrade is not null)

@@ -59,7 +59,7 @@ public sealed class ApiReplay(NodeProgram program, NodeSettings settings, ApiRul
             line.Path == EndlessPath ? Answers(line.Response).Count : int.MaxValue);
         if (line.Error is { } error)
         {
-            return answer.Code == error.Code && answer.Detail == error.Message
+            return answer.Code == error.Code && GatewayRules.WithoutAdvice(answer.Detail) == error.Message
                 ? null
                 : $"  recorded {error.Code} {error.Message}\n  found    {answer.Code} {answer.Detail}";
         }

@@ -24,10 +24,15 @@ public sealed class GatewayRules(bool isOurs)
         return expected;
     }
 
+    /// <summary>Removes what kv-node adds to etcd's error if it holds the cluster version.</summary>
+    public static string WithoutAdvice(string error) => error.Split(": no downgrade is needed")[0];
+
     /// <summary>Strips the parts of the actual response that are not compared.</summary>
     public JsonNode? Found(RecordedExchange line, JsonNode? found)
     {
         JsonNode? answer = WithoutWords(line, found?.DeepClone());
+        if (line.Path == "/v3/maintenance/downgrade" && answer?["message"] is { } message)
+            answer["message"] = WithoutAdvice((string)message!);
 
         // etcd 3.5 repeats the message in an "error" field, which the recording lacks.
         if (!isOurs && answer is JsonObject fields && fields.ContainsKey("message"))
