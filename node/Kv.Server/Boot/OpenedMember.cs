@@ -78,7 +78,8 @@ internal sealed class OpenedMember : IDisposable
             BatchInterval = storage.BatchInterval,
             BatchOperationsMax = storage.BatchOperationsMax,
         };
-        var backend = Backend.Open(disk, files.PageFile, MemoryLimits.Fit(options, MemoryLimits.MemoryBytes));
+        Backend backend = new StartupDefragmentation(disk, storage.DefragThresholdBytes, diagnostics)
+            .Open(files.PageFile, MemoryLimits.Fit(options, MemoryLimits.MemoryBytes));
         Logging.Log.OpenedBackend(diagnostics.Log, files.PageFile, TimeProvider.System.GetElapsedTime(start));
         OpenedLog? opened = null;
         try

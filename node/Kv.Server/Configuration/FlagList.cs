@@ -101,8 +101,7 @@ internal static class FlagList
             "Data structure that tracks free pages: map or array.")
             .Ignored("kv-node has only one free list type"),
         Count("bootstrap-defrag-threshold-megabytes", "0",
-            "Defragment at start-up if that would free at least this many megabytes.")
-            .Ignored("kv-node defragments while it serves requests"),
+            "Defragment at start-up if that would free at least this many megabytes; 0 never does."),
         Switch("memory-mlock", "false",
             "Lock the process's memory to prevent swapping.").Ignored("kv-node does not lock memory"),
         Switch("unsafe-no-fsync", "false", "Do not sync writes to disk. A crash can then lose acknowledged writes."),

@@ -125,6 +125,7 @@ internal static class SettingsBinder
             SnapshotFilesMax = NullIfZero(settings.Count("max-snapshots")),
             LogFilesMax = NullIfZero(settings.Count("max-wals")),
             QuotaBytes = quota == 0 ? DefaultQuotaBytes : quota < 0 ? null : quota,
+            DefragThresholdBytes = (long)settings.Count("bootstrap-defrag-threshold-megabytes") << 20,
             BatchInterval = interval <= TimeSpan.Zero ? DefaultBatchInterval : interval,
             BatchOperationsMax = operations == 0 ? DefaultBatchOperations : operations,
             IsSyncSkipped = settings.Switch("unsafe-no-fsync"),

@@ -27,6 +27,9 @@ public sealed record StorageSettings
     /// <summary>The database size at which writes are rejected. Null means no quota.</summary>
     public required long? QuotaBytes { get; init; }
 
+    /// <summary>The free space in the database from which a start defragments it. 0 means never.</summary>
+    public long DefragThresholdBytes { get; init; }
+
     public required TimeSpan BatchInterval { get; init; }
 
     public required int BatchOperationsMax { get; init; }

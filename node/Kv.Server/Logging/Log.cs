@@ -38,6 +38,37 @@ internal static partial class Log
     [LoggerMessage(LogLevel.Information, "the cluster has been downgraded")]
     public static partial void Downgraded(ILogger log, string clusterVersion);
 
+    [LoggerMessage(LogLevel.Information, "added member")]
+    public static partial void AddedPeer(
+        ILogger log,
+        string clusterId,
+        string localMemberId,
+        string addedPeerId,
+        IEnumerable<string> addedPeerPeerUrls,
+        bool addedPeerIsLearner);
+
+    [LoggerMessage(LogLevel.Information, "removed member")]
+    public static partial void RemovedPeer(
+        ILogger log,
+        string clusterId,
+        string localMemberId,
+        string removedRemotePeerId,
+        IEnumerable<string> removedRemotePeerUrls,
+        bool removedRemotePeerIsLearner);
+
+    [LoggerMessage(LogLevel.Information, "updated member")]
+    public static partial void UpdatedPeer(
+        ILogger log,
+        string clusterId,
+        string localMemberId,
+        string updatedRemotePeerId,
+        IEnumerable<string> updatedRemotePeerUrls,
+        bool updatedRemotePeerIsLearner);
+
+    [LoggerMessage(LogLevel.Information, "promote member")]
+    public static partial void PromotedPeer(
+        ILogger log, string clusterId, string localMemberId, string promotedMemberId);
+
     [LoggerMessage(LogLevel.Warning, "server error: the member has been permanently removed from the cluster")]
     public static partial void RemovedMember(ILogger log);
 
@@ -179,6 +210,19 @@ internal static partial class Log
         string currentDbSize,
         long currentDbSizeInUseBytes,
         string currentDbSizeInUse);
+
+    [LoggerMessage(LogLevel.Information, "Skipping defragmentation")]
+    public static partial void SkippingDefragment(
+        ILogger log,
+        long currentDbSizeBytes,
+        string currentDbSize,
+        long currentDbSizeInUseBytes,
+        string currentDbSizeInUse,
+        long bootstrapDefragThresholdBytes,
+        string bootstrapDefragThreshold);
+
+    [LoggerMessage(LogLevel.Warning, "failed to defragment the database; the member starts anyway, so check its disk")]
+    public static partial void FailedToDefragment(ILogger log, string path, string error);
 
     [LoggerMessage(LogLevel.Information, "starting defragment")]
     public static partial void StartingDefragment(ILogger log);

@@ -52,6 +52,8 @@ internal sealed class ReplicatedMember : IDisposable
             member.Store,
             configuration.Storage.QuotaBytes ?? 0,
             new ApplyObserver(diagnostics.Metrics, member.Store, timing.SlowApply, diagnostics.Log));
+        member.Store.Members.Reconfigured =
+            new MembershipReporter(member.ClusterId, member.MemberId, diagnostics.Log).OnReconfigured;
         RaftOptions raftOptions = MemoryLimits.Fit(ToRaft(member.MemberId, timing, diagnostics), memory);
         var raft = new RaftNode(raftOptions, member.Log.State);
         var applier = new EntryApplier(

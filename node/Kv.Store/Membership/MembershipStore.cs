@@ -28,6 +28,10 @@ public sealed class MembershipStore
         set => _changed = value;
     }
 
+    /// <summary>Called on the apply thread when a committed change has altered a member, with the member before and
+    /// after it. Null means that it is not in the cluster. Set it before any entry is applied.</summary>
+    public Action<ClusterMember?, ClusterMember?>? Reconfigured { get; set; }
+
     /// <summary>The members, sorted by ID.</summary>
     public IReadOnlyList<ClusterMember> Members => _list.Members;
 
@@ -54,6 +58,9 @@ public sealed class MembershipStore
     public KvError Apply(MemberChange change, ulong id, ReadOnlySpan<byte> context)
     {
         KvError error = MembershipRules.Apply(_list, change, id, context, out MemberList next);
+        (ClusterMember? before, ClusterMember? after) = (_list.Find(id), next.Find(id));
+        if (before != after)
+            Reconfigured?.Invoke(before, after);
         Replace(next);
         return error;
     }
