@@ -137,8 +137,10 @@ public sealed class LeadershipTests
 
         cluster.Kill(first.Id.Value);
         SteppedMember second = cluster.Elect();
-        Checkpoint(cluster, second, Lead(second, time));
-        Assert.Equal(3300, RemainingAt(second, time));
+        expiryTracker = Lead(second, time);
+        Assert.True(expiryTracker.TryGetLifetime(LeaseId, out LeaseLifetime life));
+        Assert.Equal(3300, life.RemainingTtl);
+        Checkpoint(cluster, second, expiryTracker);
 
         second.Commit();
         cluster.Kill(second.Id.Value);
