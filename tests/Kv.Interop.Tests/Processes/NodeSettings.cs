@@ -39,6 +39,9 @@ public sealed record NodeSettings(string DataDirectory)
     /// <summary>Options of <c>prlimit</c>, such as <c>--nofile=1024</c>.</summary>
     public IReadOnlyList<string> Limits { get; init; } = [];
 
+    /// <summary>The cgroup that the process joins before the program starts.</summary>
+    public MemoryCgroup? Cgroup { get; init; }
+
     public IReadOnlyList<string> Arguments
     {
         get
