@@ -90,7 +90,7 @@ public sealed class RawGrpc(Uri node) : IDisposable
     private static string? Header(HttpHeaders headers, string name) =>
         headers.TryGetValues(name, out IEnumerable<string>? values) ? values.First() : null;
 
-    private static HttpRequestMessage Request(
+    public static HttpRequestMessage Request(
         string method,
         HttpContent body,
         IReadOnlyDictionary<string, string>? metadata)
