@@ -23,6 +23,9 @@ internal static class ServerHost
     // How much is read from a socket ahead of processing it. Kestrel's 1 MiB adds up over many paused connections.
     private const int ReadAheadBytes = 128 * 1024;
 
+    // What a connection may have unsent without its flush waiting. No budget counts that, and Kestrel allows 64 KiB.
+    private const int UnsentBytesMax = 8 * 1024;
+
     // Effectively infinite. An infinite timeout overflows inside Kestrel, which then closes idle connections
     // immediately.
     private static readonly TimeSpan IdleMax = TimeSpan.FromDays(3650);
@@ -78,6 +81,7 @@ internal static class ServerHost
     {
         SocketTransportFactory sockets =
             services.GetServices<IConnectionListenerFactory>().OfType<SocketTransportFactory>().Single();
+        endPoint = endPoint with { Quota = endPoint.Quota ?? new ConnectionQuota(memory: options.Budget?.Memory) };
         var port = new MultiplexedPort(sockets, endPoint, options.FirstBytesTimeout);
         services.GetRequiredService<IOptions<KestrelServerOptions>>().Value
             .Listen(new Http1EndPoint(port), listen => listen.Protocols = HttpProtocols.Http1);
@@ -91,6 +95,7 @@ internal static class ServerHost
         transport.UnsafePreferInlineScheduling = true;
         transport.CreateBoundListenSocket = Listen;
         transport.MaxReadBufferSize = ReadAheadBytes;
+        transport.MaxWriteBufferSize = UnsentBytesMax;
     }
 
     // Idle connections are never closed, so TCP keepalive has to detect dead clients. Accepted sockets inherit these

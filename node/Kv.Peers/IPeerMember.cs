@@ -1,4 +1,5 @@
 using Etcdserverpb;
+using Kv.Memory;
 using Kv.Peers.Outbound;
 using Kv.Primitives;
 using Kv.Raft;
@@ -63,9 +64,12 @@ public interface IPeerMember
     ValueTask<PeerResult<long>> KeepAliveAsync(long lease, CancellationToken cancellationToken);
 
     /// <summary>Handles a TTL query forwarded by a follower. It fails like <see cref="KeepAliveAsync"/>, and also with
-    /// 500 if this member loses leadership during the call.</summary>
+    /// 500 if this member loses leadership during the call. The result has no keys.</summary>
     ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
         LeaseTimeToLiveRequest request, CancellationToken cancellationToken);
+
+    /// <summary>Waits until the list fits into the reservation, and returns the keys of a lease.</summary>
+    ValueTask<byte[][]> ListLeaseKeysAsync(long lease, Reservation memory, CancellationToken cancellationToken);
 
     /// <summary>Checks with a linearizable read whether a downgrade is enabled. Errors are returned as 500.</summary>
     ValueTask<PeerResult<bool>> IsDowngradeEnabledAsync(CancellationToken cancellationToken);

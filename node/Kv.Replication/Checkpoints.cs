@@ -84,5 +84,5 @@ public sealed record CheckpointOptions(ulong EntriesMax, int SegmentsMax, int Sn
 {
     /// <summary>The size of applied entries that triggers a snapshot. etcd counts only entries, so it keeps 10,000 in
     /// memory however large they are.</summary>
-    public long BytesMax { get; init; } = 128 * 1024 * 1024;
+    public long BytesMax { get; set; } = 128 * 1024 * 1024;
 }

@@ -1,7 +1,7 @@
 using Kv.Ctl;
 using Kv.Primitives;
 using Kv.Server.Crypto;
-using Kv.Server.Housekeeping;
+using Kv.Server.Heap;
 using Kv.Server.Proxy;
 using Kv.Server.Startup;
 using Kv.Tools;
@@ -24,7 +24,7 @@ internal static class Program
         if (ProxyCommands.IsCommand(arguments))
             return await ProxyCommands.RunAsync(arguments);
 
-        HeapReserve.Start();
+        HeapLimit.Start();
         return await ServerMain.RunAsync(program, arguments);
     }
 }

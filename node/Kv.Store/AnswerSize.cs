@@ -1,6 +1,6 @@
 namespace Kv.Store;
 
-internal static class AnswerSize
+public static class AnswerSize
 {
     /// <summary>The maximum array size, minus room for a response's framing.</summary>
     public const long BytesMax = int.MaxValue - (64 << 10);

@@ -1,4 +1,6 @@
 using System.Net;
+using System.Net.Sockets;
+using Kv.Memory;
 
 namespace Kv.Grpc;
 
@@ -8,35 +10,34 @@ public enum ConnectionLimit
     /// <summary>The port had too many connections.</summary>
     Connections,
 
-    /// <summary>The port's connections held too much memory, and this one held the most.</summary>
+    /// <summary>The client had stalled, and other clients lacked the memory that it held.</summary>
     Memory,
 
     /// <summary>The client stopped reading from its socket.</summary>
     Stalled,
 }
 
-/// <summary>Limits the number and the memory of the connections of one kind of port. A connection counts from its
+/// <summary>Limits the connections of one kind of port, and gives them their budget. A connection counts from its
 /// accept until its socket is closed, so idle connections and unfinished handshakes count too.
 /// <para>If a port refused all newcomers when it is full, idle connections could lock out probes and peers. So a new
 /// connection goes to the <see cref="Spare"/> quota if there is one, and otherwise replaces the least useful one.
 /// </para></summary>
 /// <param name="countMax">The maximum number of connections.</param>
-/// <param name="bytesMax">The memory that their streams and buffers may hold together.</param>
-public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax = long.MaxValue)
+/// <param name="memory">Unlimited by default.</param>
+public sealed class ConnectionQuota(int countMax = int.MaxValue, MemoryBudget? memory = null)
 {
-    // A lowered limit never goes below this divisor of the usual one.
-    private const int AllowedPartMin = 16;
+    /// <summary>After so many calls of <see cref="CloseStalled"/> without progress, a client counts as stalled.
+    /// </summary>
+    public const int StallChecks = 10;
 
     private readonly Lock _lock = new();
     private readonly HashSet<ConnectionSlot> _slots = [];
     private readonly long[] _refused = new long[Enum.GetValues<ConnectionLimit>().Length];
-    private long _bytes;
-    private long _withheld;
 
-    public int CountMax => countMax;
+    /// <summary>Lowering it closes no connection.</summary>
+    public int CountMax { get; set; } = countMax;
 
-    /// <summary>The current limit on <see cref="Bytes"/>; see <see cref="Allow"/>.</summary>
-    public long BytesMax => bytesMax - Volatile.Read(ref _withheld);
+    public MemoryBudget Memory { get; } = memory ?? new();
 
     /// <summary>Takes the connections that do not fit. They serve only probes, scrapes and unary priority calls, and
     /// move to this quota when it has room.</summary>
@@ -54,30 +55,25 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
         }
     }
 
-    /// <summary>The memory that the connections hold, each rounded down to <see cref="ConnectionSlot.GrainBytes"/>.
-    /// It includes calls that outlive their connection.</summary>
-    public long Bytes => Volatile.Read(ref _bytes);
-
     /// <summary>How often this limit has closed a connection or rejected a call.</summary>
     public long Refused(ConnectionLimit limit) => Interlocked.Read(ref _refused[(int)limit]);
 
-    /// <summary>Lowers the limit on memory while the process needs it for something else, or raises it again, at most
-    /// to where it started. Connections are closed until the rest fit.</summary>
-    public void Allow(long bytes)
+    /// <summary>Closes the connections that hold memory which others lack, if their clients have stalled. This is the
+    /// only way in which a lack of memory closes a connection. Call it once a second, from one thread.</summary>
+    public void CloseStalled()
     {
-        Volatile.Write(ref _withheld, bytesMax - Math.Clamp(bytes, bytesMax / AllowedPartMin, bytesMax));
-        if (Bytes > BytesMax)
-            EvictLargest();
+        foreach (ConnectionSlot slot in Slots())
+            slot.CheckStall(StallChecks);
     }
 
     /// <param name="abort">Closes the socket at once.</param>
-    internal ConnectionSlot Admit(EndPoint? remote, Action abort)
+    internal ConnectionSlot Admit(EndPoint? remote, Socket? socket, Action abort)
     {
-        var slot = new ConnectionSlot(this, remote, abort);
+        var slot = new ConnectionSlot(this, remote, socket, abort);
         ConnectionSlot? replaced;
         lock (_lock)
         {
-            slot.IsSpare = _slots.Count >= countMax && Spare is not null;
+            slot.IsSpare = _slots.Count >= CountMax && Spare is not null;
             replaced = (slot.IsSpare ? Spare! : this).Add(slot);
         }
 
@@ -94,7 +90,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
     {
         lock (_lock)
         {
-            if (slot.IsSpare && _slots.Count < countMax && Spare!.Remove(slot))
+            if (slot.IsSpare && _slots.Count < CountMax && Spare!.Remove(slot))
             {
                 _slots.Add(slot);
                 slot.IsSpare = false;
@@ -110,12 +106,6 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
             (slot.IsSpare ? Spare! : this).Remove(slot);
     }
 
-    internal void AddBytes(long bytes)
-    {
-        if (Interlocked.Add(ref _bytes, bytes) > BytesMax && bytes > 0)
-            EvictLargest();
-    }
-
     internal void CountRefusal(ConnectionLimit limit, EndPoint? remote)
     {
         Interlocked.Increment(ref _refused[(int)limit]);
@@ -129,7 +119,7 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
         lock (_lock)
         {
             ConnectionSlot? replaced = null;
-            if (_slots.Count >= countMax)
+            if (_slots.Count >= CountMax)
             {
                 replaced = _slots.Where(each => !each.IsBusy).MinBy(each => each.UsedAt)
                     ?? _slots.MaxBy(each => each.UsedAt)!;
@@ -151,19 +141,5 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, long bytesMax =
     {
         lock (_lock)
             return [.. _slots, .. Spare?.Slots() ?? []];
-    }
-
-    // Rejecting new calls instead would let one client that never reads lock out all others.
-    private void EvictLargest()
-    {
-        lock (_lock)
-        {
-            List<ConnectionSlot> open = [.. Slots().Where(slot => !slot.IsEvicted)];
-            while (open.Sum(slot => slot.Bytes) > BytesMax && open.MaxBy(slot => slot.Bytes) is { } largest)
-            {
-                open.Remove(largest);
-                largest.Evict(ConnectionLimit.Memory);
-            }
-        }
     }
 }

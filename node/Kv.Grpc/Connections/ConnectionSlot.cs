@@ -1,26 +1,26 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
+using Kv.Memory;
 
 namespace Kv.Grpc;
 
 /// <summary>One connection's share of a <see cref="ConnectionQuota"/>. Stored as a connection feature. Thread-safe.
 /// </summary>
-internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Action abort)
+internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Socket? socket, Action abort)
 {
-    /// <summary>The quota's total changes in steps of this size, so that small calls do not share a counter.</summary>
-    public const int GrainBytes = 1 << GrainBits;
-
-    private const int GrainBits = 15;
-
     // A connection with a few calls holds less.
-    private const int ModestBytes = 256 * 1024;
+    private const int ModestBytes = 64 * 1024;
 
-    private long _bytes;
+    private long _steps;
+    private ClientProgress _progress;
+    private int _silentChecks;
     private long _usedAt = Stopwatch.GetTimestamp();
     private int _idleBytes;
     private int _requests;
     private int _isEvicted;
     private volatile bool _isSpare;
+    private volatile bool _waitsForClient;
 
     public EndPoint? Remote => remote;
 
@@ -31,22 +31,33 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
         set => _isSpare = value;
     }
 
-    public long Bytes => Volatile.Read(ref _bytes);
+    public Socket? Socket => socket;
 
-    /// <summary>The part of <see cref="Bytes"/> that is kept only for reuse. A client that was busy once is not a heavy
-    /// one for that.</summary>
+    public MemoryAccount Memory { get; } = new(quota.Memory);
+
+    /// <summary>The memory of streams that are kept only for reuse. A client that was busy once is not a heavy one for
+    /// that.</summary>
     public int IdleBytes
     {
         get => Volatile.Read(ref _idleBytes);
         set => Volatile.Write(ref _idleBytes, value);
     }
 
-    /// <summary>Whether new calls should be rejected, so that a busy client need not lose its connection.</summary>
-    public bool IsFull => Bytes > quota.BytesMax / 4 * 3 || IsCrowded;
+    public bool IsModest => Memory.Streams.Bytes - IdleBytes <= ModestBytes;
 
-    /// <summary>Whether even priority calls should be rejected. The port stays over its limit while the calls of closed
-    /// connections wait for the Raft log, and closing more connections would not help.</summary>
-    public bool IsCrowded => Bytes - IdleBytes > ModestBytes && quota.Bytes > quota.BytesMax;
+    /// <summary>Whether new calls should be rejected. Modest connections may overdraw the budget by a quarter.
+    /// </summary>
+    public bool IsFull => IsModest ? IsOverdrawn : !Memory.Streams.HasRoom(0);
+
+    /// <summary>Whether there is not even room to reject a call in the usual way.</summary>
+    public bool IsCrowded => IsOverdrawn && !IsModest;
+
+    /// <summary>Whether a request is incomplete, or a response waits for flow-control credit.</summary>
+    public bool WaitsForClient
+    {
+        get => _waitsForClient;
+        set => _waitsForClient = value;
+    }
 
     /// <summary>Whether a request other than a gRPC call is in progress.</summary>
     public bool IsBusy => Volatile.Read(ref _requests) > 0;
@@ -59,6 +70,11 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
     /// <summary>Called once when the connection must close. Must not block. By default, the socket is aborted.
     /// </summary>
     public Action? OnEvicted { get; set; }
+
+    /// <summary>Asks the connection to update <see cref="WaitsForClient"/>. Must not block.</summary>
+    public Action? OnChecked { get; set; }
+
+    private bool IsOverdrawn => quota.Memory.Streams.Bytes > quota.Memory.Streams.BytesMax / 4 * 5;
 
     public void BeginRequest() => Interlocked.Increment(ref _requests);
 
@@ -77,24 +93,33 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Ac
         return false;
     }
 
-    /// <summary>Records memory that the connection took, or released if negative.</summary>
-    public void AddBytes(long bytes)
-    {
-        long now = Interlocked.Add(ref _bytes, bytes);
-        long grains = (now >> GrainBits) - ((now - bytes) >> GrainBits);
-        if (grains == 0)
-            return;
-        quota.AddBytes(grains * GrainBytes);
+    /// <summary>Records that the client has taken a part of a response, or supplied a part of a request.</summary>
+    public void CountStep() => Volatile.Write(ref _steps, _steps + 1);
 
-        // A closed connection frees its memory only as its handlers end. Others must not grow faster than that.
-        if (grains > 0 && now - IdleBytes > ModestBytes && quota.Bytes - quota.BytesMax > quota.BytesMax / 4)
-            Evict(ConnectionLimit.Memory);
+    /// <summary>Whether the client has done so since the given check. Answering pings does not count.</summary>
+    public bool HasProgressed(ref ClientProgress last)
+    {
+        (ClientProgress before, last) = (last, new ClientProgress(Volatile.Read(ref _steps), TcpState.Of(socket)));
+        return last.Steps != before.Steps
+            || (before.Tcp.HasUnsent && last.Tcp.AcknowledgedBytes != before.Tcp.AcknowledgedBytes);
     }
 
-    public bool TryAddBytes(long bytes)
+    /// <summary>Closes the connection if its client has stalled for so many checks, and others lack its memory.
+    /// </summary>
+    public void CheckStall(int checksMax)
     {
-        AddBytes(bytes);
-        return !IsEvicted;
+        if (IsModest && Memory.MessageBytes == 0)
+        {
+            _silentChecks = 0;
+            return;
+        }
+
+        bool isSilent = !HasProgressed(ref _progress) && (_progress.Tcp.HasUnsent || WaitsForClient);
+        _silentChecks = isSilent ? Math.Min(_silentChecks + 1, checksMax) : 0;
+        if (_silentChecks == checksMax && (Memory.AreMessagesWanted || (!IsModest && Memory.Streams.IsWanted)))
+            Evict(ConnectionLimit.Memory);
+        else
+            OnChecked?.Invoke();
     }
 
     public void Evict(ConnectionLimit limit)

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 namespace Kv.Grpc.Http2;
 
 /// <summary>Queues the calls of one connection and runs their handlers, outside its I/O loop. Thread-safe.</summary>
-internal sealed class CallRunner(Http2Connection connection, CallApplication application, SessionMemory memory)
+internal sealed class CallRunner(Http2Connection connection, CallApplication application)
 {
     // A call that does not finish at once adds work for the thread pool, which also carries the peers' heartbeats.
     // While more than this waits there, such a call ends the time slice.
@@ -15,28 +15,20 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
     private const int RunnableCallsMax = 256;
 
     private readonly ConcurrentQueue<Http2Stream> _begun = new();
-    private readonly ConcurrentQueue<Http2Stream> _answered = new();
 
-    public bool HasCallsToRun => !_answered.IsEmpty || (!_begun.IsEmpty && MayRunCalls);
+    public bool HasCallsToRun => !_begun.IsEmpty;
 
-    // The threads that run these calls run the I/O loop afterwards. Calls that wait for the client do not count,
-    // because its window updates are part of the input.
-    public bool IsBehind => !_begun.IsEmpty && MayRunCalls && _begun.Count >= RunnableCallsMax;
-
-    // Calls wait while the client is behind with reading, because each could add 64 KiB. The thread that runs the I/O
-    // loop checks this again afterwards. After the connection has closed, they run to release what they hold.
-    private bool MayRunCalls => !memory.IsClogged || connection.IsOver;
+    // The threads that run these calls run the I/O loop afterwards.
+    public bool IsBehind => !_begun.IsEmpty && _begun.Count >= RunnableCallsMax;
 
     public void Queue(Http2Stream stream) => _begun.Enqueue(stream);
-
-    public void QueueAnswered(Http2Stream stream) => _answered.Enqueue(stream);
 
     /// <summary>Runs calls until none is left. Returns false if the time slice ends before that.</summary>
     /// <param name="until">A value of <see cref="Environment.TickCount64"/>.</param>
     public bool Run(long until)
     {
         bool isHelped = false;
-        while (_answered.TryDequeue(out Http2Stream? stream) || (MayRunCalls && _begun.TryDequeue(out stream)))
+        while (_begun.TryDequeue(out Http2Stream? stream))
         {
             if (!isHelped && HasCallsToRun)
             {
@@ -63,14 +55,12 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
             call.Transport.Reset();
 
         stream.EndResponse();
-        memory.AddTail(stream);
         connection.Raise(stream, StreamSignals.HasEnded);
     }
 
     private static Task Refuse(Http2Stream stream)
     {
-        const int RefusedStream = 7; // tells the client that the call was not processed
-        stream.Reset(RefusedStream);
+        stream.Reset((int)Nghttp2.RefusedStream); // tells the client that the call was not processed
         return Task.CompletedTask;
     }
 
@@ -101,7 +91,7 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
 
         int callBytes = call is { Share.IsActive: true, Entry: RawUnaryEntry } ? 0 : SessionMemory.TypedCallBytes;
         if (callBytes != 0)
-            connection.Slot.AddBytes(callBytes);
+            connection.Slot.Memory.Streams.Add(callBytes);
         stream.Await(call, answering, callBytes);
         return true;
     }

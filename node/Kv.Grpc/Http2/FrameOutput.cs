@@ -13,13 +13,20 @@ internal sealed class FrameOutput
     private PipeWriter? _transport;
     private Memory<byte> _room;
     private int _used;
+    private int _bytesMax;
 
     /// <summary>Bytes written since <see cref="Begin"/>.</summary>
     public int Written { get; private set; }
 
-    public void Begin(PipeWriter transport)
+    public bool IsFull => Written >= _bytesMax;
+
+    /// <summary>The most that one frame may carry.</summary>
+    public int FrameBytesMax => _bytesMax;
+
+    /// <param name="bytesMax">The last frame may end beyond this size.</param>
+    public void Begin(PipeWriter transport, int bytesMax)
     {
-        _transport = transport;
+        (_transport, _bytesMax) = (transport, bytesMax);
         Written = 0;
     }
 
@@ -39,7 +46,7 @@ internal sealed class FrameOutput
             bytes = bytes[room.Length..];
             _used += room.Length;
             End();
-            _room = _transport!.GetMemory(Written >= BulkBytesMin ? BulkBufferBytes : 0);
+            _room = _transport!.GetMemory(Written >= BulkBytesMin && _bytesMax >= BulkBufferBytes ? BulkBufferBytes : 0);
         }
     }
 

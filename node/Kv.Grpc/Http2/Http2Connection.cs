@@ -22,8 +22,12 @@ namespace Kv.Grpc.Http2;
     Justification = "The connection ends itself, and its session with it.")]
 internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 {
-    // The size of one write to the socket transport.
+    // The size of one write to the socket transport. The smaller one is part of a connection's fixed cost.
     private const int UnflushedMax = 256 * 1024;
+    private const int UnflushedMin = 8 * 1024;
+
+    // Without room in the budget, no more input is read while handlers have left this much unread.
+    private const int UnreadBytesMax = 64 * 1024;
 
     // After this long, a thread leaves the connection's remaining calls and serves other work first.
     private const int TimeSliceMilliseconds = 5;
@@ -56,6 +60,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     private volatile bool _isHeldBack;
     private volatile bool _mayReadOn;
     private volatile bool _isCheckingStalls;
+    private volatile bool _isAskedForWaits;
     private volatile bool _isOver;
     private bool _hasStarted;
 
@@ -69,11 +74,17 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         Features = connection.Features;
         Features.Set(_load);
         Features.Set<IHttpConnectionFeature>(Ends(connection));
-        Slot = Features.Get<ConnectionSlot>() ?? new ConnectionQuota().Admit(remote: null, Abort);
+        Slot = Features.Get<ConnectionSlot>() ?? new ConnectionQuota().Admit(remote: null, socket: null, Abort);
+        TcpState.LimitUnsent(Slot.Socket);
         _memory = new SessionMemory(Slot);
         _session = new Http2Session(this, _memory, options);
-        _calls = new CallRunner(this, application, _memory);
+        _calls = new CallRunner(this, application);
         Slot.OnEvicted = Wake;
+        Slot.OnChecked = () =>
+        {
+            _isAskedForWaits = true;
+            Wake();
+        };
     }
 
     public ConnectionSlot Slot { get; }
@@ -117,7 +128,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 
     public void Abort() => _connection.Abort();
 
-    /// <summary>Resets streams whose client has stalled. Call it <see cref="Http2Session.StallChecksPerTimeout"/> times
+    /// <summary>Resets streams whose client has stalled. Call it <see cref="StallCheck.ChecksPerTimeout"/> times
     /// per timeout.</summary>
     public void CheckStalls()
     {
@@ -153,8 +164,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     /// </summary>
     public void Queue(Http2Stream stream) => _calls.Queue(stream);
 
-    public void QueueAnswered(Http2Stream stream) => _calls.QueueAnswered(stream);
-
     /// <summary>Schedules the connection's work on the thread pool. All work that arrives before it runs is handled in
     /// one batch.</summary>
     public void Wake()
@@ -167,7 +176,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     public void OnAnswered(Http2Stream stream, GrpcCall call, Task answering, int callBytes)
     {
         if (callBytes != 0)
-            Slot.AddBytes(-callBytes);
+            Slot.Memory.Streams.Add(-callBytes);
         _calls.End(stream, call, answering);
         FollowUps.Add(this);
     }
@@ -277,14 +286,16 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 
             if (_isInputHere && !_calls.IsBehind)
                 TakeInput();
-            else if (_isHeldBack && (_mayReadOn || !ShouldPauseReading(more: 0)))
-                Read();
+
             while (!_isOver && _signalled.TryDequeue(out Http2Stream? stream))
                 _session.Take(stream, stream.TakeSignals());
             if (!_isOver)
                 Speak();
+            if (!_isOver && _isHeldBack && (_mayReadOn || !ShouldPauseReading(more: 0)))
+                Read();
+
             if (!_isOver)
-                _memory.Report(_isFlushed ? 0 : UnflushedMax + (_session.QueuedFrames * SessionMemory.FrameBytes));
+                _memory.Report(_isFlushed ? 0 : _session.QueuedFrames);
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException)
         {
@@ -299,6 +310,12 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 
     private void Speak()
     {
+        if (_isAskedForWaits)
+        {
+            _isAskedForWaits = false;
+            Slot.WaitsForClient = _session.WaitsForClient;
+        }
+
         if (_isCheckingStalls)
         {
             _isCheckingStalls = false;
@@ -336,7 +353,8 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     }
 
     private bool ShouldPauseReading(int more) =>
-        _backpressure is not null && _load.Calls + more >= Backpressure.CallsFree && _backpressure.IsNeeded();
+        (_backpressure is not null && _load.Calls + more >= Backpressure.CallsFree && _backpressure.IsNeeded())
+        || ((!_isFlushed || _memory.UnreadBytes > UnreadBytesMax) && Slot.IsFull);
 
     private void Read()
     {
@@ -380,9 +398,12 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 
     private void Send()
     {
-        while (_isFlushed)
+        for (int total = 0; _isFlushed;)
         {
-            int written = _session.Send(_connection.Transport.Output, UnflushedMax);
+            _memory.SetOutput(0);
+            int bytesMax = Slot.Memory.MayBuffer ? UnflushedMax : UnflushedMin;
+            int written = total < UnflushedMax ? _session.Send(_connection.Transport.Output, bytesMax) : 0;
+            total += written;
             if (written < 0 || (written == 0 && _session.IsOver))
             {
                 Close();
@@ -390,7 +411,13 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
             }
 
             if (written == 0)
+            {
+                // Input and other connections get a turn before a long response goes on.
+                if (total >= UnflushedMax || _session.HasMoreToSend)
+                    Wake();
                 return;
+            }
+
             ValueTaskAwaiter<FlushResult> flushing = _connection.Transport.Output.FlushAsync().GetAwaiter();
             if (flushing.IsCompleted)
             {
@@ -402,6 +429,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
             }
             else
             {
+                _memory.SetOutput(bytesMax == UnflushedMax ? written : 0);
                 _isFlushed = false;
                 flushing.UnsafeOnCompleted(_onFlushed);
             }

@@ -19,7 +19,7 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
     public void Serve(MultiplexedPort port)
     {
         _looking ??= new Timer(_ => CheckIdleConnections(), null, IdleCheckInterval, IdleCheckInterval);
-        TimeSpan interval = options.ResponseStallTimeout / Http2Session.StallChecksPerTimeout;
+        TimeSpan interval = options.ResponseStallTimeout / StallCheck.ChecksPerTimeout;
         _checkingStalls ??= new Timer(_ => CheckStalls(), null, interval, interval);
         _accepting.Add(AcceptAsync(port));
     }

@@ -18,10 +18,6 @@ internal sealed unsafe class Http2Session : IDisposable
     // the work that they started. nghttp2's default is 33 per second.
     private const ulong ResetsPerSecondMax = 20_000;
 
-    /// <summary>The first check can come right after the stream's last progress, so a stream is reset one check later.
-    /// </summary>
-    public const int StallChecksPerTimeout = 2;
-
     private static readonly nint Options = MakeOptions();
 
     private readonly Http2Connection _connection;
@@ -34,6 +30,8 @@ internal sealed unsafe class Http2Session : IDisposable
     private readonly Stack<int> _freeSlots = new();
     private readonly List<int> _unread = [];
     private readonly FrameOutput _output = new();
+    private readonly SendTurns _turns = new();
+    private readonly StallCheck _stalls;
     private readonly GCHandle _self;
     private nint _session;
 
@@ -42,7 +40,6 @@ internal sealed unsafe class Http2Session : IDisposable
     private Http2Stream? _current;
     private bool _areHeadersRead;
 
-    private int _writtenMax;
     private ReadOnlySequence<byte> _body;
 
     /// <summary>Flow-control credit not yet returned to the connection's window, in bytes.</summary>
@@ -52,6 +49,7 @@ internal sealed unsafe class Http2Session : IDisposable
     {
         _connection = connection;
         _memory = memory;
+        _stalls = new StallCheck(connection.Slot);
         _self = GCHandle.Alloc(this);
         Nghttp2.Check(Nghttp2.NewServer(out _session, SessionCallbacks.Table, GCHandle.ToIntPtr(_self), Options));
         Nghttp2.Setting* settings = stackalloc Nghttp2.Setting[]
@@ -73,6 +71,12 @@ internal sealed unsafe class Http2Session : IDisposable
 
     /// <summary>The number of frames other than DATA that wait to be sent.</summary>
     public long QueuedFrames => (long)Nghttp2.QueuedFrames(_session);
+
+    /// <summary>Whether <see cref="Send"/> has left work that only a thread of the pool may do.</summary>
+    public bool HasMoreToSend => _turns.IsAnyReady(_session);
+
+    public bool WaitsForClient =>
+        _streams.Exists(static stream => stream is { WaitsForRequest: true } or { HasUnsentResponse: true });
 
     /// <summary>Whether the session was disposed with so many streams that not all of them know it yet.</summary>
     public bool IsAbandoned { get; private set; }
@@ -112,15 +116,14 @@ internal sealed unsafe class Http2Session : IDisposable
             _owed = 0;
         }
 
-        _output.Begin(output);
-        _writtenMax = bytesMax;
-        while (_output.Written < bytesMax)
+        _output.Begin(output, bytesMax);
+        while (!_output.IsFull)
         {
             nint count = Nghttp2.Send(_session, out byte* bytes);
             if (count < 0)
                 return -1;
             _output.Write(new ReadOnlySpan<byte>(bytes, (int)count));
-            if (count == 0 && (_output.Written >= bytesMax || !ResetUnread()))
+            if (count == 0 && (_output.IsFull || !(ResetUnread() || _turns.TryResume(_session))))
                 break;
         }
 
@@ -170,7 +173,7 @@ internal sealed unsafe class Http2Session : IDisposable
     /// <summary>Tells the client why its connection is about to be closed.</summary>
     public void Dismiss()
     {
-        ReadOnlySpan<byte> reason = "too many streams or unread responses"u8;
+        ReadOnlySpan<byte> reason = "the client stopped reading or sending"u8;
         fixed (byte* text = reason)
         {
             _ = Nghttp2.SubmitGoAway(
@@ -178,23 +181,8 @@ internal sealed unsafe class Http2Session : IDisposable
         }
     }
 
-    /// <summary>Resets the streams whose client has stalled. Returns false if an earlier reset could not be sent,
-    /// which means that the client does not read its socket.</summary>
-    public bool TryResetStalled()
-    {
-        foreach (Http2Stream? stream in _streams)
-        {
-            if (stream is null)
-                continue;
-            stream.StalledChecks = stream.WaitsForClient ? stream.StalledChecks + 1 : 0;
-            if (stream.StalledChecks == StallChecksPerTimeout + 1)
-                _ = Nghttp2.SubmitReset(_session, 0, stream.Id, Nghttp2.Cancel);
-            else if (stream.StalledChecks > StallChecksPerTimeout + 1)
-                return false;
-        }
-
-        return true;
-    }
+    /// <inheritdoc cref="StallCheck.TryReset"/>
+    public bool TryResetStalled() => _stalls.TryReset(_session, _streams);
 
     /// <summary>Aborts all streams and frees the session.</summary>
     public void Dispose()
@@ -230,7 +218,16 @@ internal sealed unsafe class Http2Session : IDisposable
         _areHeadersRead = isRequest; // request trailers are ignored
         if (!isRequest)
             return;
+        if (_idle.Count == 0 && _connection.Slot.IsCrowded)
+        {
+            _areHeadersRead = false;
+            _connection.Slot.Memory.Streams.Part.OnRefused();
+            _ = Nghttp2.SubmitReset(_session, 0, streamId, Nghttp2.RefusedStream);
+            return;
+        }
+
         _texts.Restart();
+
         _current = Rent(streamId);
         Nghttp2.Check(Nghttp2.SetStreamData(_session, streamId, _current.Slot + 1));
     }
@@ -259,7 +256,7 @@ internal sealed unsafe class Http2Session : IDisposable
         if (Find(streamId) is not { } stream)
             return;
         stream.Receive(bytes);
-        _memory.HeldBytes += bytes.Length;
+        _memory.UnreadBytes += bytes.Length;
     }
 
     /// <summary>Called when a complete frame has been received.</summary>
@@ -286,15 +283,19 @@ internal sealed unsafe class Http2Session : IDisposable
         Return(stream);
     }
 
-    /// <summary>Returns the number of body bytes available for the next DATA frame. The bytes are not copied here;
-    /// nghttp2 calls <see cref="OnSendBody"/> to send them.</summary>
-    public int OnReadBody(int slot, int bytesMax, ref uint flags)
+    /// <summary>Returns the number of body bytes for the next DATA frame. Buffered bytes are not copied here; nghttp2
+    /// calls <see cref="OnSendBody"/> to send them.</summary>
+    public int OnReadBody(int slot, Span<byte> frame, ref uint flags)
     {
         Http2Stream stream = _streams[slot]!;
+        PulledBytes? pulled = stream.Response.Pulled;
+        int bytesMax = Math.Min(frame.Length, _output.FrameBytesMax);
         if (!stream.Response.TryRead(out ReadOnlySequence<byte> body, out bool isLast))
         {
-            stream.IsDeferred = true;
-            return Nghttp2.Deferred;
+            int copied = _turns.Pull(stream, pulled, frame[..bytesMax]);
+            if (copied > 0)
+                OnProgress(stream);
+            return copied;
         }
 
         int count = (int)Math.Min(body.Length, bytesMax);
@@ -322,13 +323,13 @@ internal sealed unsafe class Http2Session : IDisposable
     /// <summary>Writes a DATA frame directly from the stream's buffer.</summary>
     public int OnSendBody(int slot, ReadOnlySpan<byte> head)
     {
-        if (_output.Written >= _writtenMax)
+        if (_output.IsFull)
             return Nghttp2.WouldBlock;
         _output.Write(head);
         foreach (ReadOnlyMemory<byte> segment in _body)
             _output.Write(segment.Span);
         Http2Stream stream = _streams[slot]!;
-        stream.StalledChecks = 0;
+        OnProgress(stream);
         stream.Response.OnSent(_body.End, _body.Length);
         return 0;
     }
@@ -344,6 +345,12 @@ internal sealed unsafe class Http2Session : IDisposable
         // as :authority.
         Nghttp2.SetNoHttpMessaging(option, 1);
         return option;
+    }
+
+    private void OnProgress(Http2Stream stream)
+    {
+        stream.StalledChecks = 0;
+        _connection.Slot.CountStep();
     }
 
     private Http2Stream? Find(int streamId)
@@ -426,7 +433,7 @@ internal sealed unsafe class Http2Session : IDisposable
     private int TakeOwed(Http2Stream stream)
     {
         int owed = stream.TakeOwed();
-        _memory.HeldBytes -= owed;
+        _memory.UnreadBytes -= owed;
         return owed;
     }
 
@@ -434,6 +441,8 @@ internal sealed unsafe class Http2Session : IDisposable
     private void Credit(Http2Stream stream)
     {
         int owed = TakeOwed(stream);
+        if (owed > 0)
+            _connection.Slot.CountStep();
         if (stream.IsRequestWhole)
             _owed += owed;
         else if (owed > 0)

@@ -38,7 +38,8 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     private static readonly PipeOptions RequestOptions = new(
         BlockPool.Instance, pauseWriterThreshold: 1, resumeWriterThreshold: 1, useSynchronizationContext: false);
 
-    private static readonly PipeOptions ResponseOptions = new(BlockPool.Instance, useSynchronizationContext: false);
+    private static readonly PipeOptions ResponseOptions = new(
+        BlockPool.Instance, pauseWriterThreshold: 0, useSynchronizationContext: false);
 
     private readonly RequestBody _request;
     private readonly HttpRequestFeature _requestFeature;
@@ -47,7 +48,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     private readonly Action _onAnswered;
     private readonly Action _onRead;
     private CancellationTokenSource? _aborted;
-    private bool _isGone;
+    private volatile bool _isGone;
     private int _signals;
     private bool _isSeen;
     private bool _isShowing;
@@ -78,6 +79,8 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     public Http2Connection Connection { get; }
 
     object IResumableStream.Connection => Connection;
+
+    public bool IsGone => _isGone || Connection.IsOver;
 
     public GrpcCall? HostContext { get; set; }
 
@@ -175,21 +178,28 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     /// <summary>What <see cref="SessionMemory"/> releases when the client and the handler are both done.</summary>
     public int ChargedBytes { get; set; }
 
-    /// <summary>The bytes that were unsent when the handler returned. Set before that is signalled.</summary>
-    public long TailBytes { get; set; }
+    /// <summary>What the stream has pulled in its current turn; see <see cref="SendTurns"/>.</summary>
+    public int TurnBytes { get; set; }
+
+    /// <summary>Whether a stall check has reset the stream.</summary>
+    public bool IsTimedOut { get; set; }
 
     /// <summary>The number of stall checks since the client last sent or accepted a part of this stream.</summary>
     public int StalledChecks { get; set; }
 
-    /// <summary>Whether only the client keeps this stream from closing. Streaming calls may be silent for days, so
-    /// they never count; they have no <see cref="HostContext"/>.</summary>
-    public bool WaitsForClient =>
-        HasEnded || (HostContext is { Share.IsActive: true } && (!IsRequestWhole || Response.UnsentBytes > 0));
+    /// <summary>Whether a unary call lacks a part of its request. A streaming call may be silent for days, and has no
+    /// <see cref="HostContext"/>.</summary>
+    public bool WaitsForRequest => !IsRequestWhole && HostContext is { Share.IsActive: true };
+
+    public bool HasUnsentResponse => HasEnded || Response.UnsentBytes > 0 || Response.Pulled is not null;
+
+    /// <summary>Whether the client may stop reading without keeping pages of the database from being reused.</summary>
+    public bool MayPause => !HasEnded && HostContext is null && Response.Pulled is not { IsPinning: true };
 
     public void Begin(int id)
     {
         Id = id;
-        StalledChecks = 0;
+        (StalledChecks, IsTimedOut, TurnBytes) = (0, false, 0);
         _requestFeature.Method = null!;
         _requestFeature.Scheme = "http";
         Target = null;
@@ -316,8 +326,6 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     // The members below are thread-safe.
 
     public void Queue() => Connection.Queue(this);
-
-    public void QueueAnswered() => Connection.QueueAnswered(this);
 
     public void WakeConnection() => Connection.Wake();
 

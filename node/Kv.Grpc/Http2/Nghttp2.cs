@@ -24,6 +24,7 @@ internal static unsafe partial class Nghttp2
     // Error codes, RFC 9113 7.
     public const uint NoError = 0;
     public const uint ProtocolError = 1;
+    public const uint RefusedStream = 7;
     public const uint Cancel = 8;
     public const uint EnhanceYourCalm = 11;
 
@@ -156,6 +157,12 @@ internal static unsafe partial class Nghttp2
 
     [LibraryImport(Library, EntryPoint = "nghttp2_session_resume_data")]
     public static partial int ResumeData(nint session, int streamId);
+
+    [LibraryImport(Library, EntryPoint = "nghttp2_session_get_remote_window_size")]
+    public static partial int RemoteWindow(nint session);
+
+    [LibraryImport(Library, EntryPoint = "nghttp2_session_get_stream_remote_window_size")]
+    public static partial int RemoteWindow(nint session, int streamId);
 
     [LibraryImport(Library, EntryPoint = "nghttp2_submit_rst_stream")]
     public static partial int SubmitReset(nint session, byte flags, int streamId, uint code);

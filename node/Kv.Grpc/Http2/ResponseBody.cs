@@ -1,14 +1,16 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Kv.Memory;
 
 namespace Kv.Grpc.Http2;
 
 /// <summary>The body of a response. It starts in a fixed buffer, which is enough for most responses. Bytes that do not
 /// fit, or that follow a flush, go through a pipe. A flush makes the connection send the headers and the body so far.
-/// </summary>
-internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : PipeWriter
+/// Large parts are not copied here at all; see <see cref="SendAsync"/>.</summary>
+internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : PipeWriter, IPullingBody
 {
     private const int FirstBytes = 1024;
+    private const int BufferedBytesMax = 64 * 1024;
     private const int NotShown = -1;
     private const int ReaderEnd = 1;
     private const int WriterEnd = 2;
@@ -18,11 +20,12 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     private int _written;
     private int _sent;
     private bool _isPiped;
+    private PulledBytes? _pulled;
 
     /// <summary>Bytes in the pipe that the application has not flushed yet.</summary>
     private long _unflushed;
 
-    /// <summary>Flushed bytes that are still in the pipe, for which the connection's slot is charged.</summary>
+    /// <summary>Flushed bytes that are still in the pipe. The budget counts them in whole blocks.</summary>
     private long _unsent;
 
     /// <summary>The pipe frees its memory only when both of its ends are done.</summary>
@@ -37,6 +40,10 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
 
     /// <summary>Thread-safe.</summary>
     public long UnsentBytes => Volatile.Read(ref _unsent);
+
+    /// <summary>What follows the pipe's bytes. Read this before the pipe, which may get more bytes in between.
+    /// Thread-safe.</summary>
+    public PulledBytes? Pulled => Volatile.Read(ref _pulled);
 
     // The members below are used by the connection's I/O loop.
 
@@ -86,6 +93,7 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
             return;
         _pipe.Reader.Complete();
         OnDone(ReaderEnd);
+        Pulled?.Stop();
     }
 
     /// <summary>Prepares for another response. The reader and the writer must both have completed.</summary>
@@ -128,14 +136,26 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         }
     }
 
+    /// <summary>Waits for the client if much is unsent. While memory is short, one block is much.</summary>
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
-        _isPiped = true;
-        ChargeUnflushed();
-        Show();
-        ValueTask<FlushResult> flushed = _pipe.Writer.FlushAsync(cancellationToken);
+        bool isOpen = Flush();
+        long unsent = UnsentBytes;
+        if (isOpen && unsent >= MemoryBudget.SmallBytes
+            && (unsent >= BufferedBytesMax || !stream.Connection.Slot.Memory.MayBuffer))
+        {
+            return WaitAsync(new PulledBytes(source: null, bytes: 0, isPinning: false), cancellationToken);
+        }
+
         stream.Start();
-        return flushed;
+        return new(new FlushResult(isCanceled: false, isCompleted: !isOpen));
+    }
+
+    public ValueTask<FlushResult> SendAsync(
+        IByteSource source, long bytes, bool isPinning, CancellationToken cancellationToken)
+    {
+        _ = Flush();
+        return WaitAsync(new PulledBytes(source, bytes, isPinning), cancellationToken);
     }
 
     public override void CancelPendingFlush() => _pipe.Writer.CancelPendingFlush();
@@ -153,6 +173,30 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
         Show();
     }
 
+    private static long Blocks(long bytes) => bytes - (bytes % MemoryBudget.SmallBytes);
+
+    // The pipe never pauses its writer. Returns false if the stream has closed.
+    private bool Flush()
+    {
+        _isPiped = true;
+        ChargeUnflushed();
+        Show();
+        ValueTask<FlushResult> flushed = _pipe.Writer.FlushAsync();
+        return flushed.IsCompletedSuccessfully && !flushed.Result.IsCompleted;
+    }
+
+    private async ValueTask<FlushResult> WaitAsync(PulledBytes pulled, CancellationToken cancellationToken)
+    {
+        Interlocked.Exchange(ref _pulled, pulled);
+        if ((Volatile.Read(ref _done) & ReaderEnd) != 0)
+            pulled.Stop();
+        stream.Start();
+        using (cancellationToken.UnsafeRegister(static pulled => ((PulledBytes)pulled!).Stop(), pulled))
+            await pulled.Task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Volatile.Write(ref _pulled, null);
+        return new FlushResult(isCanceled: false, isCompleted: pulled.Task.IsCanceled);
+    }
+
     private void ChargeUnflushed()
     {
         Charge(_unflushed);
@@ -163,14 +207,14 @@ internal sealed class ResponseBody(Http2Stream stream, PipeOptions options) : Pi
     {
         if (bytes == 0)
             return;
-        Interlocked.Add(ref _unsent, bytes);
-        stream.Connection.Slot.AddBytes(bytes);
+        long unsent = Interlocked.Add(ref _unsent, bytes);
+        stream.Connection.Slot.Memory.Responses.Add(Blocks(unsent) - Blocks(unsent - bytes));
     }
 
     private void OnDone(int end)
     {
         if ((Interlocked.Or(ref _done, end) | end) == (ReaderEnd | WriterEnd))
-            stream.Connection.Slot.AddBytes(-Interlocked.Exchange(ref _unsent, 0));
+            stream.Connection.Slot.Memory.Responses.Add(-Blocks(Interlocked.Exchange(ref _unsent, 0)));
     }
 
     // Must run before the pipe becomes readable, because the fixed buffer has to be sent first.

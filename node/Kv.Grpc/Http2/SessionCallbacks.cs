@@ -129,7 +129,7 @@ internal static unsafe class SessionCallbacks
         Http2Session own = Of(self);
         try
         {
-            return own.OnReadBody((int)*source, (int)length, ref *flags);
+            return own.OnReadBody((int)*source, new Span<byte>(buffer, (int)length), ref *flags);
         }
         catch (Exception fault)
         {

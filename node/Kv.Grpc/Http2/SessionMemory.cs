@@ -1,7 +1,7 @@
 namespace Kv.Grpc.Http2;
 
-/// <summary>Estimates what a connection holds, and reports it to its <see cref="ConnectionSlot"/>. Response bodies
-/// report their unsent bytes themselves, because they are written outside the I/O loop.</summary>
+/// <summary>Estimates what the streams of a connection hold, and reports it to the budget. Response bodies report
+/// their unsent bytes themselves, because they are written outside the I/O loop.</summary>
 internal sealed class SessionMemory(ConnectionSlot slot)
 {
     /// <summary>A stream object with its call object, fixed buffers and empty pipes.</summary>
@@ -10,31 +10,23 @@ internal sealed class SessionMemory(ConnectionSlot slot)
     /// <summary>What ASP.NET Core and a handler add to a call that is not a raw one.</summary>
     public const int TypedCallBytes = 10 * 1024;
 
-    /// <summary>A frame in nghttp2's queue.</summary>
-    public const int FrameBytes = 256;
+    // A frame in nghttp2's queue.
+    private const int FrameBytes = 256;
 
-    // More than this of finished responses is unsent only if the client reads more slowly than it asks.
-    private const long TailBytesMax = 1024 * 1024;
+    // Smaller changes are not reported, so that small calls do not share a counter.
+    private const int GrainBytes = 32 * 1024;
 
-    private long _tailBytes;
     private long _chargedBytes;
     private long _reported;
+    private int _outputBytes;
 
-    /// <summary>Whether new calls should wait until the client has read more. Thread-safe.</summary>
-    public bool IsClogged => Volatile.Read(ref _tailBytes) > TailBytesMax;
-
-    /// <summary>Stream objects, request headers and unread request bodies. Used only by the I/O loop.</summary>
+    /// <summary>Stream objects and request headers. Used only by the I/O loop.</summary>
     public long HeldBytes { get; set; }
 
-    public void SetIdleStreams(int count) => slot.IdleBytes = count * StreamBytes;
+    /// <summary>Parts of requests that their handlers have not looked at.</summary>
+    public long UnreadBytes { get; set; }
 
-    /// <summary>Records the unsent rest of a response whose handler has returned. Thread-safe.</summary>
-    public void AddTail(Http2Stream stream)
-    {
-        stream.TailBytes = stream.Response.UnsentBytes;
-        if (stream.TailBytes != 0)
-            Interlocked.Add(ref _tailBytes, stream.TailBytes);
-    }
+    public void SetIdleStreams(int count) => slot.IdleBytes = count * StreamBytes;
 
     public void Charge(Http2Stream stream, int bytes)
     {
@@ -49,38 +41,41 @@ internal sealed class SessionMemory(ConnectionSlot slot)
         HeldBytes -= stream.ChargedBytes;
         _chargedBytes -= stream.ChargedBytes;
         stream.ChargedBytes = 0;
-        if (stream.TailBytes == 0)
-            return;
-        Interlocked.Add(ref _tailBytes, -stream.TailBytes);
-        stream.TailBytes = 0;
     }
 
-    /// <param name="outputBytes">What waits for the socket.</param>
-    public void Report(long outputBytes)
+    /// <summary>Records the buffered bytes that wait for the socket.</summary>
+    public void SetOutput(int bytes)
     {
-        long change = HeldBytes + outputBytes - _reported;
-        if (Math.Abs(change) < ConnectionSlot.GrainBytes)
+        slot.Memory.Responses.Add(bytes - _outputBytes);
+        _outputBytes = bytes;
+    }
+
+    public void Report(long queuedFrames)
+    {
+        long change = HeldBytes + UnreadBytes + (queuedFrames * FrameBytes) - _reported;
+        if (Math.Abs(change) < GrainBytes)
             return;
         _reported += change;
-        slot.AddBytes(change);
+        slot.Memory.Streams.Add(change);
     }
 
     /// <summary>From now on, only the streams whose handlers still run are reported.</summary>
     /// <returns>The other bytes. Pass them to <see cref="Free"/> when all streams have been aborted.</returns>
     public long Close()
     {
+        SetOutput(0);
         long others = _reported - _chargedBytes;
         _reported = _chargedBytes;
         return others;
     }
 
     /// <summary>Thread-safe.</summary>
-    public void Free(long bytes) => slot.AddBytes(-bytes);
+    public void Free(long bytes) => slot.Memory.Streams.Add(-bytes);
 
     /// <summary>Replaces <see cref="Report"/> after <see cref="Close"/>.</summary>
     public void ReportRemaining()
     {
-        slot.AddBytes(_chargedBytes - _reported);
+        slot.Memory.Streams.Add(_chargedBytes - _reported);
         _reported = _chargedBytes;
     }
 }

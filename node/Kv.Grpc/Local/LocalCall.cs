@@ -24,7 +24,6 @@ internal sealed class LocalCall<TRequest, TResponse>
     private readonly ReadingContext _reading = new();
     private TResponse? _current;
     private bool _isOver;
-    private long _charged;
     private long _pieceBytesMax;
 
     public LocalCall(Method<TRequest, TResponse> method, in CallOptions options, CallOrigin origin)
@@ -35,7 +34,7 @@ internal sealed class LocalCall<TRequest, TResponse>
         _cancellationToken = options.CancellationToken;
         _giveUp =
             _cancellationToken.UnsafeRegister(static exchange => ((LocalExchange)exchange!).CancelCall(), _exchange);
-        Charge(CallBytes);
+        origin.Slot?.Memory.Streams.Add(CallBytes);
     }
 
     public TResponse Current => _current ?? throw new InvalidOperationException("No current element is available.");
@@ -62,7 +61,7 @@ internal sealed class LocalCall<TRequest, TResponse>
         using (this)
         {
             TResponse? answer = await MoveNext(CancellationToken.None) ? Current : null;
-            if (answer is null || await MoveNext(CancellationToken.None))
+            if (answer is null || await BeginNextAsync() is not null)
             {
                 throw new RpcException(new Status(StatusCode.Internal,
                     "cardinality violation: expected exactly one response"));
@@ -77,12 +76,12 @@ internal sealed class LocalCall<TRequest, TResponse>
         using CancellationTokenRegistration giveUp = cancellationToken.UnsafeRegister(
             static exchange => ((LocalExchange)exchange!).CancelCall(), _exchange);
         _current = null;
-        ChargeFor(responseBytes: 0);
+        _origin.Memory?.Release();
         while (!_isOver)
         {
             ReadResult read = await ReadAsync(cancellationToken);
             if (MessageFrame.TryReadLength(read.Buffer, Unlimited, out uint length))
-                ChargeFor(length);
+                await ReserveAsync(length);
             if (MessageFrame.TryRead(read.Buffer, Unlimited, out MessageFrame frame))
             {
                 _current = _reading.Deserialize(_method.ResponseMarshaller, frame.Payload);
@@ -122,7 +121,7 @@ internal sealed class LocalCall<TRequest, TResponse>
     public async ValueTask<ReadOnlySequence<byte>> ReadSomeAsync(long requested)
     {
         _pieceBytesMax = Math.Max(_pieceBytesMax, requested); // the reader keeps its buffer
-        ChargeFor(_pieceBytesMax);
+        await ReserveAsync(_pieceBytesMax);
         while (true)
         {
             ReadResult read = await ReadAsync(CancellationToken.None);
@@ -209,29 +208,23 @@ internal sealed class LocalCall<TRequest, TResponse>
             throw new RpcException(outcome);
     }
 
-    // Stops early if the charge costs the client its connection. A call without a token must run to its end.
-    private void ChargeFor(long responseBytes)
+    private async ValueTask ReserveAsync(long responseBytes)
     {
-        if (_isOver)
-            return;
-        Charge(CallBytes + (responseBytes * _origin.Copies));
-        if (_origin.Slot is not { IsEvicted: true } || !_cancellationToken.CanBeCanceled)
-            return;
-        Dispose();
-        throw new OperationCanceledException("The client's connection held too much memory.");
-    }
-
-    private void Charge(long bytes)
-    {
-        _origin.Slot?.AddBytes(bytes - _charged);
-        _charged = bytes;
+        if (_origin.Memory is { } memory
+            && !await memory.TryResizeAsync(responseBytes * _origin.Copies, _exchange.RequestAborted))
+        {
+            _exchange.RequestAborted.ThrowIfCancellationRequested();
+            throw new RpcException(new Status(
+                StatusCode.ResourceExhausted, $"a response of {responseBytes} bytes does not fit into the memory"));
+        }
     }
 
     // Completing the reader unblocks a handler that is waiting for buffer space.
     private void End()
     {
+        if (!_isOver)
+            _origin.Slot?.Memory.Streams.Add(-CallBytes);
         _isOver = true;
-        Charge(0);
         _exchange.Responses.Complete();
     }
 }

@@ -23,14 +23,16 @@ public sealed class LocalCallInvoker : CallInvoker
 
     /// <summary>Returns an invoker whose calls carry the client certificate of the given incoming call, and are charged
     /// to its connection. That call's metadata is not forwarded.</summary>
-    public LocalCallInvoker For(ServerCallContext caller) => caller is GrpcCall { Transport: var transport }
-        ? new(_application, new(transport.Features!.Get<ITlsConnectionFeature>(), transport.Payer, ParsedCopies))
+    public LocalCallInvoker For(ServerCallContext caller) => caller is GrpcCall { Transport: var transport } call
+        ? new(
+            _application,
+            new(transport.Features!.Get<ITlsConnectionFeature>(), transport.Payer, ParsedCopies, call.Copies))
         : this;
 
     /// <summary>Returns an invoker whose calls are charged to the connection of a client that gets JSON. As in etcd,
     /// they do not carry its certificate.</summary>
     public LocalCallInvoker For(PlainHttpCall caller) =>
-        new(_application, new(Certificate: null, caller.Features.Get<ConnectionSlot>(), JsonCopies));
+        new(_application, new(Certificate: null, caller.Features.Get<ConnectionSlot>(), JsonCopies, caller.Memory));
 
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>

@@ -13,7 +13,9 @@ namespace Kv.Grpc.Local;
 internal sealed class LocalExchange
     : IRequestBodyPipeFeature, IHttpResponseBodyFeature, IHttpResponseTrailersFeature, IHttpRequestLifetimeFeature
 {
-    private static readonly PipeOptions Options = new(BlockPool.Instance, useSynchronizationContext: false);
+    // What a pipe holds without pausing its writer is part of the call's fixed cost.
+    private static readonly PipeOptions Options = new(
+        BlockPool.Instance, pauseWriterThreshold: 4096, resumeWriterThreshold: 2048, useSynchronizationContext: false);
 
     private readonly CancellationTokenSource _aborted = new();
     private readonly Pipe _requests = new(Options);

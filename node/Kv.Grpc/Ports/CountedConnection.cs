@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 
 namespace Kv.Grpc;
 
@@ -12,7 +13,7 @@ internal sealed class CountedConnection : WrappedConnection
     public CountedConnection(ConnectionContext socket, ConnectionQuota quota)
         : base(socket, socket.Transport)
     {
-        _slot = quota.Admit(socket.RemoteEndPoint, socket.Abort);
+        _slot = quota.Admit(socket.RemoteEndPoint, Features.Get<IConnectionSocketFeature>()?.Socket, socket.Abort);
         Features.Set(_slot);
     }
 

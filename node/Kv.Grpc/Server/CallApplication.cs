@@ -50,7 +50,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
 
         if (context.Transport.Slot is { } slot && (slot.IsSpare || slot.IsFull) && Check(slot, entry) is { } refusal)
             return RefuseForLoad(context.Transport, entry.Method, refusal);
-        if (!context.Share.TryBegin(options.Budget, context.Transport.Load, entry.Method))
+        if (!context.Share.TryBegin(options.Budget, context.Transport, entry.Method))
             return RefuseForLoad(context.Transport, entry.Method, options.Budget!.Refusal);
 
         if (entry.IsStreaming)
@@ -63,12 +63,12 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         return InvokeAfterAsync(wait, entry, context);
     }
 
-    // The end of the response may still be unsent here. It counts towards the connection's quota.
+    // The end of the response may still be unsent here. The budget counts it until it is sent.
     public void DisposeContext(GrpcCall context, Exception? exception)
     {
         context.WaitedFor = null;
         context.Share.End();
-        context.ReleaseCharges();
+        context.ReleaseMemory();
     }
 
     private static async Task InvokeAfterAsync(Task wait, MethodEntry entry, GrpcCall context)
@@ -136,12 +136,13 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
     // Unary priority calls pass, so that an operator can examine and repair a full member.
     private Status? Check(ConnectionSlot slot, MethodEntry entry)
     {
-        if (entry.Method.HasPriority && !entry.IsStreaming && !slot.IsCrowded)
+        if (entry.Method.HasPriority && !entry.IsStreaming && (slot.IsModest || !slot.IsFull))
             return null;
         if (slot.IsSpare && !slot.TryPromote())
             return TooManyConnections;
         if (!slot.IsFull || options.Budget is not { } budget)
             return null;
+        slot.Memory.Streams.Part.OnRefused();
         budget.CountRefusal(CallLimit.ConnectionBytes);
         return budget.Refusal;
     }
@@ -177,8 +178,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         {
             // The client disconnected, so no response is needed.
         }
-        catch (Exception gone) when (gone is ConnectionResetException or ConnectionAbortedException
-            || (gone is OperationCanceledException && slot is { IsEvicted: true }))
+        catch (Exception gone) when (gone is ConnectionResetException or OperationCanceledException)
         {
             transport.Reset(); // the same, before the token has fired
         }

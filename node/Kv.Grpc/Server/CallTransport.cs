@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Memory;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc;
@@ -7,6 +8,8 @@ namespace Kv.Grpc;
 /// happens once per stream object instead of once per call.</summary>
 internal sealed class CallTransport
 {
+    private static readonly MemoryAccount Unlimited = new(new MemoryBudget());
+
     private AuthContext? _peer;
 
     public IFeatureCollection? Features { get; private set; }
@@ -24,6 +27,8 @@ internal sealed class CallTransport
     /// <summary>The connection that is charged for the call's memory. An in-process call has that of its origin.
     /// </summary>
     public ConnectionSlot? Payer => Slot ?? Features!.Get<CallOrigin>()?.Slot;
+
+    public MemoryAccount Memory => Payer?.Memory ?? Unlimited;
 
     public IHttpRequestFeature Request { get; private set; } = null!;
 

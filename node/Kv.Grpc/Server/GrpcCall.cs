@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.IO.Pipelines;
 using Grpc.Core;
 using Kv.Grpc.Wire;
+using Kv.Memory;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
@@ -11,9 +12,6 @@ namespace Kv.Grpc;
 /// has ended.</summary>
 public sealed class GrpcCall : ServerCallContext
 {
-    // The number of bytes that a stream buffers when its client does not read.
-    private const int LargeReplyBytes = 64 * 1024;
-
     private static readonly StringValues ContentType = "application/grpc";
 
     private readonly CallCancellation _cancellation = new();
@@ -24,7 +22,10 @@ public sealed class GrpcCall : ServerCallContext
     private Status? _endedWith;
     private WriteOptions? _writeOptions;
     private Action? _resume;
-    private long _charged;
+    private CallBudget? _budget;
+    private Reservation? _memory;
+    private Reservation? _copies;
+    private long _parsedBytes;
 
     internal GrpcCall()
     {
@@ -33,12 +34,21 @@ public sealed class GrpcCall : ServerCallContext
     /// <summary>Whether the client has set a deadline.</summary>
     public bool HasDeadline => _cancellation.HasDeadline;
 
-    /// <summary>Whether the call's connection was closed for holding too much. This is cheaper than the cancellation
-    /// token, and known sooner.</summary>
-    public bool IsAbandoned => Transport.Slot is { IsEvicted: true };
+    /// <summary>Whether the client has given the call up. This is cheaper than the cancellation token, and known
+    /// sooner.</summary>
+    public bool IsAbandoned => Transport.Features is IResumableStream { IsGone: true };
 
     /// <summary>An object that stands for the client's connection, or null if there is none.</summary>
     public object? Connection => Transport.Payer;
+
+    /// <summary>Whether the call was made in this process, as the JSON gateway does.</summary>
+    public bool IsLocal => Transport.Slot is null;
+
+    /// <summary>The memory of the client's connection.</summary>
+    public MemoryAccount Account => Transport.Memory;
+
+    /// <summary>The memory of the call's response. It is released when the handler returns.</summary>
+    public Reservation Memory => _memory ??= new Reservation(Account.Responses, Account.Budget);
 
     /// <summary>The method being called.</summary>
     public GrpcMethod Called => Entry!.Method;
@@ -82,9 +92,8 @@ public sealed class GrpcCall : ServerCallContext
     /// <see cref="WaitingCalls"/>.</summary>
     internal bool IsAwaited { get; set; }
 
-    /// <summary>Whether the call must stay open until the client has read most of the reply. Otherwise a large reply
-    /// would hold memory that the budget no longer counts.</summary>
-    internal bool IsReplyLarge { get; private set; }
+    /// <summary>The memory of the last response that the handler got from an in-process call.</summary>
+    internal Reservation Copies => _copies ??= new Reservation(Account.Copies, Account.Budget);
 
     protected override string MethodCore => Transport.Request.Path;
 
@@ -123,6 +132,7 @@ public sealed class GrpcCall : ServerCallContext
     internal bool TryBegin(MethodEntry entry, GrpcServerOptions options)
     {
         Entry = entry;
+        _budget = options.Budget;
         _observer = options.Observer;
         BegunAt = _observer is null ? 0 : Stopwatch.GetTimestamp();
         DoneAt = 0;
@@ -139,7 +149,7 @@ public sealed class GrpcCall : ServerCallContext
 
         IHeaderDictionary headers = Transport.Request.Headers;
         Transport.Response.Headers.ContentType = ContentType;
-        Reply.Start(Transport.ResponseBody.Writer, compresses: false, options.ResponseStallTimeout);
+        Reply.Start(Transport, compresses: false, options.ResponseStallTimeout);
         _cancellation.Begin(timeout: null);
 
         StringValues timeout = headers.GrpcTimeout;
@@ -180,21 +190,46 @@ public sealed class GrpcCall : ServerCallContext
         _cancellation.Cancel();
     }
 
-    /// <summary>Reserves memory for the response until it has been sent. Returns false if the budget is exhausted; the
-    /// call must then be rejected.</summary>
-    public bool TryHold(long bytes) => Share.TryHold(bytes);
-
-    /// <summary>Charges the call's connection for memory that the handler holds until it returns. Unlike a reservation,
-    /// this cannot lock out other clients: at the limit, the connection that holds the most is closed.</summary>
-    public void Charge(long bytes)
+    /// <summary>Sets the size of <see cref="Memory"/>, and waits for room if necessary.</summary>
+    /// <returns>False if the call <see cref="IsAbandoned"/>, or the heap cannot hold so much. The second counts as a
+    /// rejection.</returns>
+    public async ValueTask<bool> TryReserveAsync(long bytes)
     {
-        _charged += bytes;
-        Transport.Payer?.AddBytes(bytes);
+        if (Memory.TryResize(bytes))
+            return true;
+        Share.Leave();
+        if (await Memory.TryResizeAsync(bytes, CancellationToken))
+            return true;
+        if (IsAbandoned)
+            return false;
+        CancellationToken.ThrowIfCancellationRequested();
+        _budget?.CountRefusal(CallLimit.Bytes);
+        return false;
     }
 
-    /// <summary>Returns a function that does what <see cref="Charge"/> does, from any thread. The caller must release
-    /// the bytes itself. The function returns false if the connection is being closed for holding too much.</summary>
-    public Func<long, bool>? ConnectionAccount() => Transport.Payer is { } slot ? slot.TryAddBytes : null;
+    /// <summary>Like <see cref="TryReserveAsync"/>, but throws the rejection.</summary>
+    public async ValueTask ReserveAsync(long bytes)
+    {
+        if (!await TryReserveAsync(bytes))
+            throw IsAbandoned ? Gone() : Refusal();
+    }
+
+    /// <summary>Appends bytes to a message whose length has been declared, as fast as the client reads them.</summary>
+    /// <param name="isPinning">Whether the source pins pages of the database. The call then ends if the client stalls.
+    /// </param>
+    /// <returns>False if the call was cancelled, or its client has disconnected.</returns>
+    public ValueTask<bool> TryWriteAsync(IByteSource source, long bytes, bool isPinning)
+    {
+        Share.Leave();
+        return Reply.TryWriteAsync(source, bytes, isPinning, CancellationToken);
+    }
+
+    /// <summary>Like <see cref="TryWriteAsync"/>, but throws <see cref="OperationCanceledException"/>.</summary>
+    public async ValueTask WriteAsync(IByteSource source, long bytes, bool isPinning)
+    {
+        if (!await TryWriteAsync(source, bytes, isPinning))
+            throw Gone();
+    }
 
     /// <summary>Parks the call until an event of its own, as <see cref="WaitingCalls"/> does for a shared one. Unlike
     /// awaiting, this allocates nothing.</summary>
@@ -209,11 +244,8 @@ public sealed class GrpcCall : ServerCallContext
 
     /// <summary>Starts a response of a streaming method, bypassing Grpc.AspNetCore. Write exactly this many bytes, then
     /// await <see cref="SendAsync"/>.</summary>
-    /// <exception cref="OperationCanceledException">The connection is being closed for holding too much.</exception>
     public MessageWriter BeginMessage(long bytes)
     {
-        if (bytes > CallBudget.SmallBytes && Transport.Payer is { IsEvicted: true })
-            throw new OperationCanceledException("The client's connection held too much memory.");
         Reply.DeclareLength(bytes);
         return Reply;
     }
@@ -228,15 +260,28 @@ public sealed class GrpcCall : ServerCallContext
     internal async ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken)
     {
         FlushResult flushed = await Transport.ResponseBody.Writer.FlushAsync(cancellationToken);
-        return flushed.IsCompleted
-            ? throw new OperationCanceledException("The client disconnected.", CancellationToken)
-            : flushed;
+        return flushed.IsCompleted ? throw Gone() : flushed;
     }
 
-    internal void ReleaseCharges()
+    /// <summary>Reserves the memory of a parsed request, which lives as long as the call.</summary>
+    internal void HoldParsed(long bytes)
     {
-        if (_charged != 0)
-            Charge(-_charged);
+        if (!Account.Streams.TryReserve(bytes))
+        {
+            _budget?.CountRefusal(CallLimit.ConnectionBytes);
+            throw Refusal();
+        }
+
+        _parsedBytes += bytes;
+    }
+
+    internal void ReleaseMemory()
+    {
+        _memory?.Release();
+        _copies?.Release();
+        if (_parsedBytes != 0)
+            Account.Streams.Add(-_parsedBytes);
+        _parsedBytes = 0;
     }
 
     internal void CountReceived(long bytes)
@@ -248,9 +293,7 @@ public sealed class GrpcCall : ServerCallContext
     /// <summary>Completes the message in <see cref="Reply"/>. The next flush sends it.</summary>
     internal void FinishReply()
     {
-        bool isAllHere = !Reply.IsDeclared;
         long bytes = Reply.Finish();
-        IsReplyLarge = isAllHere && bytes > LargeReplyBytes;
         SentBytes += bytes;
         Called.Counts.CountSent(bytes);
     }
@@ -309,10 +352,14 @@ public sealed class GrpcCall : ServerCallContext
         Close(status.StatusCode);
     }
 
+    private OperationCanceledException Gone() => new("The client disconnected.", CancellationToken);
+
+    private RpcException Refusal() => new(_budget?.Refusal ?? new(StatusCode.ResourceExhausted, "out of memory"));
+
     private void Resume()
     {
         var stream = (IResumableStream)Transport.Features!;
-        stream.QueueAnswered();
+        stream.Queue();
         stream.WakeConnection();
     }
 
@@ -345,7 +392,7 @@ public sealed class GrpcCall : ServerCallContext
         {
             // A gzip request gets a gzip response, as in grpc-go.
             Transport.Response.Headers.GrpcEncoding = Gzip.Name;
-            Reply.Start(Transport.ResponseBody.Writer, compresses: true, timeout);
+            Reply.Start(Transport, compresses: true, timeout);
             return true;
         }
 

@@ -13,7 +13,7 @@ public sealed record GrpcServerOptions
     public int ReceiveMaxBytes { get; init; } = 1_572_864 + 524_288;
 
     /// <summary>The maximum number of concurrent calls on one connection, enforced by HTTP/2. etcd has no limit. This
-    /// one is far above normal use; a <see cref="ConnectionQuota"/> bounds the memory of the streams.</summary>
+    /// one is far above normal use; the budget bounds the memory of the streams.</summary>
     public int StreamsPerConnectionMax { get; init; } = 100_000;
 
     /// <summary>How long a connection may be idle before the server pings it.</summary>

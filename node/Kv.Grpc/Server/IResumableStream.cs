@@ -5,12 +5,11 @@ internal interface IResumableStream
 {
     object Connection { get; }
 
+    /// <summary>Whether the client has reset the stream, or the connection has closed. Thread-safe.</summary>
+    bool IsGone { get; }
+
     /// <summary>Queues the call. It runs after <see cref="WakeConnection"/> at the latest.</summary>
     void Queue();
-
-    /// <summary>Queues a call whose response already exists. It runs even if the client is behind with reading, because
-    /// the connection is charged for the response only then.</summary>
-    void QueueAnswered();
 
     void WakeConnection();
 }

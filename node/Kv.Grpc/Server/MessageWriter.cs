@@ -1,23 +1,25 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Kv.Grpc.Wire;
+using Kv.Memory;
 
 namespace Kv.Grpc;
 
 /// <summary>Writes one message directly into the response pipe. The length is usually known only at the end, so the
 /// writer reserves space for the prefix and fills it in before the pipe is flushed.
 ///
-/// For a message that is too large to buffer, call <see cref="DeclareLength"/> first. <see cref="FlushAsync()"/> then
-/// sends the part written so far and waits until the client can accept more.</summary>
+/// Unless <see cref="MayCopy"/> allows a message, call <see cref="DeclareLength"/> and then
+/// <see cref="GrpcCall.WriteAsync"/>.</summary>
 public sealed class MessageWriter : IBufferWriter<byte>
 {
     private const int ChunkBytes = 512;
+    private const int CopiedBytesMax = 64 * 1024;
     private const int CompressedBytesMax = 1024 * 1024;
     private const long Undeclared = -1;
 
+    private CallTransport? _transport;
     private PipeWriter? _pipe;
     private TimeSpan _timeout;
-    private CancellationTokenSource? _waiting;
     private ArrayBufferWriter<byte>? _staging;
     private bool _compresses;
     private Memory<byte> _chunk;
@@ -53,11 +55,15 @@ public sealed class MessageWriter : IBufferWriter<byte>
         _used += count;
     }
 
+    /// <summary>Whether a message may be written at once, before the client can take it.</summary>
+    public bool MayCopy(long bytes, long bytesMax = CopiedBytesMax) => bytes <= MemoryBudget.SmallBytes
+        || (bytes <= bytesMax && _transport!.Slot is { Memory.MayBuffer: true });
+
     /// <summary>Announces the length of the message. Must be called before any of it is written.</summary>
     public void DeclareLength(long bytes)
     {
         Invariant.Require(Length == 0 && bytes is >= 0 and <= uint.MaxValue);
-        if (_compresses && bytes <= CompressedBytesMax)
+        if (_compresses && MayCopy(bytes, CompressedBytesMax))
             return; // the prefix needs the compressed length, which is not known yet
 
         // Compression buffers the whole message. gRPC allows any message of a compressed call to be uncompressed.
@@ -67,21 +73,8 @@ public sealed class MessageWriter : IBufferWriter<byte>
         _declared = bytes;
     }
 
-    /// <summary>Sends the written part of a message of declared length, and waits until the client has read enough of
-    /// it. Throws if the client disconnects or stalls for too long, because the source of the remaining bytes is held
-    /// in the meantime.</summary>
-    public async ValueTask FlushAsync()
-    {
-        CancellationTokenSource waiting = _waiting ?? new CancellationTokenSource();
-        _waiting = null; // put back for reuse only if it does not fire
-        waiting.CancelAfter(_timeout);
-        await FlushAsync(waiting.Token);
-        if (!waiting.TryReset())
-            throw new OperationCanceledException("The client stopped reading the response.");
-        _waiting = waiting;
-    }
-
-    /// <summary>Like <see cref="FlushAsync()"/>, but without a time limit.</summary>
+    /// <summary>Sends the written part of a message of declared length, and waits until the client can accept more.
+    /// </summary>
     public async ValueTask FlushAsync(CancellationToken cancellationToken)
     {
         Invariant.Require(IsDeclared || _compresses);
@@ -92,12 +85,30 @@ public sealed class MessageWriter : IBufferWriter<byte>
             throw new OperationCanceledException("The client disconnected.");
     }
 
-    /// <param name="pipe">The response pipe.</param>
-    /// <param name="compresses">Whether messages are compressed.</param>
-    /// <param name="timeout">How long a client may stop reading a message that is sent in chunks.</param>
-    internal void Start(PipeWriter pipe, bool compresses, TimeSpan timeout)
+    /// <inheritdoc cref="GrpcCall.TryWriteAsync"/>
+    internal async ValueTask<bool> TryWriteAsync(
+        IByteSource source, long bytes, bool isPinning, CancellationToken cancellationToken)
     {
-        _pipe = pipe;
+        if (_compresses)
+        {
+            source.WriteTo(this, bytes);
+            return true;
+        }
+
+        HandOver();
+        _taken += bytes;
+        if (_pipe is IPullingBody body)
+            return !(await body.SendAsync(source, bytes, isPinning, cancellationToken)).IsCompleted;
+        TimeSpan timeout = isPinning ? _timeout : Timeout.InfiniteTimeSpan;
+        await PieceWriter.WriteAsync(source, bytes, _pipe!, _transport!.Memory, timeout, cancellationToken);
+        return true;
+    }
+
+    /// <param name="compresses">Whether messages are compressed.</param>
+    /// <param name="timeout">How long an in-process caller may stop reading a message that pins pages.</param>
+    internal void Start(CallTransport transport, bool compresses, TimeSpan timeout)
+    {
+        (_transport, _pipe) = (transport, transport.ResponseBody.Writer);
         _timeout = timeout;
         _staging = compresses ? new ArrayBufferWriter<byte>() : null;
         HasSent = false;
@@ -162,7 +173,7 @@ public sealed class MessageWriter : IBufferWriter<byte>
         MessageFrame.WritePrefix(span, isCompressed: true, (uint)compressed.Length);
         compressed.Span.CopyTo(span[MessageFrame.PrefixBytes..]);
         SendToPipe(total);
-        _staging.ResetWrittenCount();
+        _staging = new ArrayBufferWriter<byte>(); // an idle stream must not keep a large buffer
         Clear();
     }
 

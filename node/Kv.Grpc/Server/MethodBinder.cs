@@ -1,4 +1,6 @@
+using Google.Protobuf;
 using Grpc.Core;
+using Kv.Memory;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Kv.Grpc;
@@ -28,13 +30,13 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
         Method<TRequest, TResponse> method,
         UnaryServerMethod<TRequest, TResponse>? handler) =>
         _typed.AddMethod(Register(method), (object request, ServerCallContext context) =>
-            AwaitAsync(handler!((TRequest)request, CallOf(context)), ResultOf<TResponse>));
+            AwaitAsync(handler!((TRequest)request, CallOf(context)), ResultOf<TResponse>, context));
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
         _typed.AddMethod(Register(method), (IAsyncStreamReader<object> requests, ServerCallContext context) =>
-            AwaitAsync(handler!(new Reader<TRequest>(requests), CallOf(context)), ResultOf<TResponse>));
+            AwaitAsync(handler!(new Reader<TRequest>(requests), CallOf(context)), ResultOf<TResponse>, context));
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
@@ -64,10 +66,15 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
 
     private static object ResultOf<T>(Task completed) => ((Task<T>)completed).GetAwaiter().GetResult()!;
 
-    private static async Task<object> AwaitAsync(Task response, Func<Task, object> resultOf)
+    private static async Task<object> AwaitAsync(Task response, Func<Task, object> resultOf, ServerCallContext context)
     {
         await response;
-        return resultOf(response);
+        object result = resultOf(response);
+
+        // Grpc.AspNetCore encodes the whole message at once.
+        if (result is IMessage message && message.CalculateSize() is > MemoryBudget.SmallBytes and int bytes)
+            await CallOf(context).ReserveAsync(bytes);
+        return result;
     }
 
     private Method<object, object> Register<TRequest, TResponse>(Method<TRequest, TResponse> method)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Text;
+using Kv.Memory;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.WebUtilities;
@@ -16,6 +17,7 @@ public sealed class PlainHttpCall
     private readonly CallTransport _transport;
     private readonly CallBudget? _budget;
     private Dictionary<string, StringValues>? _query;
+    private Reservation? _memory;
     private long _held;
 
     internal PlainHttpCall(CallTransport transport, CallBudget? budget)
@@ -58,6 +60,9 @@ public sealed class PlainHttpCall
     /// <summary>Features of the connection, such as certificates and addresses.</summary>
     public IFeatureCollection Features => _transport.Features!;
 
+    /// <summary>The memory of the response. It is released when the handler returns.</summary>
+    public Reservation Memory => _memory ??= new Reservation(_transport.Memory.Copies, _transport.Memory.Budget);
+
     public EndPoint? RemoteEndPoint =>
         Features.Get<IHttpConnectionFeature>() is { RemoteIpAddress: { } address } connection
             ? new IPEndPoint(address, connection.RemotePort)
@@ -93,7 +98,7 @@ public sealed class PlainHttpCall
     /// the request must then be rejected.</summary>
     public bool TryHold(long bytes)
     {
-        if (_budget?.TryHold(bytes, _transport.Load) == false)
+        if (_budget?.TryHold(bytes, _transport.Memory.Requests) == false)
             return false;
         Interlocked.Add(ref _held, bytes);
         return true;
@@ -102,35 +107,62 @@ public sealed class PlainHttpCall
     public void ReleaseBytes(long bytes)
     {
         Interlocked.Add(ref _held, -bytes);
-        _budget?.ReleaseBytes(bytes, _transport.Load);
+        if (_budget is not null)
+            _transport.Memory.Requests.Add(-bytes);
+    }
+
+    /// <summary>Reports that a part of the request has arrived, and whether the handler now waits for the rest.
+    /// </summary>
+    public void OnReceived(bool isIncomplete)
+    {
+        _transport.Slot?.CountStep();
+        _transport.Slot?.WaitsForClient = isIncomplete;
     }
 
     public ValueTask WriteAsync(int statusCode, string contentType, string text) =>
         WriteAsync(statusCode, contentType, Encoding.UTF8.GetBytes(text));
 
-    public async ValueTask WriteAsync(int statusCode, string contentType, ReadOnlyMemory<byte> body)
+    /// <summary>Writes a body that exists already. Reserve a large one in <see cref="Memory"/> before building it.
+    /// </summary>
+    public ValueTask WriteAsync(int statusCode, string contentType, ReadOnlyMemory<byte> body)
+    {
+        Memory.Settle(body.Length);
+        return WriteAsync(statusCode, contentType, new Body(body), body.Length);
+    }
+
+    /// <summary>Writes a body in pieces, as fast as the client reads it.</summary>
+    public ValueTask WriteAsync(int statusCode, string contentType, IByteSource body, long bytes)
     {
         StatusCode = statusCode;
         ResponseHeaders.ContentType = contentType;
-        ResponseHeaders.ContentLength = body.Length;
-        if (HttpMethods.IsHead(Method))
-            return;
-
-        // The body and its copy in the pipe are both held until the client reads.
-        _transport.Slot?.AddBytes(2L * body.Length);
-        try
-        {
-            await ResponseBody.WriteAsync(body, CancellationToken);
-        }
-        finally
-        {
-            _transport.Slot?.AddBytes(-2L * body.Length);
-        }
+        ResponseHeaders.ContentLength = bytes;
+        return HttpMethods.IsHead(Method)
+            ? default
+            : PieceWriter.WriteAsync(
+                body, bytes, ResponseBody, _transport.Memory, Timeout.InfiniteTimeSpan, CancellationToken);
     }
 
     /// <summary>Aborts the response, so that the client does not treat it as complete.</summary>
     public void Abort() => _transport.Reset();
 
     /// <summary>Releases the request's remaining reservations.</summary>
-    internal void End() => ReleaseBytes(Volatile.Read(ref _held));
+    internal void End()
+    {
+        ReleaseBytes(Volatile.Read(ref _held));
+        _memory?.Release();
+        _transport.Slot?.WaitsForClient = false;
+    }
+
+    private sealed class Body(ReadOnlyMemory<byte> bytes) : IByteSource
+    {
+        private ReadOnlyMemory<byte> _left = bytes;
+
+        public int CopyTo(Span<byte> destination)
+        {
+            int count = Math.Min(_left.Length, destination.Length);
+            _left.Span[..count].CopyTo(destination);
+            _left = _left[count..];
+            return count;
+        }
+    }
 }

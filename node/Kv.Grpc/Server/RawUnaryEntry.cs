@@ -34,7 +34,9 @@ internal sealed class RawUnaryEntry(GrpcMethod method, RawUnaryMethod answer, Ac
             if (!answered.IsCompletedSuccessfully)
                 return FinishAsync(call, answered);
             Status status = answered.Result;
-            return status.StatusCode == WaitingCalls.Waits.StatusCode ? GrpcCall.Waiting : FinishAsync(call, status);
+            if (status.StatusCode == WaitingCalls.Waits.StatusCode)
+                return GrpcCall.Waiting;
+            Finish(call, status);
         }
         catch (Exception thrown)
         {
@@ -44,34 +46,12 @@ internal sealed class RawUnaryEntry(GrpcMethod method, RawUnaryMethod answer, Ac
         return Task.CompletedTask;
     }
 
-    private Task FinishAsync(GrpcCall call, in Status status)
+    private static void Finish(GrpcCall call, in Status status)
     {
         call.Requests.Release();
         if (status.StatusCode == StatusCode.OK)
-        {
             call.FinishReply();
-            if (call.IsReplyLarge)
-                return FinishLargeAsync(call, status);
-        }
-
         call.Finish(status);
-        return Task.CompletedTask;
-    }
-
-    [SuppressMessage("Design", "CA1031:Do not catch general exception types",
-        Justification = "Top of a call: whatever a method throws ends this call and no other.")]
-    private async Task FinishLargeAsync(GrpcCall call, Status status)
-    {
-        try
-        {
-            call.Share.Hold(call.SentBytes);
-            await call.Transport.ResponseBody.Writer.FlushAsync(call.CancellationToken);
-            call.Finish(status);
-        }
-        catch (Exception thrown)
-        {
-            Fail(call, thrown);
-        }
     }
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
@@ -82,7 +62,7 @@ internal sealed class RawUnaryEntry(GrpcMethod method, RawUnaryMethod answer, Ac
         {
             ReadOnlySequence<byte> request = await call.Requests.ReadOnlyAsync();
             call.CountReceived(request.Length);
-            await FinishAsync(call, await answer(request, call, call.Reply));
+            Finish(call, await answer(request, call, call.Reply));
         }
         catch (Exception thrown)
         {
@@ -96,7 +76,7 @@ internal sealed class RawUnaryEntry(GrpcMethod method, RawUnaryMethod answer, Ac
     {
         try
         {
-            await FinishAsync(call, await answered);
+            Finish(call, await answered);
         }
         catch (Exception thrown)
         {

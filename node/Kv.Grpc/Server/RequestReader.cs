@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Grpc.Core;
 using Kv.Grpc.Wire;
+using Kv.Memory;
 
 namespace Kv.Grpc;
 
@@ -204,7 +205,7 @@ internal sealed class RequestReader
     private void Count(long bytes)
     {
         long more = bytes - _counted;
-        if (bytes <= CallBudget.SmallBytes || more <= 0)
+        if (bytes <= MemoryBudget.SmallBytes || more <= 0)
             return;
         if (!_share!.TryHold(more))
             throw new RpcException(_budget!.Refusal);

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Grpc.Core;
 using Kv.Grpc.Wire;
+using Kv.Memory;
 
 namespace Kv.Grpc;
 
@@ -22,8 +23,8 @@ internal sealed class TypedRequestBody(GrpcCall call) : PipeReader
         MessageFrame.WritePrefix(frame, isCompressed: false, (uint)message.Length);
         message.CopyTo(frame.AsSpan(MessageFrame.PrefixBytes));
         call.CountReceived(message.Length);
-        if (isSingle && message.Length > CallBudget.SmallBytes)
-            call.Charge(message.Length); // the parsed request lives as long as the call
+        if (isSingle && message.Length > MemoryBudget.SmallBytes)
+            call.HoldParsed(message.Length);
         call.Requests.Release();
         return new ReadResult(new ReadOnlySequence<byte>(frame), isCanceled: false, isCompleted: isSingle);
     }

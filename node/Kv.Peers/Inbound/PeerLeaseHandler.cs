@@ -2,6 +2,8 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Grpc;
 using Kv.Primitives;
+using Kv.Wire;
+using Kv.Store.Leases;
 using Leasepb;
 using Microsoft.AspNetCore.Http;
 
@@ -24,7 +26,8 @@ internal sealed class PeerLeaseHandler(IPeerMember member)
             : Of(new LeaseKeepAliveResponse { ID = request.ID, TTL = answer.Value });
     }
 
-    /// <summary>Returns null if the connection was aborted without a response.</summary>
+    /// <summary>Returns null if it has sent the response, or aborted the connection. etcd asks for the keys too, which
+    /// are sent in pieces.</summary>
     public async ValueTask<PlainResponse?> TimeToLiveAsync(PlainHttpCall call)
     {
         (LeaseInternalRequest? request, PlainResponse? refusal) = await ReadAsync(call, LeaseInternalRequest.Parser);
@@ -42,7 +45,20 @@ internal sealed class PeerLeaseHandler(IPeerMember member)
             return PlainResponse.Refuse(answer.Status, answer.Error);
         LeaseTimeToLiveResponse life = answer.Value!;
         life.Header ??= new ResponseHeader(); // the header must be present, even if empty
-        return Of(new LeaseInternalResponse { LeaseTimeToLiveResponse = life });
+        byte[][] keys = request.LeaseTimeToLiveRequest.Keys
+            ? await member.ListLeaseKeysAsync(life.ID, call.Memory, call.CancellationToken)
+            : [];
+        var response = new LeaseKeyList(Wrap(life, LeaseKeyList.SizeOf(keys)), keys);
+        await call.WriteAsync(StatusCodes.Status200OK, Protobuf, response, response.EncodedBytes);
+        return null;
+    }
+
+    // Encodes the start of a LeaseInternalResponse, up to the keys.
+    private static byte[] Wrap(LeaseTimeToLiveResponse life, long keyBytes)
+    {
+        var writer = new ProtoWriter(stackalloc byte[ProtoWriter.FieldBytesMax]);
+        writer.Begin(LeaseInternalResponse.LeaseTimeToLiveResponseFieldNumber, life.CalculateSize() + keyBytes);
+        return [.. writer.WrittenSpan, .. life.ToByteArray()];
     }
 
     private static async ValueTask<(T? Request, PlainResponse? Refusal)> ReadAsync<T>(

@@ -30,17 +30,17 @@ public sealed record RaftOptions
 
     /// <summary>The maximum size of the unacknowledged appends per follower. It may be exceeded by one message.
     /// </summary>
-    public long InflightBytesMax { get; init; } = 64 * 1024 * 1024;
+    public long InflightBytesMax { get; set; } = 64 * 1024 * 1024;
 
     /// <summary>The maximum size of a leader's uncommitted entry data. Further proposals are rejected.</summary>
-    public long UncommittedBytesMax { get; init; } = 1024L * 1024 * 1024;
+    public long UncommittedBytesMax { get; set; } = 1024L * 1024 * 1024;
 
     /// <summary>The maximum number of forwarded proposals that are buffered during a leader change. Further ones are
     /// dropped.</summary>
     public int HeldProposalsMax { get; init; } = 20_000;
 
     /// <summary>The maximum size of the forwarded proposals that are buffered during a leader change.</summary>
-    public long HeldBytesMax { get; init; } = 64 * 1024 * 1024;
+    public long HeldBytesMax { get; set; } = 64 * 1024 * 1024;
 
     /// <summary>Null unless debug logging is on.</summary>
     public IRaftTrace? Trace { get; init; }

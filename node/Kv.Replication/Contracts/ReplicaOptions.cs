@@ -19,12 +19,12 @@ public sealed record ReplicaOptions(
     public Storage.DiskActivity? Disk { get; init; }
 
     /// <summary>The maximum total size of the catch-up entries. If entries are large, fewer are kept.</summary>
-    public long CatchUpBytesMax { get; init; } = 256 * 1024 * 1024;
+    public long CatchUpBytesMax { get; set; } = 256 * 1024 * 1024;
 
     /// <summary>The maximum memory of a log that is kept for a slow follower or a silent voter. etcd's 10,000 entries
     /// last only 0.1 s at this node's throughput, so a follower that stalls that briefly would need a snapshot.
     /// </summary>
-    public long SlowMemberBytesMax { get; init; } = 64 * 1024 * 1024;
+    public long SlowMemberBytesMax { get; set; } = 64 * 1024 * 1024;
 
     /// <summary>How long the log is kept for a voter that does not respond. A user who lowers the number of catch-up
     /// entries wants a short log, so it is then not kept.</summary>
@@ -33,7 +33,7 @@ public sealed record ReplicaOptions(
 
     /// <summary>The size at which the log in memory is full. The member then takes entries from its peers only as fast
     /// as it applies them, and keeps none for a member that is receiving a snapshot.</summary>
-    public long LogBytesMax { get; init; } = long.MaxValue;
+    public long LogBytesMax { get; set; } = long.MaxValue;
 
     /// <summary>How long the entries after a snapshot are kept once it has been sent. etcd uses 30 s.</summary>
     public TimeSpan SnapshotKept { get; init; } = TimeSpan.FromSeconds(30);

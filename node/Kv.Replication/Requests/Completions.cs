@@ -8,13 +8,13 @@ internal sealed class Completions : IThreadPoolWorkItem
 
     public int Count => _settled.Count;
 
-    /// <summary>The size of the responses. They count towards a limit until they are sent.</summary>
+    /// <summary>The size of the responses.</summary>
     public long ResponseBytes { get; private set; }
 
     public void Add(Proposal settled)
     {
         _settled.Add(settled);
-        ResponseBytes += settled.Reply.Writer.Written.Length;
+        ResponseBytes += settled.Reply.Writer.EncodedBytes;
     }
 
     public void Send() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);

@@ -7,7 +7,7 @@ namespace Kv.Replication;
 /// find it.
 /// <para>The apply thread and the replica's timeout may race to complete it; the first to claim it sets the result. A
 /// proposal that timed out is not returned to the pool, because its log entry may still refer to it.</para></summary>
-public sealed class Proposal(IResponseBudget? responses = null) : IValueTaskSource<KvError>
+public sealed class Proposal : IValueTaskSource<KvError>
 {
     private const long Waiting = 1;
     private const long RoundStep = 2;
@@ -23,7 +23,7 @@ public sealed class Proposal(IResponseBudget? responses = null) : IValueTaskSour
     public ReadOnlyMemory<byte> Entry { get; private set; }
 
     /// <summary>The response, which the apply thread writes.</summary>
-    public Reply Reply { get; } = new(responses);
+    public Reply Reply { get; } = new();
 
     /// <summary>The result of a completed proposal.</summary>
     public KvError Error { get; private set; }

@@ -25,9 +25,6 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     /// <summary>Counts and limits the pending writes.</summary>
     public WriteBacklog Backlog { get; init; } = new(WaitTimeout, TimeProvider.System);
 
-    /// <summary>Limits the memory of responses until their proposals are returned. Null means no limit.</summary>
-    public IResponseBudget? Responses { get; init; }
-
     /// <summary>Requests refused so far because applying was too far behind.</summary>
     public long UnappliedRefusals => Interlocked.Read(ref _unappliedRefusals);
 
@@ -36,7 +33,7 @@ public sealed class Proposer(Inbox inbox, RequestIds ids, ReplicaView view, int 
     public Proposal Rent()
     {
         if (!_pool.TryDequeue(out Proposal? proposal))
-            return new Proposal(Responses);
+            return new Proposal();
         Interlocked.Decrement(ref _pooled);
         return proposal;
     }

@@ -1,6 +1,7 @@
 using Kv.Primitives;
 using Kv.Replication;
 using Kv.Server.Configuration;
+using Kv.Server.Heap;
 using Kv.Server.Observers;
 using Kv.Storage;
 using Kv.Storage.Log;
@@ -79,7 +80,7 @@ internal sealed class OpenedMember : IDisposable
             BatchOperationsMax = storage.BatchOperationsMax,
         };
         Backend backend = new StartupDefragmentation(disk, storage.DefragThresholdBytes, diagnostics)
-            .Open(files.PageFile, MemoryLimits.Fit(options, MemoryLimits.MemoryBytes));
+            .Open(files.PageFile, HeapLimit.Fitted(options, MemoryLimits.Fit));
         Logging.Log.OpenedBackend(diagnostics.Log, files.PageFile, TimeProvider.System.GetElapsedTime(start));
         OpenedLog? opened = null;
         try
@@ -179,7 +180,7 @@ internal sealed class OpenedMember : IDisposable
         // The keys come last, because a compaction may resume at once, and nothing may fail after that.
         var paced = new PacedLane(lanes.Compaction, TimeProvider.System, pause => Thread.Sleep(pause));
         var kv = MvccStore.Open(backend, leases, paced, compactions);
-        kv.AnswerBytesMax = MemoryLimits.AnswerBytesMax;
+        HeapLimit.Fitted(kv, MemoryLimits.Fit);
         Logging.Log.RestoredStore(diagnostics.Log, kv.CurrentRevision, TimeProvider.System.GetElapsedTime(start));
         Logging.Log.RestoredIndex(diagnostics.Log, backend.ConsistentIndex);
         return new StoreParts(backend, kv, leases, alarms, members, auth, tokens);

@@ -1,5 +1,6 @@
 using System.Net;
 using Kv.Grpc;
+using Kv.Server.Heap;
 using Kv.Server.Metrics;
 using Kv.Storage;
 using Microsoft.Extensions.Logging;
@@ -21,24 +22,23 @@ internal sealed partial class PortQuotas
     // An idle connection takes about half of this, mostly outside the heap.
     private const int ConnectionBytes = 64 * 1024;
 
-    // Divisors of the heap's limit. Peers and scrapers need few HTTP/2 streams.
-    private const int ClientMemoryPart = 3;
-    private const int OtherMemoryPart = 32;
+    // Peers and scrapers need little. Their budgets are sized as for this divisor of the heap.
+    private const int OtherMemoryPart = 10;
 
     private const long WarningIntervalMilliseconds = 5000;
 
     private readonly ILogger _log;
+    private readonly long _clientDescriptors;
 
-    public PortQuotas(long descriptors, long memoryBytes, ILogger log)
+    public PortQuotas(long descriptors, ILogger log)
     {
         _log = log;
         int peers = Share(descriptors / PeersPart, PeersMax);
         int probes = Share(descriptors / ProbesPart, ProbesMax);
-        long left = descriptors - Share(descriptors / ReservedPart, ReservedMax) - peers - (2 * probes);
-        int clients = Share(Math.Min(left, memoryBytes / ConnectionBytes), int.MaxValue);
-        Clients = Create("client", clients, memoryBytes / ClientMemoryPart, new ConnectionQuota(probes));
-        Peers = Create("peer", peers, memoryBytes / OtherMemoryPart, spare: null);
-        Metrics = Create("metrics", probes, memoryBytes / OtherMemoryPart, spare: null);
+        _clientDescriptors = descriptors - Share(descriptors / ReservedPart, ReservedMax) - peers - (2 * probes);
+        Clients = Create("client", Share(_clientDescriptors, int.MaxValue), new ConnectionQuota(probes));
+        Peers = Create("peer", peers, spare: null);
+        Metrics = Create("metrics", probes, spare: null);
     }
 
     /// <summary>Shared by all client URLs and client HTTP URLs.</summary>
@@ -52,7 +52,24 @@ internal sealed partial class PortQuotas
     public static PortQuotas ForProcess(ILogger log)
     {
         ResourceLimits.RaiseOpenFiles();
-        return new PortQuotas(ResourceLimits.OpenFiles, MemoryLimits.MemoryBytes, log);
+        return HeapLimit.Fitted(new PortQuotas(ResourceLimits.OpenFiles, log), Fit);
+    }
+
+    public static void Fit(PortQuotas quotas, long memoryBytes)
+    {
+        long connections = Math.Min(quotas._clientDescriptors, memoryBytes / ConnectionBytes);
+        quotas.Clients.CountMax = Share(connections, int.MaxValue);
+        quotas.Clients.Memory.Resize(memoryBytes, freeBytes: memoryBytes);
+        quotas.Peers.Memory.Resize(memoryBytes / OtherMemoryPart, freeBytes: memoryBytes);
+        quotas.Metrics.Memory.Resize(memoryBytes / OtherMemoryPart, freeBytes: memoryBytes);
+    }
+
+    /// <inheritdoc cref="ConnectionQuota.CloseStalled"/>
+    public void CloseStalled()
+    {
+        Clients.CloseStalled();
+        Peers.CloseStalled();
+        Metrics.CloseStalled();
     }
 
     public void ReportTo(ConnectionMetrics metrics) =>
@@ -67,28 +84,32 @@ internal sealed partial class PortQuotas
 
     [LoggerMessage(
         LogLevel.Warning,
-        "closed the connection that held the most memory; its client opens too many streams or does not read them")]
-    private static partial void TooLarge(ILogger log, string port, string? remoteAddr, long maxConnectionMemoryBytes);
+        "closed a connection whose client stopped reading or sending, because other clients waited for its memory")]
+    private static partial void HeldMemory(ILogger log, string port, string? remoteAddr, int stalledSeconds);
 
     [LoggerMessage(LogLevel.Warning, "closed a connection whose client stopped reading")]
     private static partial void Stalled(ILogger log, string port, string? remoteAddr);
 
-    private ConnectionQuota Create(string port, int countMax, long bytesMax, ConnectionQuota? spare)
+    private ConnectionQuota Create(string port, int countMax, ConnectionQuota? spare)
     {
-        long[] quietUntil = new long[Enum.GetValues<ConnectionLimit>().Length];
-        return new ConnectionQuota(countMax, bytesMax) { Spare = spare, OnRefused = Warn };
+        long quietUntil = 0;
+        ConnectionQuota? quota = null;
+        return quota = new ConnectionQuota(countMax) { Spare = spare, OnRefused = Warn };
 
         void Warn(ConnectionLimit limit, EndPoint? remote)
         {
             long now = Environment.TickCount64;
-            if (now < Volatile.Read(ref quietUntil[(int)limit]))
+
+            // Each stalled client is named. It takes seconds to become one, so those lines cannot flood the log.
+            if (limit == ConnectionLimit.Connections && now < Volatile.Read(ref quietUntil))
                 return;
-            Volatile.Write(ref quietUntil[(int)limit], now + WarningIntervalMilliseconds);
+            if (limit == ConnectionLimit.Connections)
+                Volatile.Write(ref quietUntil, now + WarningIntervalMilliseconds);
             string? address = remote?.ToString();
             if (limit == ConnectionLimit.Connections)
-                TooMany(_log, port, address, countMax);
+                TooMany(_log, port, address, quota!.CountMax);
             else if (limit == ConnectionLimit.Memory)
-                TooLarge(_log, port, address, bytesMax);
+                HeldMemory(_log, port, address, ConnectionQuota.StallChecks);
             else
                 Stalled(_log, port, address);
         }

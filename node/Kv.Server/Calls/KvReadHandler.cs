@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Diagnostics;
 using Grpc.Core;
 using Kv.Grpc;
+using Kv.Memory;
 using Kv.Server.Consensus;
 using Kv.Server.Membership;
 using Kv.Server.Observers;
@@ -11,8 +12,8 @@ using Kv.Store;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Handles Range, RangeStream and read-only transactions. Responses are copied from the store's pages to the
-/// connection in chunks, as fast as the client reads, so even a huge response needs little memory. A small response
+/// <summary>Handles Range, RangeStream and read-only transactions. A response refers to the store's rows, so even a
+/// huge one needs little memory. If there is no room for that, the read waits and then runs again. A small response
 /// that needs no waiting is written on the thread that read the request.
 /// <para>The steps follow etcd's order: validate the request, wait for the read index, then authenticate and authorize.
 /// Auth comes last because this member may not yet have applied a user or permission added through another member.
@@ -27,18 +28,13 @@ internal sealed class KvReadHandler(
     ReadObserver observer,
     int messageBytes)
 {
-    // Responses up to this size are written in one piece. A connection's pipe buffers about this much anyway.
-    private const int WholeBytesMax = 64 * 1024;
-    private const int PieceBytes = 32 * 1024;
-    private const int LargePieceBytes = 128 * 1024;
-
     private static readonly Marshaller<byte[]> Raw = Marshallers.Create(static bytes => bytes, static bytes => bytes);
 
     private static readonly Method<byte[], byte[]> RangeStreamMethod =
         new(MethodType.ServerStreaming, "etcdserverpb.KV", "RangeStream", Raw, Raw);
 
-    /// <summary>Limits the memory of transactions' responses while they are built. Null means no limit.</summary>
-    public IResponseBudget? Responses { get; init; }
+    // More keys than this make a transaction's response too large, and a range is oversized long before.
+    private long KeysMax => store.AnswerBytesMax / 16;
 
     public ValueTask<Status> RangeAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
@@ -54,11 +50,7 @@ internal sealed class KvReadHandler(
         RangeRequestView.TryRead(body, out RangeRequestView range);
         if (!range.IsSerializable && !reads.IsConfirmed)
             return ConfirmAndAnswerAsync(request, call, reply);
-        if (ReadCost.IsLong(store, range.Range))
-            return WaitAndAnswerAsync(round: null, request.ToArray(), call, reply);
-
-        using Activity? span = ReadTracing.Begin(ReadTracing.Range, range.IsSerializable);
-        return Answer(body, call, reply, span);
+        return Answer(body, range, call, reply);
     }
 
     /// <summary>Serves a read-only transaction without going through the Raft log.</summary>
@@ -68,10 +60,8 @@ internal sealed class KvReadHandler(
         using Activity? span = ReadTracing.Begin(ReadTracing.Txn, isSerializable);
         if (!isSerializable)
             await reads.ConfirmAsync();
-        if (!ReadCost.IsLongTxn(store, request.Span))
-            return await AnswerTxn(request.Span, call, reply, span);
-        return await await LongReadLane.Shared.RunAsync(
-            () => AnswerTxn(request.Span, call, reply, span).AsTask(), call.CancellationToken);
+        bool isLong = RequestCost.OfTxn(store, request.Span, RequestCost.QuickKeysMax).IsLong;
+        return await AnswerAsync(isLong, () => ReadTxn(request.Span, call, reply, span), call);
     }
 
     /// <summary>Waits until this member has applied everything that was committed before the call.</summary>
@@ -81,37 +71,6 @@ internal sealed class KvReadHandler(
         .AddMethod(RangeStreamMethod, (byte[] request, IServerStreamWriter<byte[]> _, ServerCallContext context) =>
             StreamAsync(request, context))
         .Build();
-
-    private ValueTask<Status> AnswerTxn(ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply, Activity? span)
-    {
-        call.CancellationToken.ThrowIfCancellationRequested();
-        if (call.IsAbandoned)
-            return new ValueTask<Status>(Status.DefaultCancelled);
-        var built = new ResponseBuffer(Responses);
-        try
-        {
-            KvError error = authorizer.Identify(call, out Caller caller);
-            if (error == KvError.None)
-                error = authorizer.CheckTxn(caller, request);
-            int ranges = 0;
-            if (error == KvError.None)
-                error = store.ReadTxn(request, headers.ForReply(), built, out ranges);
-
-            // An empty transaction succeeds even for an anonymous caller.
-            error = error == KvError.None && caller.IsAnonymous
-                ? authorizer.CheckTxn(caller, request)
-                : Recheck(caller, error);
-            ReadTracing.End(span, error);
-            observer.OnTxn(call, error, ranges);
-            return error == KvError.None
-                ? BuiltResponse.SendAsync(built, call, reply)
-                : new ValueTask<Status>(GrpcErrors.ToStatus(error));
-        }
-        finally
-        {
-            built.Clear();
-        }
-    }
 
     private ValueTask<Status> ConfirmAndAnswerAsync(
         ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
@@ -132,76 +91,118 @@ internal sealed class KvReadHandler(
         KvError error = LinearizableReads.ErrorOf(round.Outcome);
         if (error != KvError.None)
             return new ValueTask<Status>(GrpcErrors.ToStatus(error));
-        if (call.IsAbandoned)
-            return new ValueTask<Status>(Status.DefaultCancelled);
-        return IsLong(request)
-            ? WaitAndAnswerAsync(round: null, request.ToArray(), call, reply)
-            : Answer(request, call, reply, span: null);
+        RangeRequestView.TryRead(request, out RangeRequestView range);
+        return Answer(request, range, call, reply);
+    }
+
+    private ValueTask<Status> Answer(
+        ReadOnlySpan<byte> request, in RangeRequestView range, GrpcCall call, MessageWriter reply)
+    {
+        RequestCost cost = range.Range.IsSingle ? default : RequestCost.OfRange(store, range, RequestCost.QuickKeysMax);
+
+        // While memory is plentiful, a quick read reserves afterwards. Most are copied at once, and need nothing.
+        if (range.Range.IsSingle || (!cost.IsLong && call.Account.MayBuffer))
+        {
+            using Activity? span = ReadTracing.Begin(ReadTracing.Range, range.IsSerializable);
+            if (ReadRange(request, cost: default, call, reply, span) is { LackingBytes: 0 } attempt)
+                return attempt.SendAsync(call);
+        }
+
+        return WaitAndAnswerAsync(round: null, request.ToArray(), call, reply, cost.IsLong);
     }
 
     private async ValueTask<Status> WaitAndAnswerAsync(
-        ReadRound? round, byte[] request, GrpcCall call, MessageWriter reply)
+        ReadRound? round, byte[] request, GrpcCall call, MessageWriter reply, bool? isLong = null)
     {
         using Activity? span = ReadTracing.Begin(ReadTracing.Range, IsSerializable(request));
         if (round is not null)
             await LinearizableReads.WaitAsync(round);
-        if (!IsLong(request))
-            return await Answer(request, call, reply, span);
-        return await await LongReadLane.Shared.RunAsync(
-            () => Answer(request, call, reply, span).AsTask(), call.CancellationToken);
+        return await AnswerAsync(
+            isLong ?? CostOf(request, RequestCost.QuickKeysMax).IsLong,
+            () => ReadRange(request, CostOf(request, KeysMax), call, reply, span),
+            call);
     }
 
-    private bool IsLong(ReadOnlySpan<byte> request) =>
-        RangeRequestView.TryRead(request, out RangeRequestView range) && ReadCost.IsLong(store, range.Range);
-
-    private ValueTask<Status> Answer(ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply, Activity? span)
+    private static async ValueTask<Status> AnswerAsync(bool isLong, Func<ReadAttempt> read, GrpcCall call)
     {
+        for (long bytes = 0; !call.IsAbandoned;)
+        {
+            // Reads that have waited for memory resume together, and would fill the thread pool's queue.
+            ReadAttempt attempt = isLong || bytes > 0 ? await LongReadLane.Shared.RunAsync(read, default) : read();
+            if (attempt.LackingBytes == 0)
+                return await attempt.SendAsync(call);
+
+            // Rows that are not in the file yet count too, and there may be more of them next time.
+            bytes = Math.Max(bytes, attempt.LackingBytes + (bytes / 2));
+            if (!await call.TryReserveAsync(bytes) && !call.IsAbandoned)
+                return GrpcErrors.ToStatus(KvError.Overloaded);
+        }
+
+        return Status.DefaultCancelled;
+    }
+
+    private RequestCost CostOf(byte[] request, long keysMax)
+    {
+        RangeRequestView.TryRead(request, out RangeRequestView range);
+        return RequestCost.OfRange(store, range, keysMax);
+    }
+
+    private ReadAttempt ReadRange(
+        ReadOnlySpan<byte> request, in RequestCost cost, GrpcCall call, MessageWriter reply, Activity? span)
+    {
+        if (call.IsAbandoned)
+            return ReadAttempt.Abandoned;
         KvError error = CheckRange(call, request, out Caller caller);
         if (error != KvError.None)
         {
             ReadTracing.End(span, error);
-            return new ValueTask<Status>(GrpcErrors.ToStatus(error));
+            return new ReadAttempt(error);
         }
 
+        if (cost.ReadBytes > 0 && !call.Memory.TryRaise(cost.ReadBytes))
+            return new ReadAttempt(error, LackingBytes: cost.ReadBytes);
         RangeReply answer = store.Range(request, headers.ForReply());
-        error = Recheck(caller, answer.Error);
-        bool isWhole = answer.EncodedBytes <= WholeBytesMax;
-        if (error == KvError.None && !isWhole && !call.TryHold(answer.HeldBytes + InFlightBytes(answer)))
-            error = KvError.Overloaded;
-        if (error == KvError.None && isWhole)
-            answer.WriteTo(reply);
-        ReadTracing.End(span, error, answer.EncodedBytes);
-        observer.OnRange(call, error, answer.EncodedBytes);
-        if (error == KvError.None && !isWhole)
-            return StreamWholeAsync(answer, reply);
-        answer.Dispose();
-        return new ValueTask<Status>(GrpcErrors.ToStatus(error));
+        long bytes = answer.EncodedBytes;
+        var attempt = ReadAttempt.Of(answer, Recheck(caller, answer.Error), call, reply);
+        if (attempt.LackingBytes == 0)
+        {
+            ReadTracing.End(span, attempt.Error, bytes);
+            observer.OnRange(call, attempt.Error, bytes);
+        }
+
+        return attempt;
     }
 
-    // Larger pieces need fewer thread switches, but a slow client holds more memory.
-    private static int PieceBytesOf(RangeReply answer) =>
-        answer.EncodedBytes >= 4 * LargePieceBytes ? LargePieceBytes : PieceBytes;
-
-    // The most bytes of a chunked response that are in flight at once.
-    private static int InFlightBytes(RangeReply answer) => WholeBytesMax + (2 * PieceBytesOf(answer));
-
-    private static async ValueTask<Status> StreamWholeAsync(RangeReply answer, MessageWriter reply)
+    private ReadAttempt ReadTxn(ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply, Activity? span)
     {
-        using (answer)
-        {
-            reply.DeclareLength(answer.EncodedBytes);
-            await WritePiecesAsync(answer, reply);
-            return Status.DefaultSuccess;
-        }
-    }
+        if (call.IsAbandoned)
+            return ReadAttempt.Abandoned;
+        call.CancellationToken.ThrowIfCancellationRequested();
+        var answer = new ResponseBuffer();
+        KvError error = authorizer.Identify(call, out Caller caller);
+        if (error == KvError.None)
+            error = authorizer.CheckTxn(caller, request);
+        RequestCost cost = error == KvError.None ? RequestCost.OfTxn(store, request, KeysMax) : default;
+        if (cost.ResponseBytes > store.AnswerBytesMax / 2)
+            error = KvError.AnswerTooLarge;
+        else if (!call.Memory.TryRaise(cost.ReadBytes))
+            return new ReadAttempt(error, LackingBytes: cost.ReadBytes);
+        int ranges = 0;
+        if (error == KvError.None)
+            error = store.ReadTxn(request, headers.ForReply(), answer, out ranges);
 
-    private static async ValueTask WritePiecesAsync(RangeReply answer, MessageWriter reply)
-    {
-        while (answer.CopyTo(reply.GetSpan(PieceBytesOf(answer))) is > 0 and var copied)
+        // An empty transaction succeeds even for an anonymous caller.
+        error = error == KvError.None && caller.IsAnonymous
+            ? authorizer.CheckTxn(caller, request)
+            : Recheck(caller, error);
+        var attempt = ReadAttempt.Of(answer, error, call, reply);
+        if (attempt.LackingBytes == 0)
         {
-            reply.Advance(copied);
-            await reply.FlushAsync();
+            ReadTracing.End(span, error);
+            observer.OnTxn(call, error, ranges);
         }
+
+        return attempt;
     }
 
     private async Task StreamAsync(byte[] request, ServerCallContext context)
@@ -216,27 +217,34 @@ internal sealed class KvReadHandler(
         observer.OnRangeStream();
         var call = (GrpcCall)context;
         RangeStream stream = store.OpenStream(request, messageBytes);
-        for (bool isFirst = true; !stream.IsDone; isFirst = false)
+        long sortBytes = IsSorted(request) ? CostOf(request, KeysMax).SortBytes : 0;
+        while (!stream.IsDone)
         {
+            // A sorted stream keeps its order, so it must not give up its reservation to wait for a larger one.
+            if (stream.HeldBytes == 0)
+                await call.ReserveAsync(sortBytes + stream.NextBytes);
             using (RangeReply part =
                 await LongReadLane.Shared.RunAsync(() => stream.Next(headers.ForReply()), call.CancellationToken))
             {
                 GrpcErrors.ThrowIfRefused(Recheck(caller, part.Error));
-                if (isFirst && stream.HeldBytes > 0 && !call.TryHold(stream.HeldBytes))
-                    throw GrpcErrors.ToException(KvError.Overloaded);
                 call.CancellationToken.ThrowIfCancellationRequested();
 
-                // A part of the usual size is copied, so that a slow client pins no pages.
+                // A part of the usual size is copied if there is room, so that a slow client pins no pages.
                 MessageWriter message = call.BeginMessage(part.EncodedBytes);
-                if (part.EncodedBytes <= 2L * messageBytes)
-                    part.WriteTo(message);
+                bool isCopied = message.MayCopy(part.EncodedBytes, 2L * messageBytes);
+                call.Memory.Settle(stream.HeldBytes + (isCopied ? 0 : part.Shrink()));
+                if (isCopied)
+                    part.WriteTo(message, part.EncodedBytes);
                 else
-                    await WritePiecesAsync(part, message);
+                    await call.WriteAsync(part, part.EncodedBytes, isPinning: true);
             }
 
             await call.SendAsync();
         }
     }
+
+    private static bool IsSorted(byte[] request) =>
+        RangeRequestView.TryRead(request, out RangeRequestView range) && range.IsSorted;
 
     private static bool IsSerializable(byte[] request)
     {

@@ -5,7 +5,6 @@ using Grpc.Core;
 using Kv.Grpc;
 using Kv.Replication;
 using Kv.Server.Consensus;
-using Kv.Server.Housekeeping;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
 using Kv.Server.Tokens;
@@ -15,14 +14,14 @@ using Kv.Store;
 namespace Kv.Server.Calls;
 
 /// <summary>Handles Put, DeleteRange and Txn on raw bytes. The request is copied once, from the connection into its log
-/// entry. The response is copied once, from the apply lane's buffer to the connection. The entry is a call's only
+/// entry. The response refers to the store's rows until the connection copies them. The entry is a call's only
 /// allocation. As in etcd, validation errors are reported before authentication errors.</summary>
 internal sealed class KvWriteHandler(
     Proposer proposer,
     Authorizer authorizer,
     Quota quota,
     StoreParts store,
-    DeletionGuard deletions,
+    WriteAdmission admission,
     KvReadHandler reads,
     int txnOpsMax,
     ProposalObserver observer)
@@ -59,9 +58,7 @@ internal sealed class KvWriteHandler(
         KvError error = RequestChecks.DeleteRange(body);
         if (error == KvError.None)
             error = unknown;
-        return error == KvError.None
-            ? AdmitAsync(DeletionCost.DeleteRange(store.Kv, body, deletions.SmallBytes), entry, _deletes, call, reply)
-            : RefuseAsync(error);
+        return error == KvError.None ? AdmitAsync(entry, _deletes, call, reply) : RefuseAsync(error);
     }
 
     public ValueTask<Status> TxnAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
@@ -78,14 +75,11 @@ internal sealed class KvWriteHandler(
         if (RequestChecks.IsReadOnly(body.Span))
             return reads.TxnAsync(body, call, reply); // identifies the caller again, after the read index
         error = unknown == KvError.None ? quota.CheckTxn(body.Span) : unknown;
-        return error == KvError.None
-            ? AdmitAsync(DeletionCost.Txn(store.Kv, body.Span, deletions.SmallBytes), entry, _txns, call, reply)
-            : RefuseAsync(error);
+        return error == KvError.None ? AdmitAsync(entry, _txns, call, reply) : RefuseAsync(error);
     }
 
-    private ValueTask<Status> AdmitAsync(
-        DeletionCost cost, byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply) =>
-        deletions.IsSmall(cost)
+    private ValueTask<Status> AdmitAsync(byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply) =>
+        admission.TryAdmit(entry.AsSpan(LoggedRequest.BodyRangeOf(entry)), isTxn: times == _txns, call)
             ? ProposeAsync(entry, times, call, reply)
             : AdmitLargeAsync(entry, times, call, reply);
 
@@ -102,16 +96,10 @@ internal sealed class KvWriteHandler(
         }
 
         if (error == KvError.None)
-            error = deletions.Check(Measure(entry, isTxn: times == _txns));
+            error = await admission.AdmitAsync(entry.AsMemory(LoggedRequest.BodyRangeOf(entry)), times == _txns, call);
         return error == KvError.None
             ? await ProposeAsync(entry, times, call, reply, mayPark: false)
             : GrpcErrors.ToStatus(error);
-    }
-
-    private DeletionCost Measure(byte[] entry, bool isTxn)
-    {
-        ReadOnlySpan<byte> body = entry.AsSpan(LoggedRequest.BodyRangeOf(entry));
-        return isTxn ? DeletionCost.Txn(store.Kv, body) : DeletionCost.DeleteRange(store.Kv, body);
     }
 
     private KvError CheckPermissions(byte[] entry) =>
@@ -156,9 +144,13 @@ internal sealed class KvWriteHandler(
         observer.OnEnded(times, call.BegunAt, proposal.AppliedAt, error);
         try
         {
-            return error == KvError.None
-                ? BuiltResponse.SendAsync(proposal.Reply.Writer, call, reply)
-                : new ValueTask<Status>(GrpcErrors.ToStatus(error));
+            if (error != KvError.None || StoreResponses.TryCopy(proposal.Reply.Writer, reply))
+                return new ValueTask<Status>(GrpcErrors.ToStatus(error));
+
+            // The write has been applied, so its response is sent even if it needs more than was reserved.
+            ResponseBuffer response = proposal.Reply.Writer.Detach();
+            call.Memory.Settle(response.Shrink());
+            return StoreResponses.SendAsync(response, call);
         }
         finally
         {

@@ -1,7 +1,10 @@
+using System.Buffers;
 using System.Security.Cryptography;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Grpc;
+using Kv.Memory;
 using Kv.Server.Consensus;
 using Kv.Server.Leases;
 using Kv.Server.Tokens;
@@ -22,6 +25,15 @@ internal sealed class LeaseGrpcService(
     Authorizer authorizer,
     ResponseHeaders headers) : Lease.LeaseBase
 {
+    // A lease's ID in two arrays, its status object and its bytes in the response.
+    private const int ListedLeaseBytes = 80;
+
+    public void AddTo(GrpcServer server)
+    {
+        server.AddUnary("/etcdserverpb.Lease/LeaseTimeToLive", TimeToLiveAsync);
+        server.Add(Lease.BindService(this));
+    }
+
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
         Caller caller = authorizer.RequireUser(context);
@@ -66,32 +78,60 @@ internal sealed class LeaseGrpcService(
         }
     }
 
-    public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(
-        LeaseTimeToLiveRequest request, ServerCallContext context)
+    public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
         Caller caller = authorizer.RequireUser(context);
-        await reads.ConfirmAsync();
-        context.CancellationToken.ThrowIfCancellationRequested(); // listing the keys is costly
-        LeaseTimeToLiveResponse response = await ttlHandler.TimeToLiveAsync(request, context);
-        response.Header = headers.Now();
-        if (!authorizer.IsRoot(caller))
-        {
-            foreach (ByteString key in response.Keys)
-                GrpcErrors.ThrowIfRefused(authorizer.CheckRead(caller, key.Span, default));
-        }
-
-        return response;
-    }
-
-    public override Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
-    {
-        Caller caller = authorizer.RequireUser(context);
+        await ((GrpcCall)context).ReserveAsync((long)leases.Count * ListedLeaseBytes);
         long[] ids = expiryTracker.IdsByRemainingTime();
         if (!authorizer.IsRoot(caller))
             RequireReadOfAll(ids, caller);
         var response = new LeaseLeasesResponse { Header = headers.Now() };
         response.Leases.AddRange(ids.Select(id => new LeaseStatus { ID = id }));
-        return Task.FromResult(response);
+        return response;
+    }
+
+    // Only the TTL comes from the leader. After a linearizable read, every member has the same keys.
+    private async ValueTask<Status> TimeToLiveAsync(ReadOnlySequence<byte> message, GrpcCall call, MessageWriter reply)
+    {
+        LeaseTimeToLiveRequest request = Parse(message);
+        Caller caller = authorizer.RequireUser(call);
+        await reads.ConfirmAsync();
+        call.CancellationToken.ThrowIfCancellationRequested();
+        LeaseTimeToLiveResponse life = await ttlHandler.TimeToLiveAsync(request.ID, call);
+        byte[][] keys = [];
+        if (request.Keys && life.TTL >= 0)
+        {
+            await call.ReserveAsync((long)leases.CountKeys(request.ID) * LeaseKeyList.KeyBytes);
+            keys = await LongReadLane.ListKeysAsync(leases, request.ID, call.CancellationToken);
+        }
+
+        foreach (byte[] key in authorizer.IsRoot(caller) ? [] : keys)
+            GrpcErrors.ThrowIfRefused(authorizer.CheckRead(caller, key, default));
+        life.Header = headers.Now();
+        var response = new LeaseKeyList(life.ToByteArray(), keys);
+        if (reply.MayCopy(response.EncodedBytes))
+        {
+            response.WriteTo(reply, response.EncodedBytes);
+        }
+        else
+        {
+            call.BeginMessage(response.EncodedBytes);
+            await call.WriteAsync(response, response.EncodedBytes, isPinning: true);
+        }
+
+        return Status.DefaultSuccess;
+    }
+
+    private static LeaseTimeToLiveRequest Parse(ReadOnlySequence<byte> message)
+    {
+        try
+        {
+            return LeaseTimeToLiveRequest.Parser.ParseUntrusted(message.ToArray());
+        }
+        catch (InvalidProtocolBufferException fault)
+        {
+            throw new RpcException(new(StatusCode.Internal, $"grpc: error unmarshalling request: {fault.Message}"));
+        }
     }
 
     private static long NewId()

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using Kv.Store;
+using Kv.Store.Leases;
 
 namespace Kv.Server.Calls;
 
@@ -16,6 +18,17 @@ internal sealed class LongReadLane : TaskScheduler
     private int _isStarted;
 
     public static LongReadLane Shared { get; } = new();
+
+    /// <summary>Returns the sorted keys of a lease, or none if it is missing. A long list is sorted in the lane.
+    /// </summary>
+    public static async ValueTask<byte[][]> ListKeysAsync(
+        LeaseStore leases, long id, CancellationToken cancellationToken)
+    {
+        bool isLong = leases.CountKeys(id) > RequestCost.QuickKeysMax;
+        return isLong ? await Shared.RunAsync(List, cancellationToken) : List();
+
+        byte[][] List() => leases.TryGetKeys(id, out byte[][]? keys) ? keys : [];
+    }
 
     /// <summary>Skips the read if it is cancelled while it waits. Continuations run on the thread pool.</summary>
     public Task<T> RunAsync<T>(Func<T> read, CancellationToken cancellationToken) => Task.Factory.StartNew(

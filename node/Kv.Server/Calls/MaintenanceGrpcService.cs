@@ -114,7 +114,7 @@ internal sealed class MaintenanceGrpcService(
         SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {
         authorizer.RequireRoot(context);
-        ((GrpcCall)context).Charge(SnapshotPieceBytes);
+        await ((GrpcCall)context).ReserveAsync(2 * SnapshotPieceBytes);
         using SnapshotReader read = await maintenance.BeginSnapshotAsync();
         using var sum = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         context.CancellationToken.ThrowIfCancellationRequested();

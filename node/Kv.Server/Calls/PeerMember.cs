@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Memory;
 using Kv.Peers;
 using Kv.Primitives;
 using Kv.Raft;
@@ -13,6 +14,7 @@ using Kv.Server.Membership;
 using Kv.Server.Tokens;
 using Kv.Server.Versions;
 using Kv.Store;
+using Kv.Store.Leases;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Calls;
@@ -130,6 +132,15 @@ internal sealed class PeerMember(
     public ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
         LeaseTimeToLiveRequest request, CancellationToken cancellationToken) =>
         Services.Leases.TimeToLiveForPeerAsync(request);
+
+    public async ValueTask<byte[][]> ListLeaseKeysAsync(
+        long lease, Reservation memory, CancellationToken cancellationToken)
+    {
+        // The budget of the peer ports does not ask the heap, so this fails only if the peer gives up.
+        await memory.TryResizeAsync((long)store.Leases.CountKeys(lease) * LeaseKeyList.KeyBytes, cancellationToken);
+        cancellationToken.ThrowIfCancellationRequested();
+        return await LongReadLane.ListKeysAsync(store.Leases, lease, cancellationToken);
+    }
 
     public async ValueTask<PeerResult<bool>> IsDowngradeEnabledAsync(CancellationToken cancellationToken)
     {

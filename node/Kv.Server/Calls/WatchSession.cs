@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Grpc;
+using Kv.Memory;
 using Kv.Server.Observers;
 using Kv.Server.Tokens;
 using Kv.Store;
@@ -31,10 +32,11 @@ internal sealed class WatchSession
         _authorizer = authorizer;
         _observer = observer;
         _context = context;
-        _stream = hub.OpenStream(_ready.Set, context.ConnectionAccount());
+        _stream = hub.OpenStream(_ready.Set, context.Account, context.CancellationToken);
     }
 
-    /// <summary>Runs until the client cancels the call or sends a malformed request.</summary>
+    /// <summary>Runs until the client cancels the call or sends a malformed request, or nothing can ever be sent
+    /// again. Some clients close a watcher without resetting its stream, and etcd keeps those streams forever.</summary>
     public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken);
@@ -55,12 +57,17 @@ internal sealed class WatchSession
             while (true)
             {
                 long begunAt = WatchObserver.Begin();
+                bool isFinished = _stream.IsFinished;
                 while (_stream.TryRead(out WatchOutput? output))
                 {
                     ResumeReading();
                     GrpcErrors.ThrowIfRefused(output.Error);
                     MessageWriter message = _context.BeginMessage(output.EncodedBytes);
-                    output.WriteTo(message);
+                    if (message.MayCopy(output.BufferedBytes))
+                        output.WriteTo(message, output.BufferedBytes);
+                    else
+                        await _context.WriteAsync(output, output.BufferedBytes, isPinning: false);
+
                     if (output.HasMore)
                         await WriteRestAsync(output, message);
                     await _context.SendAsync();
@@ -70,9 +77,18 @@ internal sealed class WatchSession
                 ResumeReading();
                 if (listening.IsFaulted)
                     await listening;
+                if (isFinished)
+                    break;
+
                 ended.Token.ThrowIfCancellationRequested();
                 await _ready.WaitAsync();
             }
+
+            // After a watcher's last response, jetcd ignores Cancelled, but reports OK as a second completion. After a
+            // rejection it would stop retrying on Cancelled. The JSON gateway would add a line that clients misread.
+            if (_stream.HasHadWatchers && !_context.IsLocal)
+                _context.Status = GrpcErrors.ToStatus(KvError.WatchCanceled);
+
         }
         catch (OperationCanceledException) when (_context.CancellationToken.IsCancellationRequested)
         {
@@ -91,7 +107,9 @@ internal sealed class WatchSession
         while (output.HasMore)
         {
             await message.FlushAsync(_context.CancellationToken);
+            await _context.ReserveAsync(output.PieceBytesMax);
             output.WriteMore(message);
+            _context.Memory.Release();
         }
 
         GrpcErrors.ThrowIfRefused(output.Error);
@@ -107,6 +125,9 @@ internal sealed class WatchSession
                 while (_stream.IsSaturated)
                     await UntilRoomAsync(cancellationToken);
             }
+
+            _stream.EndRequests();
+
         }
         catch (RpcException)
         {

@@ -24,7 +24,7 @@ internal sealed class Quota(StoreParts store, RequestProposer log, ulong memberI
     /// <summary>If set, requests that add data are also rejected while the memory is full.</summary>
     public CallBudget? Memory { get; init; }
 
-    public long LeasesMax { get; init; } = long.MaxValue;
+    public long LeasesMax { get; set; } = long.MaxValue;
 
     public long RefusedLeases => Interlocked.Read(ref _refusedLeases);
 

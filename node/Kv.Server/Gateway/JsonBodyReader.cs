@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Google.Protobuf.Reflection;
 using Kv.Grpc;
+using Kv.Memory;
 
 namespace Kv.Server.Gateway;
 
@@ -27,6 +28,7 @@ internal sealed class JsonBodyReader(
             scanned = Scan(scanner, read.Buffer, scanned);
             if (read.IsCompleted && !scanner.IsDone)
                 scanner.End();
+            http.OnReceived(isIncomplete: !scanner.IsDone && scanned > MemoryBudget.SmallBytes);
             bool hasRoom = TryHold(scanner.IsDone ? 2 * scanned : scanned); // a complete value is copied
             if (scanner.IsDone && hasRoom)
                 return Take(read.Buffer.Slice(0, scanned));
@@ -69,7 +71,7 @@ internal sealed class JsonBodyReader(
     // A small body is covered by the fixed amount that every call reserves.
     private bool TryHold(long bytes)
     {
-        if (bytes <= Math.Max(_held, CallBudget.SmallBytes))
+        if (bytes <= Math.Max(_held, MemoryBudget.SmallBytes))
             return true;
         if (!http.TryHold(bytes - _held))
             return false;

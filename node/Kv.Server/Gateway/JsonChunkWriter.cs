@@ -8,23 +8,27 @@ namespace Kv.Server.Gateway;
 
 /// <summary>Converts a response to JSON field by field as it arrives, so only a few keys of a large range are in memory
 /// at once. This relies on the server writing fields in field-number order, which keeps the elements of a repeated
-/// field together.</summary>
+/// field together. A large message inside the response, as in a transaction, is converted in the same way.</summary>
 internal sealed class JsonChunkWriter : IDisposable
 {
     // Two varints: a tag, followed by a length or a value.
     private const int HeadBytesMax = 20;
 
+    private const int WholeBytesMax = 64 * 1024;
+
     private readonly LocalResponseReader _answer;
-    private readonly MessageDescriptor _type;
     private readonly Utf8JsonWriter _writer;
-    private FieldDescriptor? _field;
+
+    // The response, and the messages inside it that have been entered.
+    private readonly Stack<OpenMessage> _open = new();
+    private long _position;
     private byte[] _parted = [];
     private long _requested = 1;
 
     public JsonChunkWriter(IBufferWriter<byte> json, LocalResponseReader answer, MessageDescriptor type)
     {
         _answer = answer;
-        _type = type;
+        _open.Push(new OpenMessage(type, End: long.MaxValue));
         _writer = new Utf8JsonWriter(json, JsonResponse.Options);
         _writer.WriteStartObject();
     }
@@ -35,8 +39,7 @@ internal sealed class JsonChunkWriter : IDisposable
         ReadOnlySequence<byte> piece = await _answer.ReadAsync(_requested);
         if (piece.IsEmpty)
         {
-            CloseList();
-            _writer.WriteEndObject();
+            CloseMessage();
             _writer.Flush();
             return false;
         }
@@ -55,14 +58,34 @@ internal sealed class JsonChunkWriter : IDisposable
         while (true)
         {
             ReadOnlySequence<byte> rest = piece.Slice(taken);
-            _requested = FieldBytes(rest);
-            if (rest.Length < _requested)
+            _requested = FieldBytes(rest, out int number, out int headBytes);
+            if (_requested > WholeBytesMax && _open.Peek().Type.Fields[number] is var inner && IsNested(inner))
+            {
+                BeginField(number);
+                _writer.WriteStartObject();
+                _open.Push(new OpenMessage(inner.MessageType, _position + _requested));
+                _requested = headBytes;
+            }
+            else if (rest.Length < _requested)
+            {
                 return taken;
-            ReadOnlySequence<byte> field = rest.Slice(0, _requested);
-            WriteField(field.IsSingleSegment ? field.FirstSpan : Join(field));
+            }
+            else
+            {
+                ReadOnlySequence<byte> field = rest.Slice(0, _requested);
+                WriteField(field.IsSingleSegment ? field.FirstSpan : Join(field));
+            }
+
             taken += _requested;
+            _position += _requested;
+            while (_open.Peek().End == _position)
+                CloseMessage();
         }
     }
+
+    // A KeyValue is as it was stored, so its fields may be in any order.
+    private static bool IsNested(FieldDescriptor field) =>
+        field.FieldType == FieldType.Message && field.MessageType != Mvccpb.KeyValue.Descriptor;
 
     // Reuses one array to avoid a large allocation for each field.
     private ReadOnlySpan<byte> Join(in ReadOnlySequence<byte> field)
@@ -75,15 +98,18 @@ internal sealed class JsonChunkWriter : IDisposable
     }
 
     // Returns the length of the next field. If its header is incomplete, returns the available length plus one.
-    private static long FieldBytes(in ReadOnlySequence<byte> rest)
+    private static long FieldBytes(in ReadOnlySequence<byte> rest, out int number, out int headBytes)
     {
         Span<byte> head = stackalloc byte[HeadBytesMax];
         head = head[..(int)Math.Min(HeadBytesMax, rest.Length)];
         rest.Slice(0, head.Length).CopyTo(head);
         int tagBytes = Varint.SizeOfNext(head);
         int valueBytes = tagBytes == 0 ? 0 : Varint.SizeOfNext(head[tagBytes..]);
+        (number, headBytes) = (0, tagBytes + valueBytes);
         if (valueBytes == 0)
             return rest.Length + 1;
+        Varint.Read(head, out ulong tag);
+        number = (int)(tag >> 3);
 
         const int WireTypeMask = 7;
         int type = head[0] & WireTypeMask;
@@ -98,23 +124,35 @@ internal sealed class JsonChunkWriter : IDisposable
     {
         var reader = new ProtoReader(bytes);
         Invariant.Require(reader.MoveNext());
-        if (_field?.FieldNumber != reader.Field)
-        {
-            Invariant.Require(_field is null || _field.FieldNumber < reader.Field);
-            CloseList();
-            _field = _type.FindFieldByNumber(reader.Field);
-            _writer.WritePropertyName(_field.Name);
-            if (_field.IsRepeated)
-                _writer.WriteStartArray();
-        }
-
-        JsonResponse.WriteValue(_writer, ref reader, _field);
+        JsonResponse.WriteValue(_writer, ref reader, BeginField(reader.Field));
         Invariant.Require(!reader.IsMalformed);
     }
 
-    private void CloseList()
+    private FieldDescriptor BeginField(int number)
     {
-        if (_field is { IsRepeated: true })
+        OpenMessage message = _open.Peek();
+        if (message.Field?.FieldNumber == number)
+            return message.Field;
+        Invariant.Require(message.Field is null || message.Field.FieldNumber < number);
+        if (message.Field is { IsRepeated: true })
             _writer.WriteEndArray();
+        message.Field = message.Type.Fields[number];
+        _writer.WritePropertyName(message.Field.Name);
+        if (message.Field.IsRepeated)
+            _writer.WriteStartArray();
+        return message.Field;
+    }
+
+    private void CloseMessage()
+    {
+        if (_open.Pop().Field is { IsRepeated: true })
+            _writer.WriteEndArray();
+        _writer.WriteEndObject();
+    }
+
+    /// <param name="End">The position in the response at which the message ends.</param>
+    private sealed record OpenMessage(MessageDescriptor Type, long End)
+    {
+        public FieldDescriptor? Field { get; set; }
     }
 }

@@ -6,11 +6,17 @@ namespace Kv.Server.Http;
 /// <summary>Adapts the server's HTTP calls to the request and response records that the endpoints use.</summary>
 public static class PlainHttpBridge
 {
+    // The buffer of a page of metrics.
+    private const int MetricsBytes = 256 * 1024;
+
     /// <summary>Creates the handler that a <see cref="GrpcServer"/> calls for non-gRPC requests.</summary>
     public static PlainHttpMethod ToMethod(
         Func<PlainRequest, CancellationToken, ValueTask<PlainResponse>> answer) =>
         async call =>
         {
+            if (call.Path == "/metrics")
+                await call.Memory.TryResizeAsync(MetricsBytes, call.CancellationToken);
+            call.CancellationToken.ThrowIfCancellationRequested();
             var result = await answer(ToRequest(call), call.CancellationToken);
             await GiveAsync(call, result);
         };

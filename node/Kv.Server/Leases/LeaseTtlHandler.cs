@@ -1,5 +1,4 @@
 using Etcdserverpb;
-using Google.Protobuf;
 using Grpc.Core;
 using Kv.Peers;
 using Kv.Server.Consensus;
@@ -12,7 +11,7 @@ namespace Kv.Server.Leases;
 /// The leader confirms its leadership before it renews a lease. Otherwise a deposed leader and the new one could each
 /// keep the same lock alive for a different client.</summary>
 internal sealed class LeaseTtlHandler(
-    LeaseStore leases,
+
     LeaseExpiryTracker expiryTracker,
     RequestProposer log,
     LeadershipVerifier leadership,
@@ -48,10 +47,10 @@ internal sealed class LeaseTtlHandler(
     /// <summary>Handles a renewal forwarded by a peer. Fails unless this member is the leader.</summary>
     public ValueTask<PeerResult<long>> RenewForPeerAsync(long id) => RenewHereAsync(id);
 
-    /// <summary>Returns a lease's remaining TTL and, if requested, its keys. The TTL is -1 if the lease does not exist.
-    /// </summary>
-    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(LeaseTimeToLiveRequest request, ServerCallContext call)
+    /// <summary>Returns a lease's remaining TTL, without its keys. The TTL is -1 if the lease does not exist.</summary>
+    public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(long id, ServerCallContext call)
     {
+        var request = new LeaseTimeToLiveRequest { ID = id };
         if (IsPrimary)
             return TimeToLiveHere(request);
         return await leader.AskAsync(
@@ -135,8 +134,6 @@ internal sealed class LeaseTtlHandler(
             return response;
         response.TTL = life.RemainingTtl;
         response.GrantedTTL = life.GrantedTtl;
-        if (request.Keys && leases.TryGetKeys(request.ID, out byte[][]? keys))
-            response.Keys.AddRange(keys.Select(key => UnsafeByteOperations.UnsafeWrap(key)));
         return response;
     }
 

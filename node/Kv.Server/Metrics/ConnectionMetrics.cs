@@ -1,4 +1,5 @@
 using Kv.Grpc;
+using Kv.Memory;
 
 namespace Kv.Server.Metrics;
 
@@ -12,25 +13,41 @@ public sealed class ConnectionMetrics
         ("stalled", ConnectionLimit.Stalled),
     ];
 
-    private IReadOnlyList<(string Name, ConnectionQuota Quota)> _ports = [("client", new ConnectionQuota(0, 0))];
+    private IReadOnlyList<(string Name, ConnectionQuota Quota)> _ports = [("client", new ConnectionQuota(0, new MemoryBudget(0)))];
 
     public ConnectionMetrics(MetricRegistry registry)
     {
         Gauge("kv_node_connections", "Open incoming connections.", quota => quota.Count);
         Gauge("kv_node_connections_max", "Limit on incoming connections.", quota => quota.CountMax);
-        Gauge("kv_node_connection_memory_bytes", "Memory held by HTTP/2 streams and buffers.", quota => quota.Bytes);
-        Gauge("kv_node_connection_memory_bytes_max", "Limit on that memory.", quota => quota.BytesMax);
+        Gauge("kv_node_connection_memory_bytes", "Memory held by streams.", quota => quota.Memory.Streams.Bytes);
+        Gauge("kv_node_connection_memory_bytes_max", "Limit on that memory.", quota => quota.Memory.Streams.BytesMax);
+        registry.Gauge("kv_node_memory_limit_bytes", "Limit of the heap, from which all limits on memory derive.")
+            .ReadFrom(() => Clients.HeapBytes);
+        Parts("kv_node_memory_budget_bytes", "Memory reserved for clients, by use.", part => part.AllBytes);
+        Parts("kv_node_memory_budget_bytes_max", "Limit on that memory.", part => part.BytesMax);
+        Parts("kv_node_memory_budget_waiting", "Calls and watch streams that wait for it.", part => part.WaitingCount);
         registry.Add(new CallbackFamily(
             "kv_node_connections_refused_total", MetricKind.Counter,
             "Connections closed, and calls on spare connections rejected, by reason.", Refused));
+
+        void Parts(string name, string help, Func<BudgetPart, double> read) => registry.Add(new CallbackFamily(
+            name, MetricKind.Gauge, help, () => OfParts(read)));
 
         void Gauge(string name, string help, Func<ConnectionQuota, double> read) => registry.Add(new CallbackFamily(
             name, MetricKind.Gauge, help,
             () => _ports.Select(port => (MetricLabels.Of(("port", port.Name)), read(port.Quota)))));
     }
 
-    /// <summary>Connects the metrics to their sources. Call this once.</summary>
+    private MemoryBudget Clients => _ports[0].Quota.Memory;
+
+    /// <summary>Connects the metrics to their sources. Call this once, with the client port first.</summary>
     public void ReadFrom(IReadOnlyList<(string Name, ConnectionQuota Quota)> ports) => _ports = ports;
+
+    private IEnumerable<(MetricLabels, double)> OfParts(Func<BudgetPart, double> read)
+    {
+        foreach (BudgetPart part in Clients.Parts)
+            yield return (MetricLabels.Of(("part", part.Name)), read(part));
+    }
 
     private IEnumerable<(MetricLabels, double)> Refused() =>
         from port in _ports

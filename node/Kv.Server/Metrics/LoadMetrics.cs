@@ -21,8 +21,8 @@ public sealed class LoadMetrics
         _calls = registry.Gauge(
             "kv_node_requests_in_flight", "Calls in progress that count toward --max-requests-in-flight.");
         _callsMax = registry.Gauge("kv_node_requests_in_flight_max", "Limit on calls in progress.");
-        _bytes = registry.Gauge("kv_node_bytes_in_flight", "Bytes held by calls in progress.");
-        _bytesMax = registry.Gauge("kv_node_bytes_in_flight_max", "Limit on bytes held by calls in progress.");
+        _bytes = registry.Gauge("kv_node_bytes_in_flight", "Bytes held by the requests of calls in progress.");
+        _bytesMax = registry.Gauge("kv_node_bytes_in_flight_max", "Limit on those bytes.");
         _waiting = registry.Gauge("kv_node_writes_waiting", "Write requests waiting for the Raft log.");
         _waitingMax = registry.Gauge(
             "kv_node_writes_waiting_max", "Limit on waiting write requests, derived from current throughput.");
@@ -37,9 +37,9 @@ public sealed class LoadMetrics
         _budget = budget;
         _proposer = proposer;
         _calls.ReadFrom(() => budget.Calls);
-        _callsMax.Set(budget.Limits.CallsMax);
+        _callsMax.ReadFrom(() => budget.Limits.CallsMax);
         _bytes.ReadFrom(() => budget.Bytes);
-        _bytesMax.Set(budget.Limits.BytesMax);
+        _bytesMax.ReadFrom(() => budget.Limits.BytesMax);
         _waiting.ReadFrom(() => proposer.Backlog.Waiting);
         _waitingMax.ReadFrom(() => proposer.Backlog.WaitingMax);
     }

@@ -80,7 +80,7 @@ internal sealed class ApplyObserver : IApplyObserver
     private void LogSlow(ReadOnlySpan<byte> entry, TimeSpan took, KvError error, Reply? reply)
     {
         _metrics.Server.Proposals.SlowApplies.Increment();
-        int size = reply?.Message?.CalculateSize() ?? reply?.Encoded.Length ?? 0;
+        int size = reply?.Message?.CalculateSize() ?? (int)(reply?.Writer.EncodedBytes ?? 0);
         SlowRequestLog.LogApply(
             _log, took, _slow, "", RequestNames.Describe(entry), $"size:{size.ToString(CultureInfo.InvariantCulture)}",
             error);

@@ -9,6 +9,7 @@ using Kv.Server.Calls;
 using Kv.Server.Configuration;
 using Kv.Server.Corruption;
 using Kv.Server.Gateway;
+using Kv.Server.Heap;
 using Kv.Server.Housekeeping;
 using Kv.Server.Http;
 using Kv.Server.Leaders;
@@ -146,7 +147,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             store.Leases, leaseClock, new LeaseExpiryOptions { Renewed = metrics.Leases.Renewed.Increment });
         var services = new NodeServices(
             configuration, member, replicated, peerSide.Transport, opened.Peers, hub, expiryTracker,
-            opened.Logins, diagnostics);
+            opened.Logins, _quotas.Clients.Memory, diagnostics);
         var leaderLogger = new LeaderChangeLogger(replicated.View, member.MemberId, TimeProvider.System, log);
         LeaseExpiry leaseExpiry = CreateLeaseExpiry(expiryTracker, store, services, diagnostics);
         using var telemetry = NodeTelemetry.Start(configuration.Telemetry, metrics, log);
@@ -169,7 +170,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             leaseExpiry.RunAsync(_stop.Token),
             replicated.QuotaMonitor.RunAsync(services.Quota, _stop.Token),
             CreateCompactor(store, replicated, services).RunAsync(_stop.Token),
-            WatchMemory(store.Kv, services.Budget),
+            CreateMemoryMonitor(store.Kv, services.Budget).RunAsync(_stop.Token),
             leaderLogger.RunAsync(_stop.Token),
             services.RequireLeaderStreams.RunAsync(_stop.Token),
             services.Feed.MarkTimeAsync(_stop.Token),
@@ -226,11 +227,19 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         return Task.WhenAll(monitor.RunAsync(_stop.Token), downgrades.RunAsync(_stop.Token));
     }
 
-    private Task WatchMemory(MvccStore kv, CallBudget budget) =>
-        new MemoryMonitor(new RuntimeHeap(), budget, () => kv.KeyCount, TimeProvider.System, log)
+    private MemoryMonitor CreateMemoryMonitor(MvccStore kv, CallBudget budget)
+    {
+        var monitor = new MemoryMonitor(new RuntimeHeap(), budget, () => kv.KeyCount, TimeProvider.System, log)
         {
-            Connections = _quotas.Clients,
-        }.RunAsync(_stop.Token);
+            EverySecond = () =>
+            {
+                HeapLimit.Update(log);
+                _quotas.CloseStalled();
+            },
+        };
+        budget.Memory.FitsHeap = monitor.HasRoomFor;
+        return monitor;
+    }
 
     private async Task CloseAsync(GrpcServer server, OpenedMember member)
     {
@@ -256,11 +265,13 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
     private WatchHub OpenHub(OpenedMember member, ReplicatedMember replicated)
     {
         var identity = new WatchIdentity(member.ClusterId, member.MemberId, () => replicated.View.Term);
-        WatchLimits limits = MemoryLimits.Fit(WatchLimits.Default, MemoryLimits.MemoryBytes) with
+        var limits = new WatchLimits
         {
+            Memory = _quotas.Clients.Memory,
             ProgressInterval = configuration.Timing.WatchProgress,
             FragmentBytes = configuration.Limits.MessageBytesMax,
         };
+        HeapLimit.Fitted(limits, MemoryLimits.Fit);
         var hub = new WatchHub(member.Store.Kv, member.Lanes.Watch, identity, limits, new Random())
         {
             Trace = WatchDebugLog.IfEnabled(log),

@@ -39,10 +39,10 @@ internal static class NodeGauges
     {
         metrics.MemoryFull.ReadFrom(() => quota.Memory is { IsMemoryFull: true } ? 1 : 0);
         metrics.Leases.ReadFrom(() => store.Leases.Count);
-        metrics.LeasesMax.Set(quota.LeasesMax);
+        metrics.LeasesMax.ReadFrom(() => quota.LeasesMax);
         metrics.LeaseKeys.ReadFrom(() => store.Leases.CountLargest());
         metrics.LeaseKeysMax.Set(store.Leases.KeysMax);
-        metrics.WatchersMax.Set(hub.Limits.WatchersMax);
+        metrics.WatchersMax.ReadFrom(() => hub.Limits.WatchersMax);
         metrics.Refused.With("leases").ReadFrom(() => quota.RefusedLeases);
         metrics.Refused.With("lease_keys").ReadFrom(() => quota.RefusedLeaseKeys);
         metrics.Refused.With("watchers").ReadFrom(() => hub.Counters.Refused);

@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Kv.Grpc;
+using Kv.Memory;
 using Kv.Peers.Outbound;
 using Kv.Replication;
 using Kv.Server.Boot;
@@ -7,6 +8,7 @@ using Kv.Server.Calls;
 using Kv.Server.Configuration;
 using Kv.Server.Consensus;
 using Kv.Server.Coordination;
+using Kv.Server.Heap;
 using Kv.Server.Housekeeping;
 using Kv.Server.Leaders;
 using Kv.Server.Leases;
@@ -43,6 +45,7 @@ internal sealed class NodeServices
         WatchHub hub,
         LeaseExpiryTracker expiryTracker,
         UserLogins logins,
+        MemoryBudget memory,
         NodeDiagnostics diagnostics)
     {
         _configuration = configuration;
@@ -52,8 +55,9 @@ internal sealed class NodeServices
         ExpiryTracker = expiryTracker;
         StoreParts store = member.Store;
         RequestIds = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
-        Budget = MemoryLimits.ToBudget(configuration.Limits, MemoryLimits.MemoryBytes);
-        _proposer = CreateProposer(replicated);
+        Budget = new CallBudget(memory, GrpcErrors.ToStatus(KvError.Overloaded));
+        HeapLimit.Follow(bytes => Budget.Limits = MemoryLimits.ToLimits(configuration.Limits, bytes));
+        _proposer = new Proposer(replicated.Inbox, RequestIds, replicated.View, configuration.Limits.RequestBytesMax);
         Backpressure = new Backpressure(ApiMethods.IsThrottledWrite, () => _proposer.Backlog.IsBusy);
         diagnostics.Metrics.Load.ReadFrom(Budget, _proposer);
         _diagnostics = diagnostics;
@@ -68,7 +72,7 @@ internal sealed class NodeServices
         var leader = new LeaderForwarder(
             replicated.View, store.Members, peers, TimeProvider.System, configuration.Timing.RequestTimeout);
         LeadershipVerifier = CreateVerifier(replicated);
-        _leases = new LeaseTtlHandler(store.Leases, expiryTracker, Log, LeadershipVerifier, Reads, leader);
+        _leases = new LeaseTtlHandler(expiryTracker, Log, LeadershipVerifier, Reads, leader);
         Reconfiguration = new Reconfiguration(
             member.MemberId,
             store.Members,
@@ -139,8 +143,8 @@ internal sealed class NodeServices
         AddKv(server);
         var watching = new WatchObserver(_diagnostics.Metrics.Watch, _diagnostics.Metrics.Requests);
         server.Add(new WatchGrpcService(_hub, _authorizer, watching).Bind());
-        server.Add(Lease.BindService(new LeaseGrpcService(
-            store.Leases, ExpiryTracker, _leases, Log, Quota, Reads, _authorizer, _headers)));
+        new LeaseGrpcService(store.Leases, ExpiryTracker, _leases, Log, Quota, Reads, _authorizer, _headers)
+            .AddTo(server);
         server.Add(Cluster.BindService(new ClusterGrpcService(
             store.Members, Reconfiguration, Reads, _authorizer, _headers, TimeProvider.System)));
         server.Add(Maintenance.BindService(new MaintenanceGrpcService(
@@ -167,23 +171,13 @@ internal sealed class NodeServices
         replicated.Inbox,
         new LeadershipProof(replicated.View, TimeProvider.System, _configuration.Timing.Election / 2));
 
-    // Reads and writes have one each, because a write that finds no room has already been applied.
-    private ResponseBudget CreateResponseBudget() =>
-        new(new RuntimeHeap(), Budget, MemoryLimits.BuiltResponseBytesMax, TimeProvider.System);
-
-    private Proposer CreateProposer(ReplicatedMember replicated) =>
-        new(replicated.Inbox, RequestIds, replicated.View, _configuration.Limits.RequestBytesMax)
-        {
-            Responses = CreateResponseBudget(),
-        };
-
     private Quota CreateQuota()
     {
         var quota = new Quota(_member.Store, Log, _member.MemberId, _configuration.Storage.QuotaBytes ?? 0)
         {
             Memory = Budget,
-            LeasesMax = MemoryLimits.LeasesMax,
         };
+        HeapLimit.Follow(bytes => quota.LeasesMax = MemoryLimits.LeasesMax(bytes));
         NodeGauges.ConnectLimits(_diagnostics.Metrics.StoreLimits, _member.Store, quota, _hub);
         return quota;
     }
@@ -198,14 +192,12 @@ internal sealed class NodeServices
             _headers,
             Learner,
             new ReadObserver(_diagnostics.Metrics, _configuration.Timing.SlowApply, _diagnostics.Log),
-            _configuration.Limits.RequestBytesMax)
-        {
-            Responses = CreateResponseBudget(),
-        };
-        var guard = new DeletionGuard(new RuntimeHeap(), Budget, TimeProvider.System, _diagnostics.Log);
+            _configuration.Limits.RequestBytesMax);
+        var admission =
+            new WriteAdmission(_member.Store.Kv, Budget, _configuration.Limits.MessageBytesMax, _diagnostics.Log);
         int txnOpsMax = _configuration.Limits.TxnOperationsMax;
         var writes =
-            new KvWriteHandler(_proposer, _authorizer, Quota, _member.Store, guard, reads, txnOpsMax, _proposals);
+            new KvWriteHandler(_proposer, _authorizer, Quota, _member.Store, admission, reads, txnOpsMax, _proposals);
         server.AddUnary("/etcdserverpb.KV/Range", reads.RangeAsync);
         server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         server.AddUnary("/etcdserverpb.KV/DeleteRange", writes.DeleteRangeAsync);

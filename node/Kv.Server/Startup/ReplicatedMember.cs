@@ -4,6 +4,7 @@ using Kv.Replication;
 using Kv.Server.Boot;
 using Kv.Server.Configuration;
 using Kv.Server.Consensus;
+using Kv.Server.Heap;
 using Kv.Server.Leaders;
 using Kv.Server.Logging;
 using Kv.Server.Observers;
@@ -34,7 +35,6 @@ internal sealed class ReplicatedMember : IDisposable
     {
         _lanes = member.Lanes;
         TimingSettings timing = configuration.Timing;
-        long memory = MemoryLimits.MemoryBytes;
         Inbox = inbox;
         _logLane = new LogLane(new RaftBatchWriter(member.Log.Writer, snapshots), Inbox, onFault, new AppendSpans());
         var checkpoints = new Checkpoints(
@@ -42,7 +42,7 @@ internal sealed class ReplicatedMember : IDisposable
             member.Store,
             _logLane,
             Inbox,
-            MemoryLimits.Fit(ToCheckpoints(configuration.Storage), memory),
+            HeapLimit.Fitted(ToCheckpoints(configuration.Storage), MemoryLimits.Fit),
             new CheckpointObserver(diagnostics, member.MemberId, configuration.Storage.SnapshotEntries))
         {
             Hold = () => FindHold(member),
@@ -54,7 +54,7 @@ internal sealed class ReplicatedMember : IDisposable
             new ApplyObserver(diagnostics.Metrics, member.Store, timing.SlowApply, diagnostics.Log));
         member.Store.Members.Reconfigured =
             new MembershipReporter(member.ClusterId, member.MemberId, diagnostics.Log).OnReconfigured;
-        RaftOptions raftOptions = MemoryLimits.Fit(ToRaft(member.MemberId, timing, diagnostics), memory);
+        RaftOptions raftOptions = HeapLimit.Fitted(ToRaft(member.MemberId, timing, diagnostics), MemoryLimits.Fit);
         var raft = new RaftNode(raftOptions, member.Log.State);
         var applier = new EntryApplier(
             member.Lanes.Apply,
@@ -68,7 +68,8 @@ internal sealed class ReplicatedMember : IDisposable
         var ids = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
         var timed = new HeartbeatMonitor(
             network, timing.Heartbeat, diagnostics.Metrics.Server.Role, TimeProvider.System, diagnostics.Log);
-        ReplicaOptions options = MemoryLimits.Fit(ToReplica(configuration), memory) with { Disk = member.Disk };
+        ReplicaOptions options = ToReplica(configuration) with { Disk = member.Disk };
+        HeapLimit.Fitted(options, MemoryLimits.Fit);
         var replica = new Replica(raft, timed, _logLane, applier, ids, options)
         {
             Removed = onRemoved,

@@ -333,6 +333,7 @@ public sealed class Backend : IBucketReader, IDisposable
 
     private void WaitForRoom()
     {
+        FollowUps.RequireMayBlock();
         lock (_lock)
         {
             while (_view.Batches.Length > SealedMax)

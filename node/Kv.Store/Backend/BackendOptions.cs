@@ -18,8 +18,8 @@ public sealed record BackendOptions
     public int BatchOperationsMax { get; init; } = 10_000;
 
     /// <summary>A batch with this many bytes is committed immediately.</summary>
-    public long BatchBytesMax { get; init; } = 8 << 20;
+    public long BatchBytesMax { get; set; } = 8 << 20;
 
     /// <summary>If commits fall behind, the apply thread blocks when the active batch reaches this size.</summary>
-    public long PendingBytesMax { get; init; } = 64 << 20;
+    public long PendingBytesMax { get; set; } = 64 << 20;
 }

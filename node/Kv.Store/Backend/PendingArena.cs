@@ -50,6 +50,8 @@ internal sealed class PendingArena
     public ReadOnlySpan<byte> Span(PendingBytes place) =>
         _chunks[place.Chunk].AsSpan(place.Offset, place.Length);
 
+    public byte[] Chunk(int number) => _chunks[number];
+
     public ReadOnlyMemory<byte> Memory(PendingBytes place) =>
         _chunks[place.Chunk].AsMemory(place.Offset, place.Length);
 

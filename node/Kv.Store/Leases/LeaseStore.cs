@@ -76,6 +76,9 @@ public sealed class LeaseStore : ILeaseAttachments
         return KvError.None;
     }
 
+    /// <summary>Returns 0 for a missing lease. Thread-safe.</summary>
+    public int CountKeys(long id) => _leases.TryGetValue(id, out Lease? lease) ? lease.KeyCount : 0;
+
     /// <summary>Gets a lease's keys in sorted order. Thread-safe, but outside the apply thread the result may become
     /// stale immediately.</summary>
     public bool TryGetKeys(long id, [NotNullWhen(true)] out byte[][]? sortedKeys)

@@ -41,6 +41,9 @@ internal sealed class KeySpace(Backend backend)
     /// <summary>See <see cref="MvccStore.AnswerBytesMax"/>.</summary>
     public long AnswerBytesMax { get; set; } = AnswerSize.BytesMax;
 
+    public bool IsTooLarge(ResponseBuffer reply) =>
+        reply.HeldBytes > AnswerBytesMax || reply.EncodedBytes > AnswerSize.BytesMax;
+
     /// <summary>Returns an error if the revision is compacted or in the future. Call under the index lock.</summary>
     public KvError CheckReadable(long revision)
     {

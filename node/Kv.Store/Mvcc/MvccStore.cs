@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using Kv.Storage;
 using Kv.Store.Watching;
@@ -19,8 +18,7 @@ public sealed class MvccStore : IHistory
     private readonly ILane _compactionLane;
     private readonly CompactionOptions _compactions;
     private readonly ReplyPool<TxnEvaluator> _readRuns;
-    private readonly List<Revision> _previous = [];
-    private readonly SliceList _slices = new();
+
     private volatile StoreCompactor _compactor;
 
     private MvccStore(Backend backend, ILeaseAttachments leases, ILane compactionLane, CompactionOptions compactions)
@@ -42,9 +40,10 @@ public sealed class MvccStore : IHistory
         set => _writer.Sink = value;
     }
 
-    /// <summary>The maximum size of a delete or transaction response, which is built in memory. A larger response
-    /// becomes <see cref="KvError.AnswerTooLarge"/>, but the changes are still applied, because an entry must have the
-    /// same effect on every member. Set before the first request.</summary>
+    /// <summary>The memory that the response to a deletion or a transaction may hold. A request whose response would
+    /// need half of it is rejected before the log. If the store grows enough in between, the result is
+    /// <see cref="KvError.AnswerTooLarge"/>, but the changes are still applied, because an entry must have the same
+    /// effect on every member.</summary>
     public long AnswerBytesMax
     {
         get => _space.AnswerBytesMax;
@@ -106,10 +105,14 @@ public sealed class MvccStore : IHistory
 
         long count = 0;
         var scan = new IndexScan(range);
-        lock (_space.IndexLock)
+        while (!scan.IsDone && count <= countMax)
         {
-            while (count <= countMax && _space.Index.MoveNext(ref scan, out _, out int from, out int to))
-                count += to - from + 1;
+            long stepEnd = Math.Min(countMax, count + RequestCost.QuickKeysMax);
+            lock (_space.IndexLock)
+            {
+                while (count <= stepEnd && _space.Index.MoveNext(ref scan, out _, out int from, out int to))
+                    count += to - from + 1;
+            }
         }
 
         scan.Dispose();
@@ -147,7 +150,7 @@ public sealed class MvccStore : IHistory
     }
 
     /// <summary>Applies an encoded <c>PutRequest</c>. Call on the apply thread.</summary>
-    public KvError Put(ReadOnlySpan<byte> request, in ReplyHeader header, IBufferWriter<byte>? reply)
+    public KvError Put(ReadOnlySpan<byte> request, in ReplyHeader header, ResponseBuffer? reply)
     {
         RequireReadable(PutRequestView.TryRead(request, out PutRequestView put));
         if (put.Lease != 0 && !_leases.Exists(put.Lease))
@@ -160,30 +163,39 @@ public sealed class MvccStore : IHistory
 
         _writer.Begin();
         StoreView? view = PutStep.NeedsPrevious(put) ? _space.Backend.Hold() : null;
-        ReadOnlySpan<byte> previous = PutStep.Run(_space, view, _writer, put);
+        ValueSlice? previous = PutStep.Run(_space, view, _writer, put);
         long revision = _writer.End();
-        KvError error = reply is null ? KvError.None : ReplyPut(reply, header, revision, previous);
+        if (reply is not null)
+            WriteReplies.AddPut(reply, header, revision, view, previous);
         if (view is not null)
             Backend.Release(view);
-        return error;
+        return KvError.None;
     }
 
     /// <summary>Applies an encoded <c>DeleteRangeRequest</c>. Call on the apply thread.</summary>
-    public KvError DeleteRange(ReadOnlySpan<byte> request, in ReplyHeader header, IBufferWriter<byte>? reply)
+    public KvError DeleteRange(ReadOnlySpan<byte> request, in ReplyHeader header, ResponseBuffer? reply)
     {
         RequireReadable(DeleteRangeRequestView.TryRead(request, out DeleteRangeRequestView deletion));
         _writer.Begin();
         if (deletion.WantsPrevious)
             _writer.CountRange();
-        bool wantsPrevious = deletion.WantsPrevious && reply is not null;
-        long deleted = _writer.DeleteRange(deletion.Range, wantsPrevious ? _previous : null);
+        List<Revision>? previous = deletion.WantsPrevious && reply is not null ? [] : null;
+        long deleted = _writer.DeleteRange(deletion.Range, previous);
         long revision = _writer.End();
-        return reply is null ? KvError.None : ReplyDeleted(reply, header, revision, deleted);
+        if (reply is null)
+            return KvError.None;
+        StoreView view = _space.Backend.Hold();
+        WriteReplies.AddDelete(reply, header, revision, deleted, view, previous);
+        Backend.Release(view);
+        if (!_space.IsTooLarge(reply))
+            return KvError.None;
+        reply.Dispose();
+        return KvError.AnswerTooLarge;
     }
 
     /// <summary>Applies an encoded <c>TxnRequest</c>. If <paramref name="reply"/> is null, its range operations are
     /// skipped. Call on the apply thread.</summary>
-    public KvError Txn(ReadOnlySpan<byte> request, in ReplyHeader header, IBufferWriter<byte>? reply)
+    public KvError Txn(ReadOnlySpan<byte> request, in ReplyHeader header, ResponseBuffer? reply)
     {
         RequireReadable(new TxnRequestView(request).TryCount(out _, out _, out _));
         return _txn.Write(request, _writer, header, reply);
@@ -227,12 +239,20 @@ public sealed class MvccStore : IHistory
     /// dispose the reply. Thread-safe.</summary>
     public RangeReply Range(ReadOnlySpan<byte> request, in ReplyHeader header)
     {
+        if (RangeRequestView.TryRead(request, out RangeRequestView range))
+            return Range(range, header);
+        var reply = RangeReply.Rent();
+        reply.Error = KvError.Malformed;
+        return reply;
+    }
+
+    /// <inheritdoc cref="Range(ReadOnlySpan{byte}, in ReplyHeader)"/>
+    public RangeReply Range(in RangeRequestView range, in ReplyHeader header)
+    {
         var reply = RangeReply.Rent();
         try
         {
-            if (!RangeRequestView.TryRead(request, out RangeRequestView range))
-                reply.Error = KvError.Malformed;
-            else if (range.Range.IsSingle)
+            if (range.Range.IsSingle)
                 RangeReader.ReadOne(_space, range, reply);
             else
                 ReadSteps(range, reply);
@@ -250,8 +270,7 @@ public sealed class MvccStore : IHistory
 
     /// <summary>Executes an encoded read-only <c>TxnRequest</c> (<see cref="RequestChecks.IsReadOnly"/>) at one
     /// revision. <paramref name="ranges"/> is the number of reads, including comparisons. Thread-safe.</summary>
-    public KvError ReadTxn(
-        ReadOnlySpan<byte> request, in ReplyHeader header, IBufferWriter<byte> reply, out int ranges)
+    public KvError ReadTxn(ReadOnlySpan<byte> request, in ReplyHeader header, ResponseBuffer reply, out int ranges)
     {
         ReadPoint point = _space.BeginRead();
         try
@@ -261,6 +280,11 @@ public sealed class MvccStore : IHistory
             ranges = run.Ranges;
             _readRuns.Return(run);
             return error;
+        }
+        catch
+        {
+            reply.Dispose();
+            throw;
         }
         finally
         {
@@ -403,42 +427,10 @@ public sealed class MvccStore : IHistory
             CorruptDataException.Throw("log", "an entry contains a malformed request");
     }
 
-    private static KvError ReplyPut(
-        IBufferWriter<byte> reply, in ReplyHeader header, long revision, ReadOnlySpan<byte> previous)
-    {
-        int length = WriteReplies.SizeOfPut(header, revision, previous.Length);
-        if (!ResponseBuffer.TryMakeRoom(reply, length))
-            return KvError.AnswerTooLarge;
-        var writer = new ProtoWriter(reply.GetSpan(length));
-        WriteReplies.WritePut(ref writer, header, revision, previous);
-        reply.Advance(length);
-        return KvError.None;
-    }
-
     private bool Exists(ReadOnlySpan<byte> key)
     {
         lock (_space.IndexLock)
             return _space.Index.TryGet(key, _space.Current, out _);
-    }
-
-    private KvError ReplyDeleted(IBufferWriter<byte> reply, in ReplyHeader header, long revision, long deleted)
-    {
-        StoreView view = _space.Backend.Hold();
-        foreach (Revision previous in _previous)
-            _slices.Add(view.Find(previous));
-        long length = WriteReplies.SizeOfDelete(header, revision, deleted, _slices);
-        bool fits = length <= AnswerBytesMax && ResponseBuffer.TryMakeRoom(reply, length);
-        if (fits)
-        {
-            var writer = new ProtoWriter(reply.GetSpan((int)length));
-            WriteReplies.WriteDelete(ref writer, header, revision, deleted, _slices, view);
-            reply.Advance((int)length);
-        }
-
-        Backend.Release(view);
-        _previous.Clear();
-        _slices.Clear();
-        return fits ? KvError.None : KvError.AnswerTooLarge;
     }
 
     private void ReadSteps(in RangeRequestView range, RangeReply reply)

@@ -6,32 +6,32 @@ internal static class PutStep
     /// <summary>Whether the put needs the key's current KeyValue, for prev_kv, ignore_value or ignore_lease.</summary>
     public static bool NeedsPrevious(in PutRequestView put) => put.WantsPrevious || put.KeepsValue || put.KeepsLease;
 
-    /// <summary>Executes the put. Returns the previous KeyValue if it was requested and exists; it is valid while the
+    /// <summary>Executes the put. Returns the previous KeyValue if it was requested and exists. It is valid while the
     /// view is held. The view may be null if <see cref="NeedsPrevious"/> is false.</summary>
-    public static ReadOnlySpan<byte> Run(KeySpace space, StoreView? view, StoreWriter writer, in PutRequestView put)
+    public static ValueSlice? Run(KeySpace space, StoreView? view, StoreWriter writer, in PutRequestView put)
     {
         if (view is null || !NeedsPrevious(put))
         {
             writer.Put(put.Key, put.Value, put.Lease);
-            return default;
+            return null;
         }
 
         writer.CountRange();
-        ReadOnlySpan<byte> previous = Previous(space, view, writer.Revision, put.Key);
-        KeyValueView.TryRead(previous, out KeyValueView row);
+        ValueSlice? previous = Previous(space, view, writer.Revision, put.Key);
+        KeyValueView.TryRead(previous is { } found ? view.Read(found) : [], out KeyValueView row);
         writer.Put(put.Key, put.KeepsValue ? row.Value : put.Value, put.KeepsLease ? row.Lease : put.Lease);
-        return put.WantsPrevious ? previous : default;
+        return put.WantsPrevious ? previous : null;
     }
 
-    private static ReadOnlySpan<byte> Previous(KeySpace space, StoreView view, long revision, ReadOnlySpan<byte> key)
+    private static ValueSlice? Previous(KeySpace space, StoreView view, long revision, ReadOnlySpan<byte> key)
     {
         KeyState state;
         lock (space.IndexLock)
         {
             if (!space.Index.TryGet(key, revision, out state))
-                return default;
+                return null;
         }
 
-        return view.Read(view.Find(state.Modified));
+        return view.Find(state.Modified);
     }
 }

@@ -13,8 +13,8 @@ internal ref struct RangeReader
     // A list that grew larger than this is not kept for the thread's next read.
     private const int StatesKeptMax = 16 << 10;
 
-    // Keys-only results are built from the index, which is fastest, but a response is admitted only after it is built.
-    // Beyond this part of the limit on responses, they refer to the rows instead, as other results do.
+    // Keys-only results are built from the index, which is fastest, but their size is not known beforehand. Beyond this
+    // part of the limit on responses, they refer to the rows instead, as other results do.
     private const int BuiltPart = 16;
 
     // A per-thread buffer for index results, reused across reads.
@@ -28,10 +28,12 @@ internal ref struct RangeReader
     private readonly RangeRequestView _request;
     private readonly RangeReply _reply;
     private readonly List<KeyState> _states;
+    private readonly long _builtBytesMax;
 
     private RangeReader(
-        KeySpace space, in ReadPoint point, long at, RangeRequestView request, RangeReply reply)
+        KeySpace space, in ReadPoint point, long at, RangeRequestView request, RangeReply reply, long heldBytes = 0)
     {
+        _builtBytesMax = (space.AnswerBytesMax / BuiltPart) - heldBytes;
         _space = space;
         _index = point.Index;
         _view = point.View;
@@ -69,10 +71,11 @@ internal ref struct RangeReader
     }
 
     /// <summary>Reads at a revision that the caller has checked; the reply holds the view.</summary>
+    /// <param name="heldBytes">What the response of a transaction holds so far.</param>
     public static void Read(
-        KeySpace space, in ReadPoint point, long at, in RangeRequestView request, RangeReply reply)
+        KeySpace space, in ReadPoint point, long at, in RangeRequestView request, RangeReply reply, long heldBytes = 0)
     {
-        var reader = new RangeReader(space, point, at, request, reply);
+        var reader = new RangeReader(space, point, at, request, reply, heldBytes);
         if (request.Range.IsSingle)
             reader.ReadSingle();
         else if (request.CountOnly)
@@ -227,7 +230,7 @@ internal ref struct RangeReader
                 _reply.Count++;
                 if (requested-- <= 0)
                     continue;
-                if (_request.KeysOnly && _reply.OwnArena.Bytes < _space.AnswerBytesMax / BuiltPart)
+                if (_request.KeysOnly && _reply.OwnArena.Bytes < _builtBytesMax)
                     _reply.Slices.Add(MakeFrom(leaf, position, state));
                 else
                     _states.Add(state);

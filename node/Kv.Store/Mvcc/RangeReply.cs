@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Runtime.CompilerServices;
 using Kv.Storage;
 using Kv.Wire;
@@ -10,7 +9,7 @@ namespace Kv.Store;
 /// response needs only 16 bytes per key plus the caller's buffer.
 ///
 /// It pins its pages until it is disposed. It is pooled, so it must not be used afterwards. Not thread-safe.</summary>
-public sealed class RangeReply : IDisposable
+public sealed class RangeReply : IStoreResponse
 {
     private const int KeyValuesField = 2;
     private const int MoreField = 3;
@@ -19,7 +18,7 @@ public sealed class RangeReply : IDisposable
     private const int PrefixBytesMax = 6;
     private const int TailBytesMax = 2 + 11;
     private const int RowsAhead = 3;
-    private const long PlaceBytes = 16;
+    private const int ObjectBytes = 768;
 
     private static readonly ReplyPool<RangeReply> Pool = new(static () => new RangeReply());
 
@@ -27,6 +26,9 @@ public sealed class RangeReply : IDisposable
     private readonly byte[] _ends = new byte[PrefixBytesMax + ReplyHeader.BytesMax + TailBytesMax];
     private StoreView? _view;
     private PendingArena? _own;
+    private KeptChunks? _kept;
+    private int _field;
+    private bool _hasPendingRows;
     private long _keyValueBytes;
     private int _headLength;
     private int _tailLength;
@@ -53,17 +55,15 @@ public sealed class RangeReply : IDisposable
     /// <summary>The number of keys in the response.</summary>
     public int KeyCount => _slices.Count;
 
-    /// <summary>The size of the encoded message.</summary>
     public long EncodedBytes => _headLength + _keyValueBytes + _tailLength;
 
     /// <summary>The memory held until disposal: one reference per key, plus any KeyValues built for this response.
     /// </summary>
-    public long HeldBytes => (_slices.Count * PlaceBytes) + (_own?.Bytes ?? 0);
+    public long HeldBytes => BytesFor(_slices.Count) + (_own?.Bytes ?? 0);
 
     /// <summary>Returns an encoded KeyValue, which is valid until the reply is disposed.</summary>
     public ReadOnlySpan<byte> KeyValue(int index) => Read(_slices[index]);
 
-    /// <summary>Encodes the next chunk of the message and returns its size, or 0 at the end.</summary>
     public int CopyTo(Span<byte> destination)
     {
         int copied = 0;
@@ -78,16 +78,10 @@ public sealed class RangeReply : IDisposable
         return copied;
     }
 
-    /// <summary>Writes the rest of the message at once. Use only for responses known to be small.</summary>
-    public void WriteTo(IBufferWriter<byte> writer)
+    public long Shrink()
     {
-        while (true)
-        {
-            int copied = CopyTo(writer.GetSpan(1));
-            if (copied == 0)
-                return;
-            writer.Advance(copied);
-        }
+        Shrink(_kept ?? new KeptChunks());
+        return HeldBytes + _kept!.Bytes;
     }
 
     public void Dispose()
@@ -98,6 +92,7 @@ public sealed class RangeReply : IDisposable
             Backend.Release(view);
         _view = null;
         _own = null;
+        _kept = null;
         _slices.Clear();
         _keyValueBytes = 0;
         _headLength = 0;
@@ -112,10 +107,37 @@ public sealed class RangeReply : IDisposable
         reply.Revision = 0;
         reply.Count = 0;
         reply.More = false;
+        reply._field = KeyValuesField;
         reply._next = 0;
         reply._offset = 0;
         reply._isRented = 1;
         return reply;
+    }
+
+    /// <summary>Rents a reply with its own reference to a view that the caller holds.</summary>
+    internal static RangeReply Rent(StoreView view)
+    {
+        RangeReply reply = Rent();
+        bool isHeld = view.Pages.TryHold();
+        Invariant.Require(isHeld);
+        reply.Own(view);
+        return reply;
+    }
+
+    internal static long BytesFor(long rows) => ObjectBytes + SliceList.BytesFor(rows);
+
+    /// <param name="kept">May be shared by the replies of one view.</param>
+    internal void Shrink(KeptChunks kept)
+    {
+        if (_kept is not null)
+            return;
+        for (int index = 0; _hasPendingRows && index < _slices.Count; index++)
+        {
+            if (_slices[index] is { IsInPages: false, Batch: not ValueSlice.OwnBatch } pending)
+                kept.Keep(_view!, pending);
+        }
+
+        (_kept, _view) = (kept, new StoreView(_view!.Pages, batches: []));
     }
 
     internal SliceList Slices => _slices;
@@ -128,7 +150,16 @@ public sealed class RangeReply : IDisposable
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal ReadOnlySpan<byte> Read(ValueSlice slice) =>
-        slice.Batch == ValueSlice.OwnBatch && !slice.IsInPages ? _own!.Span(slice.Place) : _view!.Read(slice);
+        slice.IsInPages ? slice.Mapped
+        : slice.Batch == ValueSlice.OwnBatch ? _own!.Span(slice.Place)
+        : _kept is null ? _view!.Read(slice) : _kept.Read(slice);
+
+    /// <summary>Encodes only the KeyValues, as a field of another message. Call after all have been added.</summary>
+    internal void SealRows(int field)
+    {
+        _field = field;
+        MeasureKeyValues();
+    }
 
     /// <summary>Encodes the fields before and after the KeyValues. Call after all KeyValues have been added.</summary>
     internal void Seal(in ReplyHeader header)
@@ -161,9 +192,13 @@ public sealed class RangeReply : IDisposable
 
     private void MeasureKeyValues()
     {
-        _keyValueBytes = 0;
+        (_keyValueBytes, _hasPendingRows) = (0, false);
         for (int index = 0; index < _slices.Count; index++)
-            _keyValueBytes += ProtoWriter.SizeOfMessage(_slices[index].Length);
+        {
+            ref readonly ValueSlice slice = ref _slices[index];
+            _keyValueBytes += ProtoWriter.SizeOfMessage(slice.Length);
+            _hasPendingRows |= !slice.IsInPages;
+        }
     }
 
     private void SealTail()
@@ -190,7 +225,7 @@ public sealed class RangeReply : IDisposable
             return CopySplit(slice, destination, ref copied);
 
         var writer = new ProtoWriter(destination[copied..]);
-        writer.Begin(KeyValuesField, slice.Length);
+        writer.Begin(_field, slice.Length);
         Read(slice).CopyTo(destination[(copied + writer.Written)..]);
         copied += writer.Written + slice.Length;
         return true;
@@ -201,7 +236,7 @@ public sealed class RangeReply : IDisposable
     {
         Span<byte> prefix = stackalloc byte[PrefixBytesMax];
         var writer = new ProtoWriter(prefix);
-        writer.Begin(KeyValuesField, slice.Length);
+        writer.Begin(_field, slice.Length);
         return CopyPart(prefix[..writer.Written], 0, destination, ref copied) &&
             CopyPart(Read(slice), writer.Written, destination, ref copied);
     }

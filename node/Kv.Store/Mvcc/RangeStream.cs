@@ -40,6 +40,9 @@ public sealed class RangeStream
     /// <summary>Memory that a sorted stream keeps from its first message on.</summary>
     public long HeldBytes => (_sorted.Array?.LongLength ?? 0) * Unsafe.SizeOf<KeyState>();
 
+    /// <summary>The memory that the references of the next message take.</summary>
+    public long NextBytes => RangeReply.BytesFor(_keys);
+
     /// <summary>Returns the next <c>RangeStreamResponse</c>, which the caller must dispose. A reply with an error ends
     /// the stream.</summary>
     public RangeReply Next(in ReplyHeader header)

@@ -8,13 +8,17 @@ namespace Kv.Store;
 internal sealed class SliceList
 {
     private const int FirstCapacity = 16;
-    private const int BlockBits = 12;
+    private const int BlockBits = 10;
     private const int BlockMask = (1 << BlockBits) - 1;
 
     private readonly ValueSlice[] _first = new ValueSlice[FirstCapacity];
     private readonly List<ValueSlice[]> _blocks = [];
 
     public int Count { get; private set; }
+
+    /// <summary>The memory of the blocks that so many slices need.</summary>
+    public static long BytesFor(long count) =>
+        ((count - FirstCapacity + BlockMask) & ~BlockMask) * Unsafe.SizeOf<ValueSlice>();
 
     public ref readonly ValueSlice this[int index] => ref At(index);
 

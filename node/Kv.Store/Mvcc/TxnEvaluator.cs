@@ -1,4 +1,3 @@
-using System.Buffers;
 using Kv.Wire;
 
 namespace Kv.Store;
@@ -9,12 +8,12 @@ namespace Kv.Store;
 internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
 {
     private readonly List<bool> _path = [];
-    private readonly List<Revision> _previous = [];
-    private readonly SliceList _slices = new();
-    private readonly TxnReply _reply = new();
+
     private ReadPoint _point;
     private StoreWriter? _writer;
-    private bool _isAnswered;
+
+    // Null if no client is waiting, or the response has become too large. Range operations are skipped then.
+    private ResponseBuffer? _reply;
     private int _step;
     private OperationTally _looked;
 
@@ -29,18 +28,13 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
 
     private StoreView View => _point.View;
 
-    // Range operations are skipped if no client is waiting or the response is already too large.
-    private bool NeedsResponse => _isAnswered && !_reply.IsTooLarge;
-
     /// <summary>Runs a write transaction on the apply thread. If <paramref name="reply"/> is null, its range operations
     /// are skipped.</summary>
-    public KvError Write(
-        ReadOnlySpan<byte> txn, StoreWriter writer, in ReplyHeader header, IBufferWriter<byte>? reply)
+    public KvError Write(ReadOnlySpan<byte> txn, StoreWriter writer, in ReplyHeader header, ResponseBuffer? reply)
     {
         StoreView view = space.Backend.Hold();
         Start(space.ReadHere(view), reply);
         _writer = writer;
-        _isAnswered = reply is not null;
         writer.Begin();
         KvError error = Run(txn);
         long revision = error == KvError.None ? writer.End() : 0;
@@ -53,31 +47,30 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
     }
 
     /// <summary>Runs a read-only transaction at one revision. Any thread may call this on its own instance.</summary>
-    public KvError Read(
-        ReadOnlySpan<byte> txn, in ReadPoint point, in ReplyHeader header, IBufferWriter<byte> reply)
+    public KvError Read(ReadOnlySpan<byte> txn, in ReadPoint point, in ReplyHeader header, ResponseBuffer reply)
     {
         Start(point, reply);
-        _isAnswered = true;
         KvError error = Run(txn);
         if (error == KvError.None)
-            error = _reply.LacksMemory ? KvError.Overloaded : Answer(header, point.Current);
+            error = Answer(header, point.Current);
         _point = default; // a pooled instance must not keep a replaced store alive
         return error;
     }
 
-    private void Start(in ReadPoint point, IBufferWriter<byte>? reply)
+    private void Start(in ReadPoint point, ResponseBuffer? reply)
     {
         _point = point;
         _path.Clear();
-        _reply.Start(space.AnswerBytesMax, reply);
+        _reply = reply;
         _looked = default;
     }
 
     private KvError Answer(in ReplyHeader header, long revision)
     {
-        if (_reply.IsTooLarge)
+        if (_reply is null)
             return KvError.AnswerTooLarge;
-        _reply.Finish(header, revision, _path[0]);
+        WriteReplies.InsertHead(_reply, at: default, header, revision, _path[0] ? 1 : 0);
+        _reply = null;
         return KvError.None;
     }
 
@@ -161,6 +154,7 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
         foreach (ReadOnlySpan<byte> encoded in new TxnRequestView(message).Branch(_path[_step++]))
         {
             RequestOpView.TryRead(encoded, out RequestOpView operation);
+            ResponseBuffer.Position start = _reply?.End ?? default;
             switch (operation.Kind)
             {
                 case RequestOpKind.Put:
@@ -171,27 +165,38 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
                     break;
                 case RequestOpKind.Range:
                     CountRange();
-                    if (NeedsResponse)
-                        Range(operation.Request);
+                    _reply?.Append(Range(operation.Request));
                     break;
                 case RequestOpKind.Txn:
-                    int start = _reply.BeginNested(_path[_step]);
+                    if (_reply is not null)
+                        WriteReplies.AddNestedHead(_reply, _path[_step]);
                     Execute(operation.Request);
-                    _reply.EndNested(start);
                     break;
+                default:
+                    continue;
             }
+
+            EndOperation(start, operation.Kind);
         }
+    }
+
+    private void EndOperation(in ResponseBuffer.Position start, RequestOpKind kind)
+    {
+        if (_reply is null)
+            return;
+        WriteReplies.EndOperation(_reply, start, kind);
+        if (!space.IsTooLarge(_reply))
+            return;
+        _reply.Dispose();
+        _reply = null;
     }
 
     private void Put(ReadOnlySpan<byte> message)
     {
         PutRequestView.TryRead(message, out PutRequestView put);
-        ReadOnlySpan<byte> previous = PutStep.Run(space, View, _writer!, put);
-        int length = WriteReplies.SizeOfPut(Inner, Revision, previous.Length);
-        if (!_reply.TryAddResponse(RequestOpKind.Put, length, out Span<byte> response))
-            return;
-        var writer = new ProtoWriter(response);
-        WriteReplies.WritePut(ref writer, Inner, Revision, previous);
+        ValueSlice? previous = PutStep.Run(space, View, _writer!, put);
+        if (_reply is not null)
+            WriteReplies.AddPut(_reply, Inner, Revision, View, previous);
     }
 
     private void DeleteRange(ReadOnlySpan<byte> message)
@@ -199,20 +204,10 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
         DeleteRangeRequestView.TryRead(message, out DeleteRangeRequestView request);
         if (request.WantsPrevious)
             CountRange();
-        bool wantsPrevious = request.WantsPrevious && NeedsResponse;
-        long deleted = _writer!.DeleteRange(request.Range, wantsPrevious ? _previous : null);
-        foreach (Revision revision in _previous)
-            _slices.Add(View.Find(revision));
-
-        long length = WriteReplies.SizeOfDelete(Inner, Revision, deleted, _slices);
-        if (_reply.TryAddResponse(RequestOpKind.DeleteRange, length, out Span<byte> response))
-        {
-            var writer = new ProtoWriter(response);
-            WriteReplies.WriteDelete(ref writer, Inner, Revision, deleted, _slices, View);
-        }
-
-        _previous.Clear();
-        _slices.Clear();
+        List<Revision>? previous = request.WantsPrevious && _reply is not null ? [] : null;
+        long deleted = _writer!.DeleteRange(request.Range, previous);
+        if (_reply is not null)
+            WriteReplies.AddDelete(_reply, Inner, Revision, deleted, View, previous);
     }
 
     private void CountRange()
@@ -223,19 +218,22 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
             _writer.CountRange();
     }
 
-    private void Range(ReadOnlySpan<byte> message)
+    private RangeReply Range(ReadOnlySpan<byte> message)
     {
         RangeRequestView.TryRead(message, out RangeRequestView request);
-        using var reply = RangeReply.Rent();
-        bool isHeld = View.Pages.TryHold();
-        Invariant.Require(isHeld);
-        reply.Own(View);
-        reply.Revision = Revision;
-        RangeReader.Read(space, _point, request.Revision > 0 ? request.Revision : Revision, request, reply);
-        reply.Seal(Inner);
-        if (!_reply.TryAddResponse(RequestOpKind.Range, reply.EncodedBytes, out Span<byte> response))
-            return;
-        int copied = reply.CopyTo(response);
-        Invariant.Require(copied == reply.EncodedBytes);
+        var rows = RangeReply.Rent(View);
+        try
+        {
+            rows.Revision = Revision;
+            long at = request.Revision > 0 ? request.Revision : Revision;
+            RangeReader.Read(space, _point, at, request, rows, _reply!.HeldBytes);
+            rows.Seal(Inner);
+            return rows;
+        }
+        catch
+        {
+            rows.Dispose();
+            throw;
+        }
     }
 }

@@ -56,7 +56,7 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
     /// <summary>Reads and delivers one range of revisions, up to <paramref name="current"/>. Watchers that have caught
     /// up move to <paramref name="arrived"/>. Watchers whose streams are full are recorded in
     /// <paramref name="delivery"/>.</summary>
-    /// <param name="isMemoryShort">Whether the streams together are at their limit. A stream with room takes a whole
+    /// <param name="isMemoryShort">Whether the budget for events is short. A stream with room takes a whole
     /// step, so steps must then be small.</param>
     public void Step(long current, Delivery delivery, List<Watcher> arrived, bool isMemoryShort = false)
     {

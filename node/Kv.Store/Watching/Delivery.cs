@@ -4,15 +4,11 @@ namespace Kv.Store.Watching;
 /// streams were full.</summary>
 internal sealed class Delivery(WatchCounters counters)
 {
-    // Smaller deliveries are limited by the streams' own buffers.
-    private const long ChargedCostMin = 16 * 1024;
-
     // The hub's thread sends so little itself, which saves waking the thread pool.
     private const long SentCostMax = 128 * 1024;
     private const int SentStreamsMax = 3;
 
     private readonly List<WatchStream> _toWake = [];
-    private readonly List<WatchStream> _served = [];
     private bool _isBulky;
 
     public List<Watcher> Refused { get; } = [];
@@ -38,9 +34,6 @@ internal sealed class Delivery(WatchCounters counters)
                     DeliverFrom(member, events, headerRevision);
             }
 
-            foreach (WatchStream stream in _served)
-                stream.ChargeForEvents(group.Staged.Cost / _served.Count);
-            _served.Clear();
             group.Staged.Clear();
         }
     }
@@ -84,8 +77,6 @@ internal sealed class Delivery(WatchCounters counters)
             return;
         }
 
-        if (cost >= ChargedCostMin)
-            _served.Add(watcher.Stream);
         watcher.HasRecentEvents = true;
         counters.AddEvents(events.Length);
         if (mustWake)

@@ -17,6 +17,9 @@ internal abstract record HubRequest
     /// <summary>The stream's buffer has room for more events again.</summary>
     public sealed record Room(WatchStream Stream) : HubRequest;
 
+    /// <summary>The client has sent its last request.</summary>
+    public sealed record End(WatchStream Stream) : HubRequest;
+
     public sealed record Close(WatchStream Stream) : HubRequest;
 
     public sealed record Tick(TimeSpan Now) : HubRequest;

@@ -1,12 +1,17 @@
+using Kv.Memory;
+
 namespace Kv.Store.Watching;
 
 /// <summary>A watch stream's queue from the hub's thread to the consumer that writes to the client. It holds notices
 /// (responses without events) and per-watcher event batches. New events join the watcher's last batch, so a slow
 /// consumer gets larger responses. They never join a batch before a notice, because a notice reports progress and must
 /// stay in order with events. Header revisions never decrease.
-/// <para>At <see cref="WatchLimits.StreamPendingBytesMax"/> the queue rejects events, which are later read from
-/// history. Each addition is accepted or rejected as a whole.</para></summary>
-internal sealed class Outbox(WatchLimits limits, PendingTotal total)
+/// <para>At <see cref="WatchLimits.StreamPendingBytesMax"/>, or without room in the budget, the queue rejects events,
+/// which are later read from history. Each addition is accepted or rejected as a whole.</para></summary>
+/// <param name="onRoom">Called from any thread when a queue that has rejected events has room again.</param>
+/// <param name="closed">Ends a wait for the budget.</param>
+internal sealed class Outbox(
+    WatchLimits limits, PendingTotal total, MemoryShare memory, Action onRoom, CancellationToken closed)
 {
     // A stream with more watchers leaves each only room for a few events, or their arrays would add up.
     private const int FewWatchers = 8;
@@ -14,27 +19,19 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
 
     private readonly Lock _lock = new();
     private readonly Queue<Item> _queue = new();
+    private readonly EventReservation _reserved = new(memory, total);
     private long _cost;
-    private long _share;
     private int _events;
     private int _notices;
     private long _noticesEver;
     private long _toldRevision;
     private bool _consumerWaits = true;
     private bool _roomIsAwaited;
+    private volatile bool _waitsForBudget;
     private bool _isClosed;
 
     /// <summary>The number of queued notices.</summary>
     public int Notices => Volatile.Read(ref _notices);
-
-    /// <summary>This stream's part of the memory of its events, which other streams may share.</summary>
-    public long Share => Volatile.Read(ref _share);
-
-    public void AddShare(long bytes)
-    {
-        lock (_lock)
-            _share = Math.Min(_share + bytes, _cost); // the consumer may have sent them already
-    }
 
     /// <summary>Adds a notice; true if the consumer must be woken.</summary>
     public bool Add(WatchNotice notice)
@@ -51,7 +48,7 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
     }
 
     /// <summary>Adds whole revisions of events for one watcher. <paramref name="mustWake"/> says whether to wake the
-    /// consumer. Returns false if the queue is full; the consumer then reports when it has room.</summary>
+    /// consumer. Returns false if there is no room.</summary>
     public bool TryAdd(
         Watcher watcher, ReadOnlySpan<PendingEvent> events, long cost, long headerRevision, out bool mustWake)
     {
@@ -60,10 +57,10 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
             mustWake = false;
             if (_isClosed)
                 return true; // the stream is closing, so drop the events
-            if (_cost >= limits.StreamPendingBytesMax
-                || (_cost >= limits.StreamPendingBytesMin && total.Cost >= limits.TotalPendingBytesMax))
+            long needed = 0;
+            if (_cost >= limits.StreamPendingBytesMax || !_reserved.TryAdd(events, cost, out needed))
             {
-                _roomIsAwaited = true;
+                AwaitRoom(needed);
                 return false;
             }
 
@@ -120,24 +117,26 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
         }
     }
 
-    /// <summary>Releases the memory charged for events that have been written. Returns true if a full queue now has
-    /// room again.</summary>
-    public bool Release(long cost, int events)
+    /// <summary>Releases the memory of events that have been written.</summary>
+    public void Release(ReadOnlySpan<PendingEvent> events)
     {
+        long cost = 0;
+        foreach (PendingEvent written in events)
+            cost += written.Cost;
         lock (_lock)
         {
             if (_isClosed)
-                return false;
-            if (_share != 0)
-                _share -= (long)Math.Ceiling((double)_share * cost / _cost);
+                return;
+            _reserved.Release(events, cost);
             _cost -= cost;
-            _events -= events;
-            total.Add(-cost, -events);
+            _events -= events.Length;
+            total.Add(-cost, -events.Length);
             if (!_roomIsAwaited || _cost > limits.StreamPendingBytesMax / 2)
-                return false;
+                return;
             _roomIsAwaited = false;
-            return true;
         }
+
+        onRoom();
     }
 
     /// <summary>Discards all items and ignores later ones.</summary>
@@ -149,8 +148,25 @@ internal sealed class Outbox(WatchLimits limits, PendingTotal total)
                 return;
             _isClosed = true;
             _queue.Clear();
+            _reserved.ReleaseAll();
             total.Add(-_cost, -_events);
         }
+    }
+
+    // A stream that has events of its own waits for its client first. Only an empty one waits for other clients.
+    private void AwaitRoom(long needed)
+    {
+        _roomIsAwaited |= _cost > 0;
+        if (_cost > 0 || _waitsForBudget)
+            return;
+        _waitsForBudget = true;
+        memory.WhenRoom(needed, OnBudget, closed);
+    }
+
+    private void OnBudget()
+    {
+        _waitsForBudget = false;
+        onRoom();
     }
 
     // Returns the batch for the watcher's next events.

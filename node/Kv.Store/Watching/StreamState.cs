@@ -17,6 +17,13 @@ internal sealed class StreamState
     /// <summary>The stream's index in the dispatcher's list; null if it has no watchers there.</summary>
     public int? ListIndex { get; set; }
 
+    /// <summary>The number of watchers that are <see cref="WatcherState.Lost"/>.</summary>
+    public int LostCount { get; set; }
+
+    public bool HasHadWatchers { get; set; }
+
+    public bool HasEndedRequests { get; set; }
+
     public bool IsClosed { get; set; }
 
     public long ChooseId()

@@ -27,6 +27,9 @@ internal sealed class StreamedRevision(IHistory history, WatchCreate request, lo
     /// <summary>Whether another response with events of this revision follows.</summary>
     public bool IsFragment { get; private set; }
 
+    /// <summary>A piece ends with a whole event, which is in memory three times while it is written.</summary>
+    public long PieceBytesMax { get; private set; }
+
     public bool HasMore => _written < Bytes;
 
     /// <summary>Measures the next response. It stays below <paramref name="bytesMax"/>, but has at least one event.
@@ -79,6 +82,7 @@ internal sealed class StreamedRevision(IHistory history, WatchCreate request, lo
             return false;
         }
 
+        PieceBytesMax = Math.Max(PieceBytesMax, PieceBytes + (3L * bytes));
         Bytes += bytes;
         EventCount++;
         return true;

@@ -86,6 +86,10 @@ internal sealed class WatchDispatcher
             case HubRequest.Room room:
                 OnRoom(room.Stream);
                 break;
+            case HubRequest.End end:
+                end.Stream.State.HasEndedRequests = true;
+                FinishIfSilent(end.Stream);
+                break;
             case HubRequest.Close close:
                 OnClose(close.Stream);
                 break;
@@ -129,13 +133,15 @@ internal sealed class WatchDispatcher
             _lostInterest++;
             _counters.AddSlowWatchers(-1);
             _delivery.DeliverTo(lost.Stream, WatchNotice.Compacted(lost.Id, compactRevision));
+            lost.Stream.State.LostCount++;
+            FinishIfSilent(lost.Stream);
         }
 
         _moved.Clear();
         if (_catchUp.Count == 0)
             return;
 
-        _catchUp.Step(_revision, _delivery, _moved, _counters.PendingBytes >= _limits.TotalPendingBytesMax);
+        _catchUp.Step(_revision, _delivery, _moved, isMemoryShort: !_limits.Memory.Events.IsPlentiful);
         KeepRefusedWaiting();
         foreach (Watcher arrived in _moved)
         {
@@ -166,7 +172,7 @@ internal sealed class WatchDispatcher
             Refuse(stream, IdIsTaken);
         else if (stream.IsClosed)
             _lostInterest++;
-        else if (_weight + WeightOf(create) > _limits.WatchersMax)
+        else if (_weight + WeightOf(create) > _limits.WatchersMax || !stream.HasRoomForWatcher)
             RefuseAtLimit(stream);
         else
             Add(stream, create);
@@ -196,6 +202,7 @@ internal sealed class WatchDispatcher
             Next = request.StartRevision != 0 ? request.StartRevision : _revision + 1,
         };
         state.Watchers.Add(id, watcher);
+        state.HasHadWatchers = true;
         _weight += WeightOf(request);
         _counters.AddWatchers(1);
         _delivery.DeliverTo(stream, WatchNotice.Created(id, _revision));
@@ -228,6 +235,12 @@ internal sealed class WatchDispatcher
         SendPendingProgress(stream);
     }
 
+    private static void FinishIfSilent(WatchStream stream)
+    {
+        if (stream.State.HasEndedRequests && stream.State.LostCount == stream.State.Watchers.Count)
+            stream.Finish();
+    }
+
     private void OnClose(WatchStream stream)
     {
         StreamState state = stream.State;
@@ -238,7 +251,7 @@ internal sealed class WatchDispatcher
         foreach (Watcher watcher in state.Watchers.Values)
             Forget(watcher);
         state.Watchers.Clear();
-        stream.Account?.Close();
+        stream.OnDropped();
 
         if (state.ListIndex is { } index)
         {
@@ -265,30 +278,44 @@ internal sealed class WatchDispatcher
         _counters.AddWatchers(-1);
         if (watcher.State is WatcherState.Behind or WatcherState.Waiting)
             _counters.AddSlowWatchers(-1);
-        if (watcher.State != WatcherState.Lost)
+        if (watcher.State == WatcherState.Lost)
+            watcher.Stream.State.LostCount--;
+        else
             _lostInterest++;
     }
 
-    /// <summary>Answers a progress request if all of the stream's watchers have reached their start revision and are up
-    /// to date. If some are behind, the answer is sent when they catch up; etcd would drop the request.</summary>
+    /// <summary>Answers a progress request if all of the stream's watchers are up to date. If some are behind, the
+    /// answer is sent when they catch up; etcd would drop the request.</summary>
     private void OnProgress(WatchStream stream)
     {
         StreamState state = stream.State;
         state.HasPendingProgress = false;
-        if (state.Watchers.Count == 0)
+        if (state.Watchers.Count == 0 || state.LostCount > 0)
             return;
-
-        bool someAreBehind = false;
+        bool someStartLater = false;
         foreach (Watcher watcher in state.Watchers.Values)
         {
-            if (watcher.State == WatcherState.Lost || watcher.Request.StartRevision > _revision)
-                return;
-            someAreBehind |= watcher.State != WatcherState.Live;
+            state.HasPendingProgress |= watcher.State != WatcherState.Live;
+            someStartLater |= watcher.Request.StartRevision > _revision;
         }
 
-        state.HasPendingProgress = someAreBehind;
-        if (!someAreBehind)
+        if (state.HasPendingProgress)
+            return;
+        if (!someStartLater)
             _delivery.DeliverTo(stream, WatchNotice.Progress(WatchNotice.NoWatcher, _revision));
+        else if (stream.Outbox.Notices < _limits.RequestsMax)
+            NotifyStarted(stream);
+    }
+
+    // A client resumes every watcher from a revision that it gets for the whole stream. A watcher that starts later
+    // would then get events from before its start, so the others get one answer each.
+    private void NotifyStarted(WatchStream stream)
+    {
+        foreach (Watcher watcher in stream.State.Watchers.Values)
+        {
+            if (watcher.Request.StartRevision <= _revision)
+                _delivery.DeliverTo(stream, WatchNotice.Progress(watcher.Id, _revision));
+        }
     }
 
     private void SendPendingProgress(WatchStream stream)

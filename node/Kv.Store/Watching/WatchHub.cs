@@ -1,3 +1,4 @@
+using Kv.Memory;
 using Kv.Storage;
 
 namespace Kv.Store.Watching;
@@ -49,15 +50,14 @@ public sealed class WatchHub : IChangeSink
     public IWatchTrace? Trace { get => _dispatcher.Trace; init => _dispatcher.Trace = value; }
 
     /// <summary>Opens a stream; see <see cref="WatchStream"/> for when <paramref name="onReady"/> is called.</summary>
-    /// <param name="charge">See <see cref="StreamAccount"/>.</param>
-    public WatchStream OpenStream(Action onReady, Func<long, bool>? charge = null)
+    /// <param name="memory">The account of the client's connection.</param>
+    /// <param name="closed">Fires when the stream is closed, at the latest.</param>
+    public WatchStream OpenStream(Action onReady, MemoryAccount? memory = null, CancellationToken closed = default)
     {
         Counters.AddStreams(1);
-        long number = Interlocked.Increment(ref _lastStream);
-        return new WatchStream(this, _limits, _pending, _identity, onReady)
+        return new WatchStream(this, _pending, _identity, memory ?? new MemoryAccount(_limits.Memory), onReady, closed)
         {
-            Number = number,
-            Account = charge is null ? null : new StreamAccount(charge),
+            Number = Interlocked.Increment(ref _lastStream),
         };
     }
 

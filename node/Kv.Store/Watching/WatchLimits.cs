@@ -1,3 +1,5 @@
+using Kv.Memory;
+
 namespace Kv.Store.Watching;
 
 /// <summary>Memory and batch limits for watches. An event counts as its encoded size plus
@@ -8,15 +10,12 @@ public sealed record WatchLimits
 
     public static WatchLimits Default { get; } = new();
 
-    /// <summary>The maximum size of the events buffered for one stream. Beyond it, the stream's watchers fall behind;
-    /// they catch up from history once the buffer is half empty.</summary>
+    /// <summary>Limits the events that all streams buffer together.</summary>
+    public MemoryBudget Memory { get; init; } = new();
+
+    /// <summary>The maximum size of the events buffered for one stream. Beyond it, or without room in the budget, the
+    /// stream's watchers fall behind. They catch up from history when there is room.</summary>
     public long StreamPendingBytesMax { get; init; } = 1024 * 1024;
-
-    /// <summary>The maximum size of the events buffered for all streams. Beyond it, each stream is limited to
-    /// <see cref="StreamPendingBytesMin"/>.</summary>
-    public long TotalPendingBytesMax { get; init; } = 256 * 1024 * 1024;
-
-    public long StreamPendingBytesMin { get; init; } = 64 * 1024;
 
     /// <summary>The maximum number of revisions in one response. ResponseBytesMax keeps responses under the 4 MiB
     /// default of many gRPC clients, but a single revision is never split.</summary>
@@ -37,7 +36,7 @@ public sealed record WatchLimits
     /// read them from history.</summary>
     public int PublishedChangesMax { get; init; } = 65_536;
 
-    public long PublishedBytesMax { get; init; } = 64 * 1024 * 1024;
+    public long PublishedBytesMax { get; set; } = 64 * 1024 * 1024;
 
     /// <summary>If one revision has more events than this for a watcher, or more bytes than
     /// <see cref="RevisionBytesMax"/>, they are not buffered. See <see cref="StreamedRevision"/>.</summary>
@@ -47,10 +46,10 @@ public sealed record WatchLimits
 
     /// <summary>The size of the events that the hub encodes in one step. Beyond it, only very small revisions are
     /// buffered.</summary>
-    public long StagedBytesMax { get; init; } = 32 * 1024 * 1024;
+    public long StagedBytesMax { get; set; } = 32 * 1024 * 1024;
 
     /// <summary>The limit on watchers. A watcher counts once more for each KiB of its key and range end.</summary>
-    public long WatchersMax { get; init; } = long.MaxValue;
+    public long WatchersMax { get; set; } = long.MaxValue;
 
     /// <summary>The limit on a stream's unanswered requests plus unread answers. At this limit, the gRPC service should
     /// stop reading from the client.</summary>

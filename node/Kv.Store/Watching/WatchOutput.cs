@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Kv.Memory;
 using Kv.Wire;
 
 namespace Kv.Store.Watching;
@@ -10,7 +11,7 @@ namespace Kv.Store.Watching;
 /// | header | watch_id | created | canceled | compact_revision | cancel_reason | fragment |  events ...
 /// </code>
 /// Fields with default values are omitted.</summary>
-public sealed class WatchOutput
+public sealed class WatchOutput : IByteSource
 {
     private const int WatchIdField = 2;
     private const int CreatedField = 3;
@@ -23,23 +24,16 @@ public sealed class WatchOutput
     // flags, with tags.
     private const int HeadBytesMax = 2 + (4 * (1 + Varint.BytesMax)) + (2 * (1 + Varint.BytesMax)) + 6;
 
-    // Small enough for a pipe's pooled buffers, and large enough for many events.
-    private const int PieceBytesMax = 16 * 1024;
-
-    // A larger response is written in parts, so that the streams share its events instead of each having a copy.
-    private const int WholeBytesMax = 256 * 1024;
-    private const int PartBytes = 128 * 1024;
-
     private readonly WatchIdentity _identity;
     private byte[] _head = new byte[HeadBytesMax];
     private int _headBytes;
     private EventList? _events;
-    private Range _range;
     private StreamedRevision? _streamed;
 
-    // For a response that is written in parts: the bytes left, the next event, and how much of that has been written.
-    private int _left;
+    // The position of CopyTo: whether the head is done, the events that are left, and the offset in the current part.
+    private bool _isHeadCopied;
     private int _next;
+    private int _end;
     private int _offset;
 
     internal WatchOutput(WatchIdentity identity) => _identity = identity;
@@ -56,72 +50,27 @@ public sealed class WatchOutput
     /// <summary>If set, the response cannot be sent or completed, and the stream must end with this error.</summary>
     public KvError Error { get; private set; }
 
-    /// <summary>Whether the response is too large to buffer, and <see cref="WriteMore"/> has more of it.</summary>
-    public bool HasMore => _left > 0 || (_streamed is { HasMore: true } && Error == KvError.None);
-
-    /// <summary>Appends the next piece of a large response, or sets <see cref="Error"/>.</summary>
-    public void WriteMore(IBufferWriter<byte> writer)
-    {
-        if (_streamed is not null)
-        {
-            Error = _streamed.Write(writer);
-            return;
-        }
-
-        int length = Math.Min(_left, PartBytes);
-        for (Span<byte> part = writer.GetSpan(length)[..length]; !part.IsEmpty;)
-        {
-            ReadOnlySpan<byte> rest = _events!.Events[_next].Bytes.AsSpan(_offset);
-            int copied = Math.Min(rest.Length, part.Length);
-            rest[..copied].CopyTo(part);
-            part = part[copied..];
-            (_next, _offset) = copied == rest.Length ? (_next + 1, 0) : (_next, _offset + copied);
-        }
-
-        writer.Advance(length);
-        _left -= length;
-    }
-
-    /// <summary>Appends the response to <paramref name="writer"/>, or only its start if <see cref="HasMore"/>.
+    /// <summary>The bytes that <see cref="CopyTo"/> yields. <see cref="WriteMore"/> has the rest of the message.
     /// </summary>
-    public void WriteTo(IBufferWriter<byte> writer)
+    public int BufferedBytes => _streamed is null ? EncodedBytes : _headBytes;
+
+    /// <summary>Whether the events are too many to buffer, and <see cref="WriteMore"/> has more of them.</summary>
+    public bool HasMore => _streamed is { HasMore: true } && Error == KvError.None;
+
+    /// <summary>The most memory that one call of <see cref="WriteMore"/> takes.</summary>
+    public long PieceBytesMax => _streamed?.PieceBytesMax ?? 0;
+
+    /// <summary>Appends the next piece of such a response, or sets <see cref="Error"/>.</summary>
+    public void WriteMore(IBufferWriter<byte> writer) => Error = _streamed!.Write(writer);
+
+    public int CopyTo(Span<byte> destination)
     {
-        writer.Write(_head.AsSpan(0, _headBytes));
-        if (_events is null)
-            return;
-        if (EncodedBytes > WholeBytesMax)
-        {
-            (_left, _next, _offset) = (EncodedBytes - _headBytes, _range.Start.Value, 0);
-            return;
-        }
-
-        Span<byte> piece = [];
-        int used = 0;
-        int left = EncodedBytes - _headBytes;
-        foreach (PendingEvent pending in _events.Events[_range])
-        {
-            ReadOnlySpan<byte> bytes = pending.Bytes;
-            if (bytes.Length > piece.Length - used)
-            {
-                writer.Advance(used);
-                left -= used;
-                used = 0;
-                piece = bytes.Length > PieceBytesMax ? [] : writer.GetSpan(Math.Min(left, PieceBytesMax));
-            }
-
-            if (bytes.Length > PieceBytesMax)
-            {
-                writer.Write(bytes);
-                left -= bytes.Length;
-            }
-            else
-            {
-                bytes.CopyTo(piece[used..]);
-                used += bytes.Length;
-            }
-        }
-
-        writer.Advance(used);
+        Span<byte> room = destination;
+        _isHeadCopied = _isHeadCopied || ByteSources.TryCopy(_head.AsSpan(0, _headBytes), ref _offset, ref room);
+        ReadOnlySpan<PendingEvent> events = _isHeadCopied && _events is not null ? _events.Events[.._end] : [];
+        while (_next < events.Length && ByteSources.TryCopy(events[_next].Bytes, ref _offset, ref room))
+            _next++;
+        return destination.Length - room.Length;
     }
 
     internal void SetNotice(WatchNotice notice)
@@ -152,7 +101,7 @@ public sealed class WatchOutput
         _headBytes = WriteHead(watchId, revision, isFragment);
         _events = events;
         _streamed = null;
-        _range = range;
+        (_next, _end) = (range.Start.Value, range.End.Value);
 
         int bytes = _headBytes;
         foreach (PendingEvent pending in events.Events[range])
@@ -181,6 +130,7 @@ public sealed class WatchOutput
 
     private ProtoWriter Begin(long watchId, long revision)
     {
+        (_isHeadCopied, _next, _end, _offset) = (false, 0, 0, 0);
         var writer = new ProtoWriter(_head);
         new ReplyHeader(_identity.ClusterId, _identity.MemberId, _identity.RaftTerm()).Write(ref writer, revision);
         writer.Number(WatchIdField, watchId);

@@ -16,15 +16,12 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
     private int _to;
     private int _responseEnd;
 
-    /// <summary>Returns the size and number of the events in the last response. A second call returns false.</summary>
-    public bool TakeWritten(out long cost, out int events)
+    /// <summary>Returns the events of the last response. A second call returns none.</summary>
+    public ReadOnlySpan<PendingEvent> TakeWritten()
     {
-        cost = 0;
-        foreach (PendingEvent written in _taken.Events[_from.._to])
-            cost += written.Cost;
-        events = _to - _from;
+        ReadOnlySpan<PendingEvent> written = _taken.Events[_from.._to];
         _from = _to;
-        return events > 0;
+        return written;
     }
 
     public WatchOutput? TryCut(Outbox outbox)

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Kv.Memory;
 
 namespace Kv.Store.Watching;
 
@@ -10,32 +11,59 @@ public sealed class WatchStream
     // A watcher, or a request or a notice that waits.
     private const int ItemBytes = 512;
 
+    // So many items are part of the stream's fixed cost. Further ones are counted in steps of this size.
+    private const int FreeItems = 16;
+
     private readonly WatchHub _hub;
     private readonly WatchLimits _limits;
     private readonly Action _onReady;
     private readonly WatchResponseBuilder _responseBuilder;
+    private readonly MemoryShare _memory;
+    private long _itemBytes;
     private int _requests;
+    private volatile bool _wasShortOfMemory;
     private volatile bool _isClosed;
+    private volatile bool _isDropped;
+    private volatile bool _isFinished;
 
-    internal WatchStream(WatchHub hub, WatchLimits limits, PendingTotal total, WatchIdentity identity, Action onReady)
+    internal WatchStream(
+        WatchHub hub, PendingTotal total, WatchIdentity identity, MemoryAccount memory, Action onReady,
+        CancellationToken closed)
     {
+        WatchLimits limits = hub.Limits;
         _hub = hub;
         _limits = limits;
         _onReady = onReady;
-        Outbox = new Outbox(limits, total);
+        _memory = memory.Streams;
+        Outbox = new Outbox(limits, total, memory.Events, () => hub.Ask(new HubRequest.Room(this)), closed);
         _responseBuilder = new WatchResponseBuilder(limits, new WatchOutput(identity), hub.History);
     }
 
     /// <summary>Whether the gRPC service should stop reading requests until more responses have been sent.</summary>
-    public bool IsSaturated => Volatile.Read(ref _requests) + Outbox.Notices >= _limits.RequestsMax;
+    public bool IsSaturated
+    {
+        get
+        {
+            bool isShort = !_memory.HasRoom(0);
+            if (isShort)
+                _wasShortOfMemory = true;
+            return Volatile.Read(ref _requests) + Outbox.Notices >= (isShort ? FreeItems : _limits.RequestsMax);
+        }
+    }
+
+    /// <summary>Whether the stream will never have more responses than it has now, because the client can send no
+    /// more requests and no watcher is left.</summary>
+    public bool IsFinished => _isFinished;
+
+    /// <summary>Whether a watcher has ever been created. Read it only after <see cref="IsFinished"/>.</summary>
+    public bool HasHadWatchers => State.HasHadWatchers;
 
     /// <summary>Identifies the stream in the debug log.</summary>
     internal long Number { get; init; }
 
     internal Outbox Outbox { get; }
 
-    /// <summary>Stays open until the hub's thread has dropped the stream's requests and watchers.</summary>
-    internal StreamAccount? Account { get; init; }
+    internal bool HasRoomForWatcher => State.Watchers.Count < FreeItems || _memory.HasRoom(0);
 
     /// <summary>Whether the stream has been closed, even if that request is still in the hub's queue.</summary>
     internal bool IsClosed => _isClosed;
@@ -63,14 +91,18 @@ public sealed class WatchStream
     {
         Interlocked.Increment(ref _requests);
         _hub.Ask(new HubRequest.Progress(this));
+        UpdateAccount();
     }
+
+    /// <summary>Reports that the client has closed its side of the stream.</summary>
+    public void EndRequests() => _hub.Ask(new HubRequest.End(this));
 
     /// <summary>Gets the next response. This releases the previous one, so the consumer must have flushed it.
     /// </summary>
     public bool TryRead([NotNullWhen(true)] out WatchOutput? output)
     {
-        if (_responseBuilder.TakeWritten(out long cost, out int events) && Outbox.Release(cost, events))
-            _hub.Ask(new HubRequest.Room(this));
+        if (_responseBuilder.TakeWritten() is { IsEmpty: false } written)
+            Outbox.Release(written);
 
         UpdateAccount();
         output = _responseBuilder.TryCut(Outbox);
@@ -87,25 +119,37 @@ public sealed class WatchStream
 
     internal void Wake() => _onReady();
 
-    internal void ChargeForEvents(long bytes)
+    internal void Finish()
     {
-        Outbox.AddShare(bytes);
-        UpdateAccount();
+        _isFinished = true;
+        if (Outbox.Nudge())
+            Wake();
+    }
+
+    /// <summary>Called when the hub has dropped the requests and watchers of the closed stream.</summary>
+    internal void OnDropped()
+    {
+        _isDropped = true;
+        _memory.Add(-Interlocked.Exchange(ref _itemBytes, 0));
     }
 
     /// <summary>Called when the hub has handled a request. May wake the consumer so that a saturated stream resumes
     /// reading requests.</summary>
     internal void OnAnswered()
     {
-        if (Interlocked.Decrement(ref _requests) == _limits.RequestsMax / 2 && Outbox.Nudge())
+        int left = Interlocked.Decrement(ref _requests);
+        if ((left == _limits.RequestsMax / 2 || (left == 0 && _wasShortOfMemory)) && Outbox.Nudge())
             Wake();
     }
 
-    // The call of a client that is being cut off ends only later. Until then its events are dropped.
     private void UpdateAccount()
     {
         long items = (long)State.Watchers.Count + Math.Max(Volatile.Read(ref _requests), Outbox.Notices);
-        if (Account?.Set((items * ItemBytes) + Outbox.Share) == false)
-            Outbox.Close();
+        long bytes = (items - (items % FreeItems)) * ItemBytes;
+        if (bytes == Volatile.Read(ref _itemBytes))
+            return;
+        _memory.Add(bytes - Interlocked.Exchange(ref _itemBytes, bytes));
+        if (_isDropped)
+            OnDropped();
     }
 }

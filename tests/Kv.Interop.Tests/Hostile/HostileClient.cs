@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -23,6 +24,11 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
 
     private static readonly TimeSpan BurstMax = TimeSpan.FromMilliseconds(500);
 
+    // The bursts take all the CPU of a small machine, so that requests time out whatever a member does. In a pause,
+    // only the stalled connections remain. Other clients must then be served although those hold their memory.
+    private static readonly TimeSpan Wave = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(20);
+
     private readonly Random _random = new(seed);
     private readonly Queue<List<Socket>> _stalled = new();
     private readonly byte[] _discarded = new byte[64 * 1024];
@@ -42,8 +48,16 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var requests = new ExtremeRequests(_random, revision);
+        using var timer = new PeriodicTimer(BurstMax);
+        long start = Stopwatch.GetTimestamp();
         while (!cancellationToken.IsCancellationRequested)
         {
+            if (Stopwatch.GetElapsedTime(start).Ticks % (Wave + Pause).Ticks > Wave.Ticks)
+            {
+                await timer.WaitForNextTickAsync(CancellationToken.None);
+                continue;
+            }
+
             List<Socket> sockets = [];
             _stalled.Enqueue(sockets);
             try

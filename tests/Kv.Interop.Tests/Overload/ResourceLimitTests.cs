@@ -88,8 +88,8 @@ public sealed class ResourceLimitTests : IDisposable
         for (int count = 0; count < 5; count++)
             await SendUnlessClosedAsync(Connect(node.Endpoint), reads);
 
-        Assert.True(
-            await node.WaitForOutputAsync("closed the connection that held the most", WaitTimeout), node.Output);
+        Assert.True(await node.WaitForOutputAsync("rejected requests for lack of memory", WaitTimeout), node.Output);
+        await client.CallAsync<PutResponse>("KV/Put", Put);
         Assert.DoesNotContain(nameof(OutOfMemoryException), node.Output);
         _sockets.ForEach(socket => socket.Dispose());
         await Metrics.WaitForAsync(node.Url, "kv_node_requests_in_flight", 0);

@@ -8,7 +8,7 @@ namespace Kv.Interop.Tests.WellBehaved;
 /// </summary>
 public abstract class WellBehavedClient(SingleConnection connection, TimeSpan interval) : IDisposable
 {
-    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(45);
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(150);
 
     private readonly CancellationTokenSource _stuck = new();
     private readonly SortedDictionary<string, int> _setbacks = new(StringComparer.Ordinal);

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Kv.Node.Tests.Leases;
 using Kv.Node.Tests.Store;
 using Kv.Store;
+using Kv.Testing;
 using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Apply;
@@ -31,8 +32,6 @@ internal sealed class ApplyHarness : IDisposable
     /// </summary>
     public IMessage? Answer { get; private set; }
 
-    public long AnswerRevision { get; private set; }
-
     public byte[] Encoded { get; private set; } = [];
 
     /// <summary>Applies a request as the next entry, anonymously or as the given user.</summary>
@@ -51,11 +50,16 @@ internal sealed class ApplyHarness : IDisposable
     public KvError ApplyEntry(byte[] entry)
     {
         var reply = new Reply();
+        KvError error = ApplyEntry(entry, reply);
+        Answer = reply.Message;
+        Encoded = reply.Writer.TakeEncoded();
+        return error;
+    }
+
+    public KvError ApplyEntry(byte[] entry, Reply reply)
+    {
         KvError error = _applier.Apply(++Index, term: 3, entry, reply);
         Store.Backend.SetConsistentIndex(Index, term: 3);
-        Answer = reply.Message;
-        AnswerRevision = reply.Revision;
-        Encoded = reply.Encoded.ToArray();
         return error;
     }
 

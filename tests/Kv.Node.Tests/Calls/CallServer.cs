@@ -3,12 +3,14 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Client;
 using Kv.Grpc;
+using Kv.Memory;
 using Kv.Node.Tests.Apply;
 using Kv.Node.Tests.Logging;
 using Kv.Node.Tests.Replication;
 using Kv.Node.Tests.Store;
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Server;
 using Kv.Server.Calls;
 using Kv.Server.Consensus;
 using Kv.Server.Housekeeping;
@@ -48,7 +50,7 @@ internal sealed class CallServer : IAsyncDisposable
     private ClientChannel _channel = null!;
     private ulong _round;
 
-    private CallServer(long quotaBytes, TimeSpan answerTimeout, IHeap heap)
+    private CallServer(long quotaBytes, TimeSpan answerTimeout, MemoryBudget memory)
     {
         StoreParts store = World.Store;
         ReplicaView view = Leading();
@@ -73,17 +75,18 @@ internal sealed class CallServer : IAsyncDisposable
             _learner,
             new ReadObserver(_metrics, Eventually.Deadline, diagnostics.Log),
             messageBytes: 1 << 20);
-        var guard = new DeletionGuard(heap, new CallBudget(new(1, 1, 1), default), Time, diagnostics.Log);
+        var budget = new CallBudget(memory, GrpcErrors.ToStatus(KvError.Overloaded));
+        var guard = new WriteAdmission(store.Kv, budget, rowBytesMax: 1 << 20, diagnostics.Log);
         var writes = new KvWriteHandler(proposer, authorizer, quota, store, guard, reads, txnOpsMax: 128, proposals);
         ExpiryTracker = new LeaseExpiryTracker(store.Leases, Time, new LeaseExpiryOptions());
         var leader = new LeaderForwarder(view, store.Members, peers: null!, Time, Eventually.Deadline); // unused
         var proof = new LeadershipProof(view, Time, ElectionTimeout);
-        var ttlHandler =
-            new LeaseTtlHandler(store.Leases, ExpiryTracker, log, new LeadershipVerifier(_inbox, proof), Reads, leader);
+        var ttlHandler = new LeaseTtlHandler(ExpiryTracker, log, new LeadershipVerifier(_inbox, proof), Reads, leader);
 
         _server = new GrpcServer(new GrpcServerOptions
         {
             Admission = _learner.Admit,
+            Budget = budget,
             ResponseStallTimeout = answerTimeout,
             Faulted = new CallFaultHandler(diagnostics.Log, (_, damage) => _damage.TrySetResult(damage)).OnFaulted,
         });
@@ -95,7 +98,7 @@ internal sealed class CallServer : IAsyncDisposable
         _server.Add(new KvCompactHandler(log, maintenance, authorizer, headers).Bind());
         var leases =
             new LeaseGrpcService(store.Leases, ExpiryTracker, ttlHandler, log, quota, Reads, authorizer, headers);
-        _server.Add(LeaseService.BindService(leases));
+        leases.AddTo(_server);
         _server.Add(Auth.BindService(new AuthGrpcService(
             log, Reads, store.Auth, authorizer, headers, new UserLogins(_tokens, _passwords))));
         _quota = new QuotaMonitor(
@@ -131,9 +134,9 @@ internal sealed class CallServer : IAsyncDisposable
     /// <param name="answerTimeout">How long a client may stall while reading a large response. The default outlasts
     /// any test.</param>
     public static async Task<CallServer> StartAsync(
-        long quotaBytes = 0, TimeSpan? answerTimeout = null, IHeap? heap = null)
+        long quotaBytes = 0, TimeSpan? answerTimeout = null, MemoryBudget? memory = null)
     {
-        var server = new CallServer(quotaBytes, answerTimeout ?? Eventually.Deadline, heap ?? new RuntimeHeap());
+        var server = new CallServer(quotaBytes, answerTimeout ?? Eventually.Deadline, memory ?? new());
         server.ExpiryTracker.Promote(Term, TimeSpan.Zero);
         await server._server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
         server._channel = new ClientChannel(server.Address);
@@ -157,8 +160,7 @@ internal sealed class CallServer : IAsyncDisposable
     {
         Proposal proposal = Assert.IsType<Proposal>(await NextAsync());
         byte[] entry = proposal.Entry.ToArray();
-        KvError error = World.ApplyEntry(entry);
-        proposal.Reply.Revision = World.AnswerRevision;
+        KvError error = World.ApplyEntry(entry, proposal.Reply);
         meanwhile?.Invoke();
         Assert.True(proposal.TryClaim(proposal.Round));
         proposal.Settle(error, entryMayStillCome: false);

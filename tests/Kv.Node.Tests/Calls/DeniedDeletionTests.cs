@@ -1,16 +1,17 @@
 using Etcdserverpb;
 using Grpc.Core;
-using Kv.Node.Tests.Housekeeping;
+using Kv.Memory;
 using Kv.Node.Tests.Store;
 using Kv.Replication;
-using Kv.Testing;
 
 namespace Kv.Node.Tests.Calls;
 
-/// <summary>The heap has room for one deletion of all keys, but not for two.</summary>
+/// <summary>The heap is so small that deleting all keys needs a reservation.</summary>
 public sealed class DeniedDeletionTests
 {
     private static readonly TxnRequest DeleteAll = Some.Txn(["-key kez"]);
+
+    private int _reservations;
 
     [Fact]
     public async Task A_denied_deletion_reserves_no_memory()
@@ -20,6 +21,7 @@ public sealed class DeniedDeletionTests
         (await server.NextRoundAsync()).Finish(ReadOutcome.Confirmed);
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => denied.WaitAsync(Eventually.Deadline));
         Assert.Equal(StatusCode.PermissionDenied, thrown.StatusCode);
+        Assert.Equal(0, _reservations);
 
         await AssertDeletesAsync(server, server.KeyValues.TxnAsync(DeleteAll, CallServer.As("root")).ResponseAsync);
     }
@@ -36,16 +38,17 @@ public sealed class DeniedDeletionTests
         await AssertDeletesAsync(server, deletion);
     }
 
-    private static async Task AssertDeletesAsync(CallServer server, Task deletion)
+    private async Task AssertDeletesAsync(CallServer server, Task deletion)
     {
         await server.ApplyNextAsync();
         await deletion.WaitAsync(Eventually.Deadline);
-        Assert.Equal(0, server.World.Store.Kv.KeyCount);
+        Assert.Equal((0, 1), (server.World.Store.Kv.KeyCount, _reservations));
     }
 
-    private static async Task<CallServer> StartAsync()
+    private async Task<CallServer> StartAsync()
     {
-        CallServer server = await CallServer.StartAsync(heap: new ModelHeap(new ManualTime()) { LimitBytes = 8000 });
+        var memory = new MemoryBudget(heapBytes: 8000) { FitsHeap = _ => ++_reservations > 0 };
+        CallServer server = await CallServer.StartAsync(memory: memory);
         server.Must(new() { Txn = Some.Txn(Some.Puts(100)) });
         server.TurnAuthOn();
         return server;

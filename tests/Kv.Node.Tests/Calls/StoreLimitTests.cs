@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Kv.Grpc;
+using Kv.Memory;
 using Kv.Node.Tests.Apply;
 using Kv.Node.Tests.Store;
 using Kv.Server.Consensus;
@@ -11,7 +12,7 @@ namespace Kv.Node.Tests.Calls;
 public sealed class StoreLimitTests : IDisposable
 {
     private readonly ApplyHarness _world = new();
-    private readonly CallBudget _memory = new(new CallLimits(1, 1, 1), refusal: default);
+    private readonly CallBudget _memory = new(new MemoryBudget(), refusal: default);
     private readonly LeaseStore _leases;
     private readonly Quota _quota;
 

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Kv.Node.Tests.Store;
 using Kv.Storage;
 using Kv.Store;
+using Kv.Testing;
 using Membershippb;
 
 namespace Kv.Node.Tests.Fuzzing;
@@ -67,9 +68,7 @@ internal static class StoreTargets
         using RangeReply reply = store.Parts.Kv.Range(request, default);
         if (reply.Error != KvError.None)
             return null;
-        var encoded = new ArrayBufferWriter<byte>();
-        reply.WriteTo(encoded);
-        return RangeResponse.Parser.ParseFrom(encoded.WrittenSpan);
+        return RangeResponse.Parser.ParseFrom(reply.TakeEncoded());
     }
 
     private static bool Write(int field, byte[] request, MessageParser response)
@@ -81,12 +80,14 @@ internal static class StoreTargets
         var reply = new Reply();
         if (field == LoggedRequest.TxnField)
         {
-            _ = (QuotaCost.Txn(request), DeletionCost.Txn(store.Parts.Kv, request));
-            if (RequestChecks.IsReadOnly(request) && !ReadCost.IsLongTxn(store.Parts.Kv, request))
-                store.Parts.Kv.ReadTxn(request, default, new ResponseBuffer(), out _);
+            _ = (QuotaCost.Txn(request), AnswerMeasure.OfTxn(store.Parts.Kv, request));
+            using var read = new ResponseBuffer();
+            if (!RequestCost.OfTxn(store.Parts.Kv, request, int.MaxValue).IsLong && RequestChecks.IsReadOnly(request))
+                store.Parts.Kv.ReadTxn(request, default, read, out _);
         }
 
-        return store.Apply(entry, reply) == KvError.None && response.ParseFrom(reply.Encoded) is not null;
+        return store.Apply(entry, reply) == KvError.None
+            && response.ParseFrom(reply.Writer.TakeEncoded()) is not null;
     }
 
     private static IEnumerable<byte[]> EntryExamples()

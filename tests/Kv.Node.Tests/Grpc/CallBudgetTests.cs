@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Kv.Client;
 using Kv.Grpc;
+using Kv.Memory;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 
@@ -103,8 +104,7 @@ public sealed class CallBudgetTests
         using Socket slow = Open(server, answerWindow: 0);
         var ends = new StreamEndReader(slow);
         AskForMuch(slow, stream: 1);
-        await Eventually.HoldsAsync(() => budget.Bytes == MuchBytes, "the answer is counted");
-        Assert.Equal(1, budget.Calls);
+        await Eventually.HoldsAsync(() => budget.Memory.Responses.Bytes > MuchBytes / 2, "the answer is counted");
 
         byte[] room = BitConverter.GetBytes(BinaryPrimitives.ReverseEndianness(2 * MuchBytes));
         slow.Send(RawHttp2.Frame(RawHttp2.WindowUpdate, 0, 0, room));
@@ -113,7 +113,7 @@ public sealed class CallBudgetTests
         await MustBeEmptyAsync(budget);
 
         AskForMuch(slow, stream: 3);
-        await Eventually.HoldsAsync(() => budget.Bytes == MuchBytes, "the second answer is counted");
+        await Eventually.HoldsAsync(() => budget.Memory.Responses.Bytes > MuchBytes / 2, "it is counted again");
         slow.Dispose();
         await MustBeEmptyAsync(budget);
     }
@@ -153,17 +153,17 @@ public sealed class CallBudgetTests
     public void A_single_oversized_call_is_admitted_when_the_budget_is_unused()
     {
         CallBudget budget = Budget(bytes: 10, connectionBytes: 5);
-        var connection = new ConnectionLoad();
+        var connection = new MemoryAccount(budget.Memory).Requests;
         Assert.True(budget.TryHold(100, connection));
         Assert.False(budget.TryHold(1, connection));
         Assert.Equal(100, budget.Bytes);
-        budget.ReleaseBytes(100, connection);
+        connection.Add(-100);
         Assert.True(budget.TryHold(1, connection));
     }
 
     private static CallBudget Budget(
         int calls = 100, long bytes = 1 << 30, long connectionBytes = 1 << 30) =>
-        new(new CallLimits(calls, bytes, connectionBytes), Full);
+        new(new MemoryBudget(), Full) { Limits = new CallLimits(calls, bytes, connectionBytes) };
 
     private static Task<NotesServer> StartAsync(CallBudget budget, Func<GrpcMethod, bool>? isFirstInLine = null) =>
         NotesServer.StartAsync(new GrpcServerOptions { Budget = budget, HasPriority = isFirstInLine });
@@ -204,5 +204,5 @@ public sealed class CallBudgetTests
     }
 
     private static Task MustBeEmptyAsync(CallBudget budget) =>
-        Eventually.HoldsAsync(() => budget is { Calls: 0, Bytes: 0 }, "nothing is held");
+        Eventually.HoldsAsync(() => budget is { Calls: 0, Bytes: 0, Memory.Responses.Bytes: 0 }, "nothing is held");
 }

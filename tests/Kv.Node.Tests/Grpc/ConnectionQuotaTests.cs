@@ -5,6 +5,7 @@ using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
 using Kv.Grpc;
+using Kv.Memory;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
@@ -71,37 +72,88 @@ public sealed class ConnectionQuotaTests
     }
 
     [Fact]
-    public async Task Calls_wait_while_their_client_does_not_read_and_all_succeed_when_it_does()
+    public async Task A_client_that_reads_late_costs_few_buffers_and_gets_every_response()
     {
         const int Count = 1000;
-        var quota = new ConnectionQuota(bytesMax: 16 << 20);
+        var quota = new ConnectionQuota(memory: new MemoryBudget(64 << 20));
         await using GrpcServer server = await StartAsync(quota);
         using Socket client = Open(server, windowBytes: 0);
         client.Send(Calls(Count));
-        await UntilAsync(() => quota.Bytes > Count * 4000);
-        Assert.InRange(Volatile.Read(ref _answered), 1, 100);
+        await UntilAsync(() => Volatile.Read(ref _answered) == Count);
+        Assert.InRange(quota.Memory.Responses.Bytes, 1, 5 << 20);
+
+        // No other client lacks memory.
+        for (int check = 0; check < 3 * ConnectionQuota.StallChecks; check++)
+            quota.CloseStalled();
 
         client.Send([
             .. RawHttp2.Frame(RawHttp2.Settings, 0, 0, [0, RawHttp2.InitialWindowSize, 0, 1, 0, 0]),
             .. RawHttp2.Frame(RawHttp2.WindowUpdate, 0, 0, [16, 0, 0, 0]),
         ]);
         new StreamEndReader(client).Await(Count);
-        Assert.Equal(Count, _answered);
-        await UntilAsync(() => quota.Bytes < 768 * 1024); // only the idle stream objects remain
+        await UntilAsync(() => quota.Memory.Bytes < 768 * 1024); // only the idle stream objects remain
     }
 
     [Fact]
-    public async Task The_connection_that_holds_the_most_is_closed_and_the_others_stay()
+    public async Task A_connection_with_too_many_streams_has_its_calls_rejected_and_stays_open()
     {
-        var quota = new ConnectionQuota(bytesMax: 4 << 20);
-        await using GrpcServer server = await StartAsync(quota);
-        using Socket modest = Open(server, windowBytes: 1 << 20);
+        var budget = new CallBudget(new MemoryBudget(6 << 20), new Status(StatusCode.ResourceExhausted, "full"));
+        var quota = new ConnectionQuota(memory: budget.Memory);
+        await using GrpcServer server = await StartAsync(quota, new GrpcServerOptions { Budget = budget });
         using Socket greedy = Open(server, windowBytes: 0);
         greedy.Send(Calls(1000));
-        await UntilAsync(() => quota.Refused(ConnectionLimit.Memory) == 1 && quota is { Count: 1, Bytes: 0 });
+        new StreamEndReader(greedy).Await(500);
 
-        modest.Send(Calls(1));
-        new StreamEndReader(modest).Await(1);
+        Assert.InRange(quota.Memory.Streams.Bytes, 0, 3 << 20);
+        int before = Volatile.Read(ref _answered);
+        await UntilAsync(() =>
+        {
+            using Socket next = Open(server, windowBytes: 1 << 20);
+            next.Send(Calls(1));
+            new StreamEndReader(next).Await(1);
+            return Volatile.Read(ref _answered) > before;
+        });
+        Assert.Equal(0, quota.Refused(ConnectionLimit.Memory));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1 << 30)]
+    public async Task Only_the_stalled_client_loses_its_connection_when_memory_is_short(int windowBytes)
+    {
+        var quota = new ConnectionQuota(memory: new MemoryBudget(64 << 20));
+        await using GrpcServer server = await StartAsync(quota);
+        using Socket stalled = Open(server, windowBytes), slow = Open(server, windowBytes: 1 << 30);
+        stalled.Send(Calls(1000));
+        await UntilAsync(() => Volatile.Read(ref _answered) == 1000);
+        slow.Send(Calls(3000));
+        await UntilAsync(() => Volatile.Read(ref _answered) == 4000);
+
+        var ends = new StreamEndReader(slow);
+        await UntilAsync(() =>
+        {
+            quota.Memory.Responses.OnRefused();
+            quota.CloseStalled();
+            ends.Await(20);
+            return quota.Refused(ConnectionLimit.Memory) > 0;
+        });
+        await UntilAsync(() => quota.Count == 1);
+        ends.Await(500);
+        Assert.Equal(1, quota.Refused(ConnectionLimit.Memory));
+    }
+
+    [Fact]
+    public async Task A_long_response_does_not_hold_up_a_later_one()
+    {
+        await using GrpcServer server = await StartAsync(new ConnectionQuota(), answer: (_, call, reply) =>
+            SendAsync(call, reply, Interlocked.Increment(ref _answered) == 1 ? int.MaxValue : ReplyBytes * 10));
+        using Socket client = Open(server, windowBytes: 1 << 30);
+        client.Send(Calls(1));
+        await UntilAsync(() => Volatile.Read(ref _answered) == 1);
+        client.Send([.. RawHttp2.Call(3, Path), .. RawHttp2.Message(3, [])]);
+
+        // The window ends before the first response does.
+        new StreamEndReader(client).Await(1);
     }
 
     [Theory]
@@ -126,7 +178,7 @@ public sealed class ConnectionQuotaTests
         using Socket client = Open(server, windowBytes: 1 << 30);
         client.Send(Calls(1000));
 
-        await UntilAsync(() => quota.Refused(ConnectionLimit.Stalled) == 1 && quota is { Count: 0, Bytes: 0 });
+        await UntilAsync(() => quota.Refused(ConnectionLimit.Stalled) == 1 && quota is { Count: 0, Memory.Bytes: 0 });
     }
 
     [Fact]
@@ -149,10 +201,10 @@ public sealed class ConnectionQuotaTests
         }
 
         await UntilAsync(() => quota.Count == 0);
-        Assert.InRange(quota.Bytes, Count * 4000, long.MaxValue);
+        Assert.InRange(quota.Memory.Streams.Bytes, Count * 4000, long.MaxValue);
 
         released.SetResult();
-        await UntilAsync(() => quota.Bytes == 0);
+        await UntilAsync(() => quota.Memory.Streams.Bytes < 8000);
         await UntilAsync(() =>
         {
             GC.Collect();
@@ -173,7 +225,7 @@ public sealed class ConnectionQuotaTests
             long start = Stopwatch.GetTimestamp();
             while (Stopwatch.GetElapsedTime(start).TotalMilliseconds < 0.5 && Volatile.Read(ref _answered) < Count / 5)
                 Thread.SpinWait(10);
-            Volatile.Write(ref peak, Math.Max(Volatile.Read(ref peak), quota.Bytes));
+            Volatile.Write(ref peak, Math.Max(Volatile.Read(ref peak), quota.Memory.Streams.Bytes));
             Interlocked.Increment(ref _answered);
             return ValueTask.FromResult(Status.DefaultSuccess);
         });
@@ -211,11 +263,23 @@ public sealed class ConnectionQuotaTests
             await timer.WaitForNextTickAsync(timeout.Token);
     }
 
+    private static async ValueTask<Status> SendAsync(GrpcCall call, MessageWriter reply, int bytes)
+    {
+        if (reply.MayCopy(bytes))
+        {
+            new Zeros().WriteTo(reply, bytes);
+            return Status.DefaultSuccess;
+        }
+
+        call.BeginMessage(bytes);
+        await call.WriteAsync(new Zeros(), bytes, isPinning: true);
+        return Status.DefaultSuccess;
+    }
+
     private ValueTask<Status> AnswerAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
         Interlocked.Increment(ref _answered);
-        reply.Write(new byte[ReplyBytes]);
-        return ValueTask.FromResult(Status.DefaultSuccess);
+        return SendAsync(call, reply, ReplyBytes);
     }
 
     private async Task<GrpcServer> StartAsync(
@@ -225,5 +289,14 @@ public sealed class ConnectionQuotaTests
         server.AddUnary(Path, answer ?? AnswerAsync);
         await server.StartAsync([new GrpcEndPoint(new IPEndPoint(IPAddress.Loopback, 0)) { Quota = quota }]);
         return server;
+    }
+
+    private sealed class Zeros : IByteSource
+    {
+        public int CopyTo(Span<byte> destination)
+        {
+            destination.Clear();
+            return destination.Length;
+        }
     }
 }

@@ -59,7 +59,7 @@ internal static class RawEcho
         {
             part.AsSpan().Fill(unchecked((byte)(left >> 10)));
             reply.Write(part.AsSpan(0, Math.Min(left, part.Length)));
-            await reply.FlushAsync();
+            await reply.FlushAsync(CancellationToken.None);
         }
 
         return Status.DefaultSuccess;

@@ -10,6 +10,18 @@ public sealed class PeerClientTests
 
     /// <summary>Any other exception type would crash the background loops that poll peers.</summary>
     [Fact]
+    public async Task A_follower_that_asks_for_the_keys_of_a_lease_gets_them_all()
+    {
+        await using PeerNode leader = await PeerNode.StartAsync(1);
+        leader.LeaseKeys = [.. Enumerable.Range(1, 1000).Select(length => new byte[length])];
+        using var client = new PeerClient(PeerNode.WaitTimeout, tls: null);
+
+        var life = (await client.TimeToLiveAsync(new Uri(leader.Url), new() { ID = 7, Keys = true }, default)).Value!;
+        Assert.Equal((7, 7), (life.ID, life.GrantedTTL));
+        Assert.Equal(Enumerable.Range(1, 1000), life.Keys.Select(key => key.Length));
+    }
+
+    [Fact]
     public async Task A_truncated_response_is_a_failed_request()
     {
         await using var peer = RawPeer.Answering(CutOff);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Threading.Channels;
 using Etcdserverpb;
+using Kv.Memory;
 using Kv.Peers;
 using Kv.Peers.Inbound;
 using Kv.Peers.Outbound;
@@ -73,6 +74,8 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     public IReadOnlyList<ClusterMember> Members { get; set; } = [];
 
     public ConcurrentDictionary<NodeId, bool> Removed { get; } = new();
+
+    public byte[][] LeaseKeys { get; set; } = [];
 
     public Func<long, PeerResult<long>> KeepAlive { get; set; } = lease => PeerResult.Of(lease);
 
@@ -220,6 +223,9 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
                 GrantedTTL = life.Value,
             }));
     }
+
+    ValueTask<byte[][]> IPeerMember.ListLeaseKeysAsync(
+        long lease, Reservation memory, CancellationToken cancellationToken) => ValueTask.FromResult(LeaseKeys);
 
     ValueTask<PeerResult<bool>> IPeerMember.IsDowngradeEnabledAsync(CancellationToken cancellationToken) =>
         ValueTask.FromResult(PeerResult.Of(false));

@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Kv.Replication;
 using Kv.Store;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Replication;
 
@@ -21,7 +22,7 @@ internal sealed class PendingPut(Proposer proposer, Proposal proposal, Task<KvEr
     {
         Assert.False(IsWaiting, "The put was not answered.");
         Assert.Equal(KvError.None, Outcome());
-        long revision = PutResponse.Parser.ParseFrom(proposal.Reply.Encoded).Header.Revision;
+        long revision = PutResponse.Parser.ParseFrom(proposal.Reply.Writer.TakeEncoded()).Header.Revision;
         proposer.Return(proposal);
         return revision;
     }

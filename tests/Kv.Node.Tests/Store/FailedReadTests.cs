@@ -1,4 +1,3 @@
-using System.Buffers;
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Storage;
@@ -16,7 +15,7 @@ public sealed class FailedReadTests
         ("a range", store => store.Range(Some.Range("a", "c").ToByteArray(), StoreHarness.Header)),
         ("a stream", store => store.OpenStream(Some.Range("a", "c").ToByteArray(), 1000).Next(StoreHarness.Header)),
         ("a transaction", store => store.ReadTxn(
-            Some.Txn(["=b", "=a"]).ToByteArray(), StoreHarness.Header, new ArrayBufferWriter<byte>(), out _)),
+            Some.Txn(["=b", "=a"]).ToByteArray(), StoreHarness.Header, new ResponseBuffer(), out _)),
         ("a key of the past", store => store.TryGetAt("a"u8, 2, out _)),
         ("history", store => store.ReadChanges(2, 10, 1000, new FailingSink())),
     ];

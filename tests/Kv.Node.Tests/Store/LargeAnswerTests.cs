@@ -1,7 +1,7 @@
-using System.Buffers;
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Store;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Store;
 
@@ -42,10 +42,42 @@ public sealed class LargeAnswerTests
     {
         using StoreHarness harness = Fill();
         harness.Store.AnswerBytesMax = 900;
-        var buffer = new ArrayBufferWriter<byte>();
+        var buffer = new ResponseBuffer();
         byte[] request = Some.Txn(["=k l"]).ToByteArray();
         Assert.Equal(KvError.AnswerTooLarge, harness.Store.ReadTxn(request, StoreHarness.Header, buffer, out _));
-        Assert.Equal(0, buffer.WrittenCount);
+        Assert.Equal(0, buffer.EncodedBytes);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_response_refers_to_large_rows_and_outlasts_their_compaction(bool isStored)
+    {
+        using var harness = new StoreHarness();
+        string[] values = [.. "abc".Select(letter => new string(letter, 100_000))];
+        for (int number = 0; number < values.Length; number++)
+            harness.Put($"k{number}", values[number]);
+        if (isStored)
+            harness.Settle();
+        var delete = new DeleteRangeRequest { Key = "k1".Bytes(), RangeEnd = "l".Bytes(), PrevKv = true };
+        var put = new PutRequest { Key = "k0".Bytes(), PrevKv = true };
+        var nested = new RequestOp { RequestTxn = Some.Txn([Some.Op(Some.Range("k", "l")), Some.Op(put)]) };
+        byte[] txn = Some.Txn([Some.Op(Some.Range("k2")), nested, Some.Op(delete)]).ToByteArray();
+        var reply = new ResponseBuffer();
+        Assert.Equal(KvError.None, harness.Store.Txn(txn, StoreHarness.Header, reply));
+
+        // Rows that are not in the file yet count once, however often the response has them.
+        Assert.InRange(reply.Shrink() - (isStored ? 0 : 300_000), 0, 8192);
+        harness.Apply(new CompactionRequest { Revision = harness.Store.CurrentRevision });
+        harness.Settle();
+
+        var responses = TxnResponse.Parser.ParseFrom(reply.TakeEncoded()).Responses;
+        Mvccpb.KeyValue[] rows =
+        [
+            .. responses[0].ResponseRange.Kvs, .. responses[1].ResponseTxn.Responses[0].ResponseRange.Kvs,
+            responses[1].ResponseTxn.Responses[1].ResponsePut.PrevKv, .. responses[2].ResponseDeleteRange.PrevKvs,
+        ];
+        Assert.Equal([values[2], .. values, .. values], rows.Select(row => row.Value.ToStringUtf8()));
     }
 
     private static StoreHarness Fill()

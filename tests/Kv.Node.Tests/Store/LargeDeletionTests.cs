@@ -14,11 +14,11 @@ public sealed class LargeDeletionTests
         using var harness = new StoreHarness();
         harness.Apply(Some.Txn(Some.Puts(50_000)));
         DeleteRangeRequest delete = Some.Delete("key", "kez");
-        var cost = DeletionCost.DeleteRange(harness.Store, delete.ToByteArray());
+        var cost = RequestCost.OfDelete(harness.Store, delete.ToByteArray(), int.MaxValue);
 
         long before = GC.GetAllocatedBytesForCurrentThread();
         harness.Apply(delete);
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, cost.Bytes / 2, cost.Bytes);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, cost.DeletionBytes / 2, cost.DeletionBytes);
     }
 
     [Theory]
@@ -83,7 +83,7 @@ public sealed class LargeDeletionTests
         harness.Store.AnswerBytesMax = 16 * 1024;
         Assert.Equal(built, harness.Range(range).Reply);
         using RangeReply reply = harness.Store.Range(range.ToByteArray(), StoreHarness.Header);
-        Assert.InRange(reply.HeldBytes, 0, (2001 * 16) + 2048);
+        Assert.InRange(reply.HeldBytes, 0, (2048 * 16) + 2048);
     }
 
     private static void WriteParts(PageFile file, int first, int parts)

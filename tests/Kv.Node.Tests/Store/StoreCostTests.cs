@@ -1,4 +1,3 @@
-using System.Buffers;
 using Google.Protobuf;
 using Kv.Store;
 
@@ -31,7 +30,7 @@ public sealed class StoreCostTests
     {
         using var harness = new StoreHarness();
         byte[] request = Some.Put("key", new string('x', 100)).ToByteArray();
-        var reply = new ArrayBufferWriter<byte>();
+        var reply = new ResponseBuffer();
         long stored = PerPut(harness, request, reply);
         Assert.InRange(stored, 100, 128 + 24 + (16 * 5));
     }
@@ -48,14 +47,14 @@ public sealed class StoreCostTests
         });
         txn.Failure.Add(Some.Op(Some.Put("key", new string('x', 100))));
         byte[] request = txn.ToByteArray();
-        var reply = new ArrayBufferWriter<byte>();
+        var reply = new ResponseBuffer();
         long before = 0;
         for (int number = 0; number < 2 * Count; number++)
         {
             if (number == Count)
                 before = GC.GetAllocatedBytesForCurrentThread();
             harness.Store.Txn(request, StoreHarness.Header, reply);
-            reply.ResetWrittenCount();
+            reply.Dispose();
         }
 
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / Count, 100, 128 + 24 + (16 * 5));
@@ -76,7 +75,7 @@ public sealed class StoreCostTests
         return (GC.GetAllocatedBytesForCurrentThread() - before) / Count;
     }
 
-    private static long PerPut(StoreHarness harness, byte[] request, ArrayBufferWriter<byte> reply)
+    private static long PerPut(StoreHarness harness, byte[] request, ResponseBuffer reply)
     {
         long before = 0;
         for (int number = 0; number < 2 * Count; number++)
@@ -84,7 +83,7 @@ public sealed class StoreCostTests
             if (number == Count)
                 before = GC.GetAllocatedBytesForCurrentThread();
             harness.Store.Put(request, StoreHarness.Header, reply);
-            reply.ResetWrittenCount();
+            reply.Dispose();
         }
 
         return (GC.GetAllocatedBytesForCurrentThread() - before) / Count;

@@ -1,4 +1,3 @@
-using System.Buffers;
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Storage;
@@ -72,7 +71,7 @@ internal sealed class StoreHarness : IDisposable
     /// <summary>Applies a request as the next log entry and returns its response or error.</summary>
     public (KvError Error, IMessage? Reply) Apply(IMessage request, bool isAwaited = true)
     {
-        var buffer = isAwaited ? new ArrayBufferWriter<byte>() : null;
+        var buffer = isAwaited ? new ResponseBuffer() : null;
         byte[] bytes = request.ToByteArray();
         (KvError error, MessageParser parser) = request switch
         {
@@ -83,7 +82,7 @@ internal sealed class StoreHarness : IDisposable
             _ => throw new ArgumentException(request.GetType().Name),
         };
         Backend.SetConsistentIndex(++Index, term: 7);
-        return (error, error == KvError.None && isAwaited ? parser.ParseFrom(buffer!.WrittenSpan) : null);
+        return (error, error == KvError.None && isAwaited ? parser.ParseFrom(buffer!.TakeEncoded()) : null);
     }
 
     public void Put(string key, string value = "") => Apply(Some.Put(key, value));

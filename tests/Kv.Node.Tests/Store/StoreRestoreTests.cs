@@ -169,9 +169,9 @@ public sealed class StoreRestoreTests
         TxnRequest txn = Some.Txn([Some.Op(Some.Range("key", "kez"))]);
         txn.Compare.Add(new Compare { Key = "key".Bytes(), RangeEnd = "kez".Bytes(), ModRevision = point.Current + 1 });
         txn.Compare.Add(new Compare { Key = "key3".Bytes(), Version = 1 });
-        var buffer = new System.Buffers.ArrayBufferWriter<byte>();
+        var buffer = new ResponseBuffer();
         new TxnEvaluator(space, new FakeLeases()).Read(txn.ToByteArray(), point, StoreHarness.Header, buffer);
-        return text.Append(TxnResponse.Parser.ParseFrom(buffer.WrittenSpan)).ToString();
+        return text.Append(TxnResponse.Parser.ParseFrom(buffer.TakeEncoded())).ToString();
     }
 
     private static RangeResponse Read(KeySpace space, ReadPoint point, RangeRequest request)
@@ -369,9 +369,9 @@ public sealed class StoreRestoreTests
         private void ReadInTxn()
         {
             var txn = Some.Txn([Some.Op(Some.Range("key", "kez")), Some.Op(Some.Range("key0003"))]);
-            var buffer = new System.Buffers.ArrayBufferWriter<byte>();
+            var buffer = new ResponseBuffer();
             Assert.Equal(KvError.None, _store.ReadTxn(txn.ToByteArray(), StoreHarness.Header, buffer, out _));
-            TxnResponse found = TxnResponse.Parser.ParseFrom(buffer.WrittenSpan);
+            TxnResponse found = TxnResponse.Parser.ParseFrom(buffer.TakeEncoded());
             IEnumerable<Mvccpb.KeyValue> rows = found.Responses.SelectMany(each => each.ResponseRange.Kvs);
             Assert.Single(rows.Select(row => row.Value).Distinct());
         }

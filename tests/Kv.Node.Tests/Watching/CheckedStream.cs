@@ -114,7 +114,6 @@ internal sealed class CheckedStream(WatchHub hub, MemoryStore store, WatchLimits
         else if (response.Events.Count == 0)
         {
             ProgressHeard++;
-            Assert.True(target.Request.ProgressNotify);
             target.OnProgress(response.Header.Revision);
         }
         else

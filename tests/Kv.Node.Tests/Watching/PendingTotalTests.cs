@@ -1,59 +1,79 @@
+using Kv.Memory;
 using Kv.Store.Watching;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Watching;
 
 public sealed class PendingTotalTests
 {
-    /// <summary>Each stalled stream may buffer a little, but the total stays within the global limit. No events are
-    /// missing when they resume reading.</summary>
-    [Fact]
-    public void Slow_streams_together_stay_within_the_global_buffer_limit()
+    private static readonly WatchCreate OfKey = new(WatchRange.Of("k"u8, default));
+
+    private readonly ManualTime _time = new();
+    private readonly MemoryStore _store = new();
+    private readonly QueueLane _lane = new();
+
+    [Theory]
+    [InlineData(2000)]
+    [InlineData(50_000)]
+    public void Stalled_streams_stay_within_the_budget_and_miss_nothing_when_they_read(int valueBytes)
     {
         const int Streams = 50;
-        const int Revisions = 100;
-        const int ValueBytes = 2000;
-        const int EventBytesMax = ValueBytes + 100;
-        WatchLimits limits = WatchLimits.Default with
+        WatchHub hub = Open(out BudgetPart events);
+        List<WatchClient> clients = [];
+        for (int revision = 0; revision < 2 * Streams; revision++)
         {
-            StreamPendingBytesMax = 100_000,
-            StreamPendingBytesMin = 1000,
-            TotalPendingBytesMax = 200_000,
-        };
-        var store = new MemoryStore();
-        var lane = new QueueLane();
-        var hub = new WatchHub(store, lane, new WatchIdentity(1, 2, () => 3), limits, new Random(1));
-        store.Sink = hub;
-        WatchClient[] clients = [.. Enumerable.Range(0, Streams).Select(_ => new WatchClient(hub))];
-        foreach (WatchClient client in clients)
-            client.Stream.Create(new WatchCreate(WatchRange.Of("k"u8, default)));
-        lane.RunAll();
-
-        for (int revision = 0; revision < Revisions; revision++)
-        {
-            store.Put("k", new string('v', ValueBytes));
-            lane.RunAll();
-            Assert.InRange(
-                hub.Counters.PendingBytes,
-                0,
-                limits.TotalPendingBytesMax + (Streams * (limits.StreamPendingBytesMin + EventBytesMax)));
+            // Each stream starts at another revision, so that it holds other events.
+            if (revision < Streams)
+                clients.Add(Watch(hub, OfKey));
+            _store.Put("k", new string('v', valueBytes));
+            _lane.RunAll();
+            Assert.InRange(events.Bytes, 0, events.BytesMax);
         }
 
-        Assert.InRange(hub.Counters.PendingBytes, limits.TotalPendingBytesMax, long.MaxValue);
-        for (int turn = 0; turn < 10 * Revisions && hub.Counters.SlowWatchers > 0; turn++)
+        Assert.False(events.IsPlentiful);
+        for (int turn = 0; turn < 10_000 && hub.Counters.SlowWatchers > 0; turn++)
+            ReadAll(clients);
+        ReadAll(clients);
+
+        Assert.Equal((0, 0), (hub.Counters.SlowWatchers, events.Bytes));
+        for (int index = 0; index < Streams; index++)
         {
-            foreach (WatchClient client in clients)
-                client.ReadAll();
-            lane.RunAll();
+            Assert.Equal(
+                Enumerable.Range(2 + index, (2 * Streams) - index),
+                clients[index].Received.SelectMany(each => each.Events).Select(change => (int)change.Kv.ModRevision));
         }
+    }
+
+    [Fact]
+    public void A_large_event_counts_once_until_its_last_stream_is_done()
+    {
+        WatchHub hub = Open(out BudgetPart events);
+        List<WatchClient> clients = [.. Enumerable.Range(0, 100).Select(_ => Watch(hub, OfKey))];
+        _store.Put("k", new string('v', 100_000));
+        _lane.RunAll();
+        ReadAll(clients[1..]);
 
         Assert.Equal(0, hub.Counters.SlowWatchers);
-        foreach (WatchClient client in clients)
-        {
-            client.ReadAll();
-            Assert.Equal(
-                Enumerable.Range(2, Revisions),
-                client.Received.SelectMany(response => response.Events).Select(change => (int)change.Kv.ModRevision));
-        }
+        Assert.InRange(events.Bytes, 100_000, 101_000);
+        clients[0].Stream.Close();
+        Assert.Equal(0, events.Bytes);
+    }
+
+    [Fact]
+    public void A_stream_without_room_is_woken_when_another_client_frees_some()
+    {
+        WatchHub hub = Open(out BudgetPart events);
+        WatchClient client = Watch(hub, OfKey);
+        var other = new MemoryShare(events);
+        other.Add(events.BytesMax);
+        _store.Put("k", new string('v', 100_000));
+        ReadAll([client]);
+        ReadAll([client]);
+        Assert.Equal((1, true), (hub.Counters.SlowWatchers, other.IsWanted));
+
+        other.Add(-other.Bytes);
+        ReadAll([client]);
+        Assert.Single(client.Received.SelectMany(response => response.Events));
     }
 
     [Fact]
@@ -62,15 +82,15 @@ public sealed class PendingTotalTests
         var lane = new QueueLane();
         var hub = new WatchHub(
             new MemoryStore(), lane, new WatchIdentity(1, 2, () => 3), WatchLimits.Default, new Random(1));
-        long charged = 0;
-        WatchStream stream = hub.OpenStream(() => { }, bytes => (charged += bytes) >= 0);
+        var memory = new MemoryAccount(new MemoryBudget());
+        WatchStream stream = hub.OpenStream(() => { }, memory);
         for (int watcher = 0; watcher < 1000; watcher++)
             stream.Create(new WatchCreate(WatchRange.Of("k"u8, default)));
         stream.Close();
-        Assert.InRange(charged, 400_000, 600_000);
+        Assert.InRange(memory.Streams.Bytes, 400_000, 600_000);
 
         lane.RunAll();
-        Assert.Equal(0, charged);
+        Assert.Equal(0, memory.Streams.Bytes);
     }
 
     [Fact]
@@ -85,5 +105,28 @@ public sealed class PendingTotalTests
         lane.RunAll();
 
         Assert.InRange(hub.Counters.PendingBytes, 1, 1_600_000);
+    }
+
+    private WatchHub Open(out BudgetPart events)
+    {
+        var limits = new WatchLimits { Memory = new MemoryBudget(heapBytes: 12_000_000, _time) };
+        var hub = new WatchHub(_store, _lane, new WatchIdentity(1, 2, () => 3), limits, new Random(1));
+        (_store.Sink, events) = (hub, limits.Memory.Events);
+        return hub;
+    }
+
+    private WatchClient Watch(WatchHub hub, WatchCreate create)
+    {
+        var client = new WatchClient(hub);
+        client.Stream.Create(create);
+        _lane.RunAll();
+        return client;
+    }
+
+    private void ReadAll(List<WatchClient> clients)
+    {
+        _time.Advance(TimeSpan.FromMilliseconds(10));
+        _lane.RunAll();
+        clients.ForEach(client => client.ReadAll());
     }
 }

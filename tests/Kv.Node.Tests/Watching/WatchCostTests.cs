@@ -1,6 +1,7 @@
 using System.Buffers;
 using Kv.Store;
 using Kv.Store.Watching;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Watching;
 

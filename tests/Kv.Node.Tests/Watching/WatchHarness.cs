@@ -1,5 +1,7 @@
 using System.Globalization;
+using Kv.Memory;
 using Kv.Store.Watching;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Watching;
 
@@ -16,6 +18,7 @@ internal sealed class WatchHarness : IDisposable
     private readonly QueueLane _lane = new();
     private readonly WatchHub _hub;
     private readonly List<CheckedStream> _streams = [];
+    private readonly ManualTime _time = new();
     private TimeSpan _now;
 
     /// <param name="isReal">Whether the hub uses a real store, which mirrors the in-memory one.</param>
@@ -25,9 +28,8 @@ internal sealed class WatchHarness : IDisposable
         _twin = isReal ? new MirroredStore(seed) : null;
         var limits = new WatchLimits
         {
-            StreamPendingBytesMax = _random.Next(1, 3000),
-            StreamPendingBytesMin = 200,
-            TotalPendingBytesMax = _random.Next(500, 10_000),
+            StreamPendingBytesMax = _random.Next(1, seed % 2 == 0 ? 3000 : 12_000),
+            Memory = new MemoryBudget(time: _time) { Events = { BytesMax = _random.Next(500, 10_000) } },
             ResponseBytesMax = _random.Next(50, 1000),
             ResponseRevisionsMax = _random.Next(1, 20),
             FragmentBytes = _random.Next(80, 400),
@@ -63,6 +65,7 @@ internal sealed class WatchHarness : IDisposable
     {
         for (int turn = 0; turn < 1000; turn++)
         {
+            _time.Advance(TimeSpan.FromSeconds(1));
             _lane.RunAll();
             if (_streams.Sum(stream => stream.Read(int.MaxValue)) == 0 && _lane.IsIdle)
                 break;
@@ -72,6 +75,7 @@ internal sealed class WatchHarness : IDisposable
             stream.CheckComplete();
         Assert.Equal(0, _hub.Counters.PendingEvents);
         Assert.Equal(0, _hub.Counters.PendingBytes);
+        Assert.Equal(0, _hub.Limits.Memory.Events.Bytes);
         Assert.Equal(0, _hub.Counters.SlowWatchers);
         Assert.Equal(_streams.Count, _hub.Counters.Streams);
         Assert.Equal(_streams.Sum(stream => stream.WatcherCount), _hub.Counters.Watchers);
@@ -86,6 +90,7 @@ internal sealed class WatchHarness : IDisposable
                 Change();
                 break;
             case < 12:
+                _time.Advance(TimeSpan.FromMilliseconds(1));
                 _lane.RunOne();
                 break;
             case < 15:

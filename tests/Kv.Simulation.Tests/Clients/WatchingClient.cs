@@ -3,6 +3,7 @@ using Etcdserverpb;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
 using Kv.Store.Watching;
+using Kv.Testing;
 using Kv.Testing.Linearizability;
 using Cluster = Kv.Simulation.Tests.Hosts.Cluster;
 

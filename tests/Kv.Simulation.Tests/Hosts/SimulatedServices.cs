@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Store;
+using Kv.Testing;
 using Kv.Testing.Linearizability;
 using Kv.Testing.Members;
 using Request = Kv.Testing.Linearizability.Request;
@@ -162,7 +163,7 @@ internal sealed class SimulatedServices(MemberProcess process, AssembledMember m
         byte[] entry =
             LoggedRequest.Encode(field, new ReadOnlySequence<byte>(request), member.Proposer.NextId());
         Propose(entry, (error, answered) =>
-            reply(error == KvError.None ? new Outcome(error, parse(answered.Encoded)) : new Outcome(error)));
+            reply(error == KvError.None ? new Outcome(error, parse(answered.Writer.TakeEncoded())) : new Outcome(error)));
     }
 
     /// <summary>Waits for a read index. As in a real node, concurrent reads share one round.</summary>
@@ -206,9 +207,9 @@ internal sealed class SimulatedServices(MemberProcess process, AssembledMember m
 
     private Outcome ReadTxn(byte[] request)
     {
-        var reply = new ArrayBufferWriter<byte>();
+        var reply = new ResponseBuffer();
         KvError error = Store.ReadTxn(request, Header, reply, out int _);
-        return error == KvError.None ? new Outcome(error, ParseTxn(reply.WrittenSpan)) : new Outcome(error);
+        return error == KvError.None ? new Outcome(error, ParseTxn(reply.TakeEncoded())) : new Outcome(error);
     }
 
     private static Answer ParseTxn(ReadOnlySpan<byte> encoded) =>

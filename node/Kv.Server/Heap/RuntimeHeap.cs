@@ -2,12 +2,12 @@ using System.Runtime;
 using System.Runtime.InteropServices;
 using Kv.Server.Boot;
 
-namespace Kv.Server.Housekeeping;
+namespace Kv.Server.Heap;
 
 /// <summary>The heap of this process.</summary>
 internal sealed partial class RuntimeHeap : IHeap
 {
-    public long LimitBytes { get; } = MemoryLimits.MemoryBytes;
+    public long LimitBytes => HeapLimit.Bytes;
 
     public long UsedBytes => GC.GetTotalMemory(forceFullCollection: false);
 

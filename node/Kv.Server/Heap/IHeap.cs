@@ -1,4 +1,4 @@
-namespace Kv.Server.Housekeeping;
+namespace Kv.Server.Heap;
 
 /// <summary>The garbage-collected heap, as <see cref="MemoryMonitor"/> sees it.</summary>
 internal interface IHeap

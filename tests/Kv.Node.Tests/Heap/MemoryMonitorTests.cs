@@ -1,9 +1,10 @@
 using Kv.Grpc;
+using Kv.Memory;
 using Kv.Node.Tests.Logging;
-using Kv.Server.Housekeeping;
+using Kv.Server.Heap;
 using Kv.Testing;
 
-namespace Kv.Node.Tests.Housekeeping;
+namespace Kv.Node.Tests.Heap;
 
 public sealed class MemoryMonitorTests
 {
@@ -11,8 +12,7 @@ public sealed class MemoryMonitorTests
 
     private readonly ManualTime _time = new();
     private readonly RecordingLogger _log = new();
-    private readonly CallBudget _budget = new(new CallLimits(10, 1000, 1000), refusal: default);
-    private readonly ConnectionQuota _connections = new(bytesMax: 320 * Megabyte);
+    private readonly CallBudget _budget = new(new MemoryBudget(), refusal: default);
     private readonly ModelHeap _heap;
     private readonly MemoryMonitor _monitor;
     private long _keyCount;
@@ -20,7 +20,7 @@ public sealed class MemoryMonitorTests
     public MemoryMonitorTests()
     {
         _heap = new ModelHeap(_time);
-        _monitor = new MemoryMonitor(_heap, _budget, () => _keyCount, _time, _log) { Connections = _connections };
+        _monitor = new MemoryMonitor(_heap, _budget, () => _keyCount, _time, _log);
     }
 
     [Fact]
@@ -42,18 +42,27 @@ public sealed class MemoryMonitorTests
     }
 
     [Theory]
-    [InlineData(100, 320)]
-    [InlineData(600, 200)]
-    [InlineData(850, 20)]
-    public void Connections_get_only_what_live_data_leaves(long liveMegabytes, long allowedMegabytes)
+    [InlineData(100, 125)]
+    [InlineData(600, 40)]
+    [InlineData(850, 15)]
+    public void The_budget_gets_only_what_live_data_leaves(long liveMegabytes, long allowedMegabytes)
     {
         (_heap.LiveBytes, _heap.GarbageBytes) = (liveMegabytes * Megabyte, (860 - liveMegabytes) * Megabyte);
         Pass(seconds: 1);
-        Assert.Equal(allowedMegabytes * Megabyte, _connections.BytesMax);
+        Assert.Equal(allowedMegabytes, _budget.Memory.Responses.BytesMax / Megabyte);
 
         _heap.LiveBytes = 0;
         Pass(seconds: 1);
-        Assert.Equal(320 * Megabyte, _connections.BytesMax);
+        Assert.Equal(125 * Megabyte, _budget.Memory.Responses.BytesMax);
+    }
+
+    [Fact]
+    public void An_oversized_reservation_may_use_the_room_of_garbage_and_retries_do_not_collect_again()
+    {
+        (_heap.LiveBytes, _heap.GarbageBytes) = (400 * Megabyte, 300 * Megabyte);
+        Assert.True(_monitor.HasRoomFor(450 * Megabyte));
+        Assert.DoesNotContain(true, Enumerable.Range(0, 20).Select(_ => _monitor.HasRoomFor(550 * Megabyte)));
+        Assert.Equal(1, _heap.Collections);
     }
 
     [Fact]

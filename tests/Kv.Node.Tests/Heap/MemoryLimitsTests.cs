@@ -1,8 +1,8 @@
 using Kv.Grpc;
-using Kv.Server.Boot;
+using Kv.Server.Heap;
 using Kv.Server.Configuration;
 
-namespace Kv.Node.Tests.Startup;
+namespace Kv.Node.Tests.Heap;
 
 /// <summary>Tests the default memory limits for calls.</summary>
 public sealed class MemoryLimitsTests

@@ -1,11 +1,11 @@
 using Kv.Grpc;
 using Microsoft.Extensions.Logging;
 
-namespace Kv.Server.Housekeeping;
+namespace Kv.Server.Heap;
 
-/// <summary>Watches the heap. Buffers have limits, but the key index and the leases grow with the data, so the monitor
-/// stops writes before they fill the heap. It also returns memory after a burst: the garbage collector runs only when
-/// something allocates, so a quiet member would keep its garbage forever.</summary>
+/// <summary>Watches the heap. The key index and the leases grow with the data, so the monitor gives the budget only
+/// what they leave, and stops writes before they fill the heap. It also returns memory after a burst: the garbage
+/// collector runs only when something allocates, so a quiet member would keep its garbage forever.</summary>
 /// <param name="keyCount">Returns the number of keys in the store.</param>
 internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> keyCount, TimeProvider time, ILogger log)
 {
@@ -13,8 +13,9 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private const double CollectShare = 0.8;
     private const double FullShare = 0.7;
 
-    // The connections may fill the heap up to this share.
-    private const double ConnectionsShare = 0.8;
+    // The budget may fill the heap up to the first share, and one oversized reservation up to the second.
+    private const double BudgetShare = 0.8;
+    private const double OversizeShare = 0.9;
 
     // Forced collections take at most a twentieth of the time.
     private const int CollectionSpacing = 20;
@@ -43,14 +44,16 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private const long TrimKeysMax = 500_000;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan NativeTrimInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SecondInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReviewInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(30);
 
+    private readonly Lock _oversizeLock = new();
     private readonly long _start = time.GetTimestamp();
     private TimeSpan _nextCollection;
     private TimeSpan _nextUrgentCollection;
-    private TimeSpan _nextNativeTrim;
+    private TimeSpan _nextOversizeCollection;
+    private TimeSpan _nextSecond;
     private TimeSpan _nextReview = ReviewInterval;
     private TimeSpan _nextSweep = SweepInterval;
     private long _allocated;
@@ -60,9 +63,8 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     private long _rejected;
     private long _usedByOthers;
 
-    /// <summary>The client connections. The other limits add up to more than the heap, so these get what is left.
-    /// </summary>
-    public ConnectionQuota Connections { get; init; } = new();
+    /// <summary>Runs once a second, in the monitor's loop.</summary>
+    public Action? EverySecond { get; init; }
 
     private TimeSpan Now => time.GetElapsedTime(_start);
 
@@ -87,10 +89,16 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         TimeSpan due = isUrgent ? _nextUrgentCollection : _nextCollection;
         if (Now >= due && (budget.IsMemoryFull || heap.UsedBytes > heap.LimitBytes * CollectShare))
             Measure();
-        LimitConnections();
+        ResizeBudget();
         UpdateFullness();
-        if (Now >= _nextNativeTrim)
-            TrimNativeIfTight();
+        if (Now >= _nextSecond)
+        {
+            _nextSecond = Now + SecondInterval;
+            EverySecond?.Invoke();
+            if (heap.CommittedBytes > heap.LimitBytes * NativeTrimShare)
+                heap.TrimNative();
+        }
+
         SweepIfGrown();
         if (Now >= _nextSweep)
             Sweep();
@@ -101,16 +109,34 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
         TrimIfQuiet();
     }
 
+    /// <summary>Whether the heap has room for so many more bytes. It collects the garbage if that may help.
+    /// Thread-safe.</summary>
+    public bool HasRoomFor(long bytes)
+    {
+        double usedMax = (heap.LimitBytes * OversizeShare) - bytes;
+        lock (_oversizeLock)
+        {
+            TimeSpan start = Now;
+            if (usedMax > 0 && heap.UsedBytes > usedMax && start >= _nextOversizeCollection)
+            {
+                heap.Collect();
+                _nextOversizeCollection = start + ((Now - start) * CollectionSpacing);
+            }
+
+            return heap.UsedBytes <= usedMax;
+        }
+    }
+
     private void Measure()
     {
         TimeSpan start = Now;
         heap.Collect();
         _nextCollection = start + ((Now - start) * CollectionSpacing);
         _nextUrgentCollection = start + ((Now - start) * UrgentSpacing);
-        _usedByOthers = heap.UsedBytes - Connections.Bytes;
+        _usedByOthers = heap.UsedBytes - budget.Memory.Bytes;
     }
 
-    // Connections do not make a member full, because they give way.
+    // The budget does not make a member full, because it gives way.
     private void UpdateFullness()
     {
         long used = heap.UsedBytes;
@@ -123,17 +149,11 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
     }
 
     // Between collections, the heap's size includes garbage, so it can only show that the others have shrunk.
-    private void LimitConnections()
+    private void ResizeBudget()
     {
-        _usedByOthers = Math.Min(_usedByOthers, heap.UsedBytes - Connections.Bytes);
-        Connections.Allow((long)(heap.LimitBytes * ConnectionsShare) - _usedByOthers);
-    }
-
-    private void TrimNativeIfTight()
-    {
-        _nextNativeTrim = Now + NativeTrimInterval;
-        if (heap.CommittedBytes > heap.LimitBytes * NativeTrimShare)
-            heap.TrimNative();
+        long reserved = budget.Memory.Bytes;
+        _usedByOthers = Math.Clamp(heap.UsedBytes - reserved, 0, Math.Max(0, _usedByOthers));
+        budget.Memory.Resize(heap.LimitBytes, (long)(heap.LimitBytes * BudgetShare) - _usedByOthers - reserved);
     }
 
     // The runtime lets the old generation double between its collections, and is slow to return what a peak took.

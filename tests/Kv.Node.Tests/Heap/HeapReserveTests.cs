@@ -1,7 +1,7 @@
-using Kv.Server.Housekeeping;
+using Kv.Server.Heap;
 using Kv.Testing;
 
-namespace Kv.Node.Tests.Housekeeping;
+namespace Kv.Node.Tests.Heap;
 
 public sealed class HeapReserveTests
 {

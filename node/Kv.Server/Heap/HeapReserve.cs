@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace Kv.Server.Housekeeping;
+namespace Kv.Server.Heap;
 
 /// <summary>Keeps the heap away from the runtime's hard limit. At that limit, an allocation can fail although half of
 /// the heap is free: the runtime keeps the free memory of small and of large objects apart, and its last collection
@@ -19,28 +19,21 @@ internal sealed class HeapReserve(IHeap heap)
     private const long WaitMillisecondsMin = 5;
     private const long WaitMillisecondsMax = 1000;
 
+    private static int _isStarted;
+
     private long _afterTrim;
 
-    private long EndBytes => heap.LimitBytes + (heap.LimitBytes / ReservePart);
+    /// <summary>The runtime's hard limit for a heap with the given limit.</summary>
+    public static long EndOf(long limitBytes) => limitBytes + (limitBytes / ReservePart);
 
-    /// <summary>Does nothing unless the heap has a hard limit, as it has in a container.</summary>
+    /// <summary>Starts the thread that trims the heap, unless it runs already.</summary>
     [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs",
         Justification = "A timer would wait for the thread pool, which is busiest when the heap grows fastest.")]
     public static void Start()
     {
-        const string Setting = "GCHeapHardLimit";
-        var heap = new RuntimeHeap();
-        if (GC.GetConfigurationVariables().GetValueOrDefault(Setting) is not (long and > 0))
+        if (Interlocked.Exchange(ref _isStarted, 1) == 1)
             return;
-
-        // The threshold is nine tenths of the container, whatever limit a user has set.
-        var reserve = new HeapReserve(heap);
-        long raised = Math.Min(reserve.EndBytes, GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes);
-        if (raised <= heap.LimitBytes)
-            return;
-        AppContext.SetData(Setting, (ulong)raised);
-        GC.RefreshMemoryLimit();
-
+        var reserve = new HeapReserve(new RuntimeHeap());
         new Thread(() =>
         {
             while (true)
@@ -73,7 +66,7 @@ internal sealed class HeapReserve(IHeap heap)
         }
         catch (OutOfMemoryException)
         {
-            return EndBytes;
+            return EndOf(heap.LimitBytes);
         }
     }
 

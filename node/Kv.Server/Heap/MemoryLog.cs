@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Kv.Server.Housekeeping;
+namespace Kv.Server.Heap;
 
 /// <summary>Log messages about memory. etcd has none of them.</summary>
 internal static partial class MemoryLog
@@ -20,6 +20,12 @@ internal static partial class MemoryLog
         "rejected a deletion for lack of memory; delete fewer keys at a time, or raise the memory limit")]
     public static partial void RejectedDeletion(
         ILogger log, long keys, long neededBytes, long heapLimitBytes, long heapUsedBytes);
+
+    [LoggerMessage(LogLevel.Information, "the memory limit of the container has changed")]
+    public static partial void Resized(ILogger log, long containerLimitBytes, long heapLimitBytes);
+
+    [LoggerMessage(LogLevel.Warning, "the heap cannot grow as far as the container; restart the member to use it all")]
+    public static partial void NeedsRestart(ILogger log, long heapLimitBytes, long heapLimitAfterRestartBytes);
 
     [LoggerMessage(LogLevel.Information, "memory is available again, so writes are accepted")]
     public static partial void Available(ILogger log, long heapLimitBytes, long heapUsedBytes);

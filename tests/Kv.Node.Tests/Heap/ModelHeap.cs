@@ -1,7 +1,7 @@
-using Kv.Server.Housekeeping;
+using Kv.Server.Heap;
 using Kv.Testing;
 
-namespace Kv.Node.Tests.Housekeeping;
+namespace Kv.Node.Tests.Heap;
 
 internal sealed class ModelHeap(ManualTime time) : IHeap
 {

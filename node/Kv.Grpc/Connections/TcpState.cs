@@ -1,0 +1,56 @@
+using System.Net.Sockets;
+
+namespace Kv.Grpc;
+
+/// <summary>What Linux knows about a client's reading. The socket's buffer hides it from the process: a write can stay
+/// blocked for a long time while a slow client reads steadily.</summary>
+/// <param name="AcknowledgedBytes">The bytes that the client's machine has accepted.</param>
+/// <param name="HasUnsent">Whether more bytes wait for it.</param>
+internal readonly record struct TcpState(long AcknowledgedBytes, bool HasUnsent)
+{
+    // From linux/tcp.h: two options, and the offsets of tcpi_bytes_acked and tcpi_notsent_bytes.
+    private const int Info = 11;
+    private const int NotSentLowWatermark = 25;
+    private const int AcknowledgedOffset = 120;
+    private const int NotSentOffset = 144;
+
+    private const int UnsentBytesMax = 128 * 1024;
+
+    /// <summary>Returns the default for a Unix socket, or for one that has been closed.</summary>
+    public static TcpState Of(Socket? socket)
+    {
+        Span<byte> info = stackalloc byte[NotSentOffset + sizeof(int)];
+        try
+        {
+            return IsTcp(socket) && socket!.GetRawSocketOption((int)ProtocolType.Tcp, Info, info) == info.Length
+                ? new(BitConverter.ToInt64(info[AcknowledgedOffset..]), BitConverter.ToInt32(info[NotSentOffset..]) != 0)
+                : default;
+        }
+        catch (Exception closed) when (closed is ObjectDisposedException or SocketException)
+        {
+            return default;
+        }
+    }
+
+    /// <summary>Keeps the kernel from queueing megabytes for a slow client. A container pays for those too.</summary>
+    public static void LimitUnsent(Socket? socket)
+    {
+        try
+        {
+            if (IsTcp(socket))
+            {
+                socket!.SetRawSocketOption(
+                    (int)ProtocolType.Tcp, NotSentLowWatermark, BitConverter.GetBytes(UnsentBytesMax));
+            }
+        }
+        catch (Exception closed) when (closed is ObjectDisposedException or SocketException)
+        {
+            // The next read or write ends the connection.
+        }
+    }
+
+    private static bool IsTcp(Socket? socket) => socket is { AddressFamily: not AddressFamily.Unix };
+}
+
+/// <summary>How far a client had come at the last check.</summary>
+internal readonly record struct ClientProgress(long Steps, TcpState Tcp);

@@ -1,0 +1,39 @@
+namespace Kv.Grpc.Http2;
+
+/// <summary>Resets the streams of a connection whose client has stopped sending a request or reading a response. Used
+/// only by the I/O loop.</summary>
+internal sealed class StallCheck(ConnectionSlot slot)
+{
+    /// <summary>The first check can come right after the stream's last progress, so a stream is reset one check later.
+    /// </summary>
+    public const int ChecksPerTimeout = 2;
+
+    private ClientProgress _progress;
+
+    /// <returns>False if an earlier reset could not be sent, because the client does not read its socket.</returns>
+    public bool TryReset(nint session, List<Http2Stream?> streams)
+    {
+        bool isReading = slot.HasProgressed(ref _progress);
+
+        // A client may leave a streaming call unread for as long as it likes, unless others need what the call holds.
+        bool isWanted = slot.Memory.AreMessagesWanted;
+        foreach (Http2Stream? stream in streams)
+        {
+            if (stream is null)
+                continue;
+
+            // On a slow link, a stream can also wait for its turn while the client reads the others.
+            bool isStalled = stream.WaitsForRequest
+                || (stream.HasUnsentResponse && (!isReading || Nghttp2.RemoteWindow(session, stream.Id) <= 0));
+            stream.StalledChecks = isStalled ? stream.StalledChecks + 1 : 0;
+            if (stream.IsTimedOut && !isReading)
+                return false;
+            if (stream.IsTimedOut || stream.StalledChecks <= ChecksPerTimeout || (stream.MayPause && !isWanted))
+                continue;
+            stream.IsTimedOut = true;
+            _ = Nghttp2.SubmitReset(session, 0, stream.Id, Nghttp2.Cancel);
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,32 @@
+using Grpc.Core;
+using Kv.Grpc;
+using Kv.Store;
+
+namespace Kv.Server.Calls;
+
+/// <summary>The outcome of one run of a read.</summary>
+/// <param name="Unsent">The response, unless it has been copied to the call.</param>
+/// <param name="LackingBytes">If not 0, the read must run again when it has reserved so much.</param>
+internal readonly record struct ReadAttempt(KvError Error, IStoreResponse? Unsent = null, long LackingBytes = 0)
+{
+    /// <summary>The read was skipped, because its client has given it up.</summary>
+    public static ReadAttempt Abandoned => new(KvError.None) { IsAbandoned = true };
+
+    private bool IsAbandoned { get; init; }
+
+    /// <summary>Takes ownership of the response.</summary>
+    public static ReadAttempt Of(IStoreResponse response, KvError error, GrpcCall call, MessageWriter reply)
+    {
+        if (error == KvError.None && StoreResponses.TryCopy(response, reply))
+            return default;
+        long bytes = error == KvError.None ? response.Shrink() : 0;
+        if (error == KvError.None && call.Memory.TryResize(bytes))
+            return new ReadAttempt(error, response);
+        response.Dispose();
+        return new ReadAttempt(error, LackingBytes: bytes);
+    }
+
+    public ValueTask<Status> SendAsync(GrpcCall call) => Unsent is not null
+        ? StoreResponses.SendAsync(Unsent, call)
+        : new(IsAbandoned ? Status.DefaultCancelled : GrpcErrors.ToStatus(Error));
+}

@@ -1,0 +1,98 @@
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Heap;
+
+/// <summary>The limit of the heap, from which all other limits on memory derive: three quarters of the container's
+/// limit, or else the machine's memory. It follows the container, unless the user has given the runtime a limit.
+/// </summary>
+internal static class HeapLimit
+{
+    private const string HardLimit = "GCHeapHardLimit";
+
+    // The runtime cannot add to the address space that it reserved at the start, and a heap needs gaps.
+    private const int AddressSpacePart = 2;
+
+    private static readonly Lock Gate = new();
+    private static readonly List<Action<long>> Followers = [];
+
+    // Read before the runtime's own limit is raised by the reserve.
+    private static long _bytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+    private static ContainerLimit? _container;
+    private static long _containerBytes;
+    private static bool _isRuntimeBehind;
+
+    public static long Bytes => Volatile.Read(ref _bytes);
+
+    /// <summary>Call it once, when the server starts.</summary>
+    public static void Start()
+    {
+        long bytes = Bytes;
+        var container = new ContainerLimit();
+        _containerBytes = container.Read() ?? 0;
+        bool isLimited = ReadSetting(HardLimit) > 0;
+        _container = !isLimited || Math.Abs(bytes - (_containerBytes / 4 * 3)) < 1 << 20 ? container : null;
+
+        // The threshold is nine tenths of the container, whatever limit a user has set.
+        long raised = Math.Min(HeapReserve.EndOf(bytes), GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes);
+        if (isLimited && raised > bytes)
+            TrySetRuntime(raised);
+    }
+
+    /// <summary>Calls the action with the limit, now and after each change. The action must not block.</summary>
+    public static void Follow(Action<long> resize)
+    {
+        lock (Gate)
+        {
+            Followers.Add(resize);
+            resize(Bytes);
+        }
+    }
+
+    /// <summary>Fits options to the limit, now and after each change.</summary>
+    public static T Fitted<T>(T options, Action<T, long> fit)
+    {
+        Follow(bytes => fit(options, bytes));
+        return options;
+    }
+
+    /// <summary>Reads the container's limit again. Call it from one thread.</summary>
+    public static void Update(ILogger log)
+    {
+        if (_container?.Read() is { } containerBytes && containerBytes != _containerBytes)
+        {
+            (long wanted, long possible) = (containerBytes / 4 * 3, ReadSetting("GCRegionRange") / AddressSpacePart);
+            (_containerBytes, _isRuntimeBehind) = (containerBytes, true);
+            lock (Gate)
+            {
+                Volatile.Write(ref _bytes, possible > 0 ? Math.Min(wanted, possible) : wanted);
+                Followers.ForEach(resize => resize(Bytes));
+            }
+
+            MemoryLog.Resized(log, containerBytes, Bytes);
+            if (Bytes < wanted)
+                MemoryLog.NeedsRestart(log, Bytes, wanted);
+        }
+
+        if (_isRuntimeBehind)
+            _isRuntimeBehind = !TrySetRuntime(HeapReserve.EndOf(Bytes));
+    }
+
+    private static long ReadSetting(string name) =>
+        GC.GetConfigurationVariables().GetValueOrDefault(name) as long? ?? 0;
+
+    // The runtime refuses a limit below what the heap has taken. The reserve's thread trims the heap meanwhile.
+    private static bool TrySetRuntime(long bytes)
+    {
+        HeapReserve.Start();
+        try
+        {
+            AppContext.SetData(HardLimit, (ulong)bytes);
+            GC.RefreshMemoryLimit();
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,126 @@
+namespace Kv.Memory;
+
+/// <summary>One part of a <see cref="MemoryBudget"/>, with the queue of those that wait for it. Thread-safe.
+/// <para>Any connection may use the part until it is filled to <c>openShare</c>. Beyond that, a connection gets more
+/// only while it holds at most an eighth of what is free. Clients that take much and read nothing therefore stop early,
+/// and leave room for the others.</para></summary>
+public sealed class BudgetPart
+{
+    private const int FairPart = 8;
+    private const int LargePart = 4;
+
+    // The queue is polled while it is not empty, so that releasing memory is a single subtraction.
+    private static readonly TimeSpan ServeInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ScarceAfterRefusal = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _lock = new();
+    private readonly double _openShare;
+    private readonly TimeProvider _time;
+    private readonly List<Waiter> _waiters = [];
+    private ITimer? _serving;
+    private long _bytes;
+    private long _bytesMax;
+    private long _refusedAt = long.MinValue;
+
+    internal BudgetPart(string name, double openShare, TimeProvider time, bool hasOversize = false)
+    {
+        (Name, _openShare, _time) = (name, openShare, time);
+        Oversize = hasOversize ? new BudgetPart(name, openShare: 0, time) : null;
+    }
+
+    public string Name { get; }
+
+    public long Bytes => Volatile.Read(ref _bytes);
+
+    public long BytesMax
+    {
+        get => Volatile.Read(ref _bytesMax);
+        set => Volatile.Write(ref _bytesMax, value);
+    }
+
+    /// <summary>Includes a reservation that is too large for the part.</summary>
+    public long AllBytes => Bytes + (Oversize?.Bytes ?? 0);
+
+    public int WaitingCount => _waiters.Count + (Oversize?.WaitingCount ?? 0);
+
+    /// <summary>Whether there is room for buffers that only gain speed.</summary>
+    public bool IsPlentiful => Bytes <= BytesMax / 2;
+
+    /// <summary>The largest reservation that competes with the others.</summary>
+    public long LargeBytes => BytesMax / LargePart;
+
+    /// <summary>Whether something waits for this part, or has just been rejected for lack of it.</summary>
+    public bool IsScarce => _waiters.Count > 0
+        || (Volatile.Read(ref _refusedAt) is not long.MinValue and var at
+            && _time.GetElapsedTime(at) < ScarceAfterRefusal);
+
+    /// <summary>Takes the reservations above <see cref="LargeBytes"/>. Its size is 0, so it holds one at a time.
+    /// </summary>
+    internal BudgetPart? Oversize { get; }
+
+    public void OnRefused() => Volatile.Write(ref _refusedAt, _time.GetTimestamp());
+
+    // An empty part takes any size, because that could otherwise never succeed.
+    internal bool Fits(long heldBytes, long bytes)
+    {
+        (long used, long max) = (Bytes, BytesMax);
+        return used <= 0 || used + bytes <= max * _openShare
+            || (bytes <= max - used && heldBytes <= (max - used) / FairPart);
+    }
+
+    internal void Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
+
+    internal bool TryReserve(MemoryShare share, long bytes)
+    {
+        lock (_lock)
+        {
+            // Newcomers would otherwise take whatever is released before the queue is served.
+            if ((_waiters.Count > 0 && !IsPlentiful) || !share.HasRoom(bytes))
+                return false;
+            share.Add(bytes);
+            return true;
+        }
+    }
+
+    internal void Enqueue(Waiter waiter)
+    {
+        lock (_lock)
+        {
+            _waiters.Add(waiter);
+            _serving ??= _time.CreateTimer(_ => Serve(), state: null, ServeInterval, ServeInterval);
+        }
+    }
+
+    // Serves in order of arrival, but passes over those that do not fit: they may belong to a client that never reads.
+    private void Serve()
+    {
+        List<Action> served = [];
+        lock (_lock)
+        {
+            _waiters.RemoveAll(waiter =>
+            {
+                bool isCancelled = waiter.CancellationToken.IsCancellationRequested;
+                if (!isCancelled && !waiter.Share.HasRoom(waiter.Bytes))
+                    return false;
+                if (!isCancelled && waiter.Reserves)
+                    waiter.Share.Add(waiter.Bytes);
+                served.Add(Completion(waiter, hasRoom: !isCancelled));
+                return true;
+            });
+            if (_waiters.Count == 0)
+            {
+                _waiters.TrimExcess();
+                _serving?.Dispose();
+                _serving = null;
+            }
+        }
+
+        served.ForEach(complete => complete());
+    }
+
+    private static Action Completion(Waiter waiter, bool hasRoom) => () => waiter.Done(hasRoom);
+
+    /// <param name="Done">Gets false if the wait was cancelled. Must not block.</param>
+    internal sealed record Waiter(
+        MemoryShare Share, long Bytes, bool Reserves, Action<bool> Done, CancellationToken CancellationToken);
+}

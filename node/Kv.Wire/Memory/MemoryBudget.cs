@@ -1,0 +1,85 @@
+namespace Kv.Memory;
+
+/// <summary>The memory that the clients of a port can make a member hold; see docs/overload.md. Memory is reserved
+/// before it is taken, and whatever finds no room waits, or is rejected before it has had any effect.
+/// <code>
+///   MemoryBudget ─── BudgetPart ──── one for each use of memory
+///        │               │
+///   MemoryAccount ── MemoryShare ─── what one connection holds of a part
+///                        │
+///                    Reservation ─── what one call holds of that
+/// </code>
+/// The uses have separate parts so that nothing waits for memory of the kind that it holds. A call has a stream and a
+/// request before it needs a response, and the JSON gateway copies a response while the call still holds it.</summary>
+public sealed class MemoryBudget
+{
+    /// <summary>A request, a response or pending events up to this size are part of the fixed cost of their stream.
+    /// They need no reservation, so they never wait.</summary>
+    public const int SmallBytes = 4096;
+
+    public const long Unlimited = long.MaxValue / 64;
+
+    // The parts are given in 24ths of the heap's limit.
+    private const int Whole = 24;
+
+    // However little the data leaves, a part keeps this divisor of its size.
+    private const int LeastPart = 8;
+
+    private readonly (BudgetPart Part, int Weight)[] _weights;
+    private long _heapBytes;
+
+    public MemoryBudget(long heapBytes = Unlimited, TimeProvider? time = null)
+    {
+        time ??= TimeProvider.System;
+        Streams = new BudgetPart("streams", openShare: 0.75, time);
+        Requests = new BudgetPart("requests", openShare: 1, time) { BytesMax = Unlimited };
+        Responses = new BudgetPart("responses", openShare: 0.5, time, hasOversize: true);
+        Events = new BudgetPart("events", openShare: 0.5, time);
+        Copies = new BudgetPart("copies", openShare: 0.5, time, hasOversize: true);
+        Parts = [Streams, Requests, Responses, Events, Copies];
+        _weights = [(Streams, 8), (Responses, 3), (Events, 2), (Copies, 2)];
+        Resize(heapBytes, freeBytes: heapBytes);
+    }
+
+    /// <summary>Streams, their handlers and their watchers. A call that finds no room is rejected.</summary>
+    public BudgetPart Streams { get; }
+
+    /// <summary>Large requests. A request that finds no room is rejected. A flag sets the size of this part.</summary>
+    public BudgetPart Requests { get; }
+
+    /// <summary>The references that responses consist of, unsent bytes, and the work of large deletions.</summary>
+    public BudgetPart Responses { get; }
+
+    /// <summary>Watch events that have not been sent. A watcher that finds no room reads them from history later.
+    /// </summary>
+    public BudgetPart Events { get; }
+
+    /// <summary>Responses that are parsed, or converted to JSON or other text.</summary>
+    public BudgetPart Copies { get; }
+
+    public IReadOnlyList<BudgetPart> Parts { get; }
+
+    public long HeapBytes => Volatile.Read(ref _heapBytes);
+
+    public long Bytes => Streams.AllBytes + Requests.AllBytes + Responses.AllBytes + Events.AllBytes + Copies.AllBytes;
+
+    /// <summary>Tells whether the heap has room for a reservation that is too large for its part.</summary>
+    public Func<long, bool> FitsHeap { get; set; } = static _ => true;
+
+    /// <summary>Sizes the parts. Each may keep what it holds and take its share of the free memory, up to its usual
+    /// size. A smaller limit takes nothing away, but makes further reservations wait.</summary>
+    /// <param name="freeBytes">What the data, the log and the budget itself leave of the heap. It can be negative.
+    /// </param>
+    public void Resize(long heapBytes, long freeBytes)
+    {
+        Volatile.Write(ref _heapBytes, heapBytes);
+        int weights = 0;
+        foreach ((_, int weight) in _weights)
+            weights += weight;
+        foreach ((BudgetPart part, int weight) in _weights)
+        {
+            long usual = heapBytes * weight / Whole;
+            part.BytesMax = Math.Clamp(part.Bytes + (freeBytes * weight / weights), usual / LeastPart, usual);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+namespace Kv.Memory;
+
+/// <summary>What one connection holds of a <see cref="BudgetPart"/>. Thread-safe.</summary>
+public sealed class MemoryShare(BudgetPart part)
+{
+    private long _bytes;
+
+    public BudgetPart Part => part;
+
+    public long Bytes => Volatile.Read(ref _bytes);
+
+    /// <summary>Whether the connection holds memory of this part that others lack.</summary>
+    public bool IsWanted => (Bytes > 0 && part.IsScarce) || Oversize is { IsWanted: true };
+
+    internal MemoryShare? Oversize { get; } = part.Oversize is { } oversize ? new MemoryShare(oversize) : null;
+
+    public bool HasRoom(long bytes) => part.Fits(Bytes, bytes);
+
+    public bool TryReserve(long bytes) => part.TryReserve(this, bytes);
+
+    /// <summary>Waits for room, and reserves it. Returns false if the wait is cancelled. A closed connection can have
+    /// thousands of waiting calls, and an exception for each would take seconds.</summary>
+    public Task<bool> TryReserveAsync(long bytes, CancellationToken cancellationToken)
+    {
+        if (TryReserve(bytes))
+            return Task.FromResult(true);
+        var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        part.Enqueue(new(this, bytes, Reserves: true, done.SetResult, cancellationToken));
+        return done.Task;
+    }
+
+    /// <summary>Calls back when there is room, without reserving it. The callback must not block.</summary>
+    public void WhenRoom(long bytes, Action onRoom, CancellationToken cancellationToken) =>
+        part.Enqueue(new(this, bytes, Reserves: false, _ => onRoom(), cancellationToken));
+
+    /// <summary>Counts bytes without a check, or releases them if negative.</summary>
+    public void Add(long bytes) => Add(bytes, distinctBytes: bytes);
+
+    /// <summary>Counts bytes that other connections may hold too.</summary>
+    /// <param name="distinctBytes">Those of them that no other stream holds. Only they count for the part.</param>
+    public void Add(long bytes, long distinctBytes)
+    {
+        if (bytes != 0)
+            Interlocked.Add(ref _bytes, bytes);
+        if (distinctBytes != 0)
+            part.Add(distinctBytes);
+    }
+}
