@@ -85,7 +85,8 @@ internal static class FlagList
         Count("snapshot-count", "10000",
             "Number of applied entries between Raft snapshots. A snapshot allows older log entries to be discarded."),
         Count("snapshot-catchup-entries", "5000",
-            "Number of applied entries kept in memory, so that slow followers can catch up."),
+            "Number of applied entries kept in memory, so that slow followers can catch up. Below 5000, no further " +
+            "entries are kept for a voter that is down."),
         Count("max-snapshots", "5", "Number of Raft snapshot files to keep; 0 keeps all."),
         Count("max-wals", "5", "Number of WAL files to keep; 0 keeps all."),
         Text("data-marker", "",
@@ -117,8 +118,8 @@ internal static class FlagList
             "one call per 32 KiB of memory, but at least 5000. These methods are not counted: " +
             $"{ApiMethods.PriorityNames}. Not an etcd flag."),
         Count("max-bytes-in-flight", "0",
-            "Maximum total size in bytes of requests above 4 KiB and responses above 64 KiB that are in flight. A " +
-            "call that would exceed the limit is refused. 0 means a twelfth of the memory. Not an etcd flag."),
+            "Maximum total size in bytes of requests above 4 KiB that are in flight. A call that would exceed the " +
+            "limit is refused. 0 means a twelfth of the memory. Not an etcd flag."),
         Count("max-connection-bytes-in-flight", "0",
             "Like --max-bytes-in-flight, but for one client connection. 0 means half of that limit. Not an etcd flag."),
         Duration("grpc-keepalive-min-time", "5s", "Minimum time between a client's pings.")
