@@ -23,7 +23,7 @@ internal readonly record struct TcpState(long AcknowledgedBytes, bool HasUnsent)
         try
         {
             return IsTcp(socket) && socket!.GetRawSocketOption((int)ProtocolType.Tcp, Info, info) == info.Length
-                ? new(BitConverter.ToInt64(info[AcknowledgedOffset..]), BitConverter.ToInt32(info[NotSentOffset..]) != 0)
+                ? new(BitConverter.ToInt64(info[AcknowledgedOffset..]), BitConverter.ToInt32(info[NotSentOffset..]) > 0)
                 : default;
         }
         catch (Exception closed) when (closed is ObjectDisposedException or SocketException)

@@ -46,7 +46,8 @@ internal sealed class FrameOutput
             bytes = bytes[room.Length..];
             _used += room.Length;
             End();
-            _room = _transport!.GetMemory(Written >= BulkBytesMin && _bytesMax >= BulkBufferBytes ? BulkBufferBytes : 0);
+            bool isBulk = Written >= BulkBytesMin && _bytesMax >= BulkBufferBytes;
+            _room = _transport!.GetMemory(isBulk ? BulkBufferBytes : 0);
         }
     }
 

@@ -119,6 +119,8 @@ internal sealed unsafe class Http2Session : IDisposable
         _output.Begin(output, bytesMax);
         while (!_output.IsFull)
         {
+            if (_turns.IsOverdue)
+                _turns.TryResume(_session);
             nint count = Nghttp2.Send(_session, out byte* bytes);
             if (count < 0)
                 return -1;
@@ -330,6 +332,7 @@ internal sealed unsafe class Http2Session : IDisposable
             _output.Write(segment.Span);
         Http2Stream stream = _streams[slot]!;
         OnProgress(stream);
+        _turns.OnBufferedSent(_body.Length);
         stream.Response.OnSent(_body.End, _body.Length);
         return 0;
     }

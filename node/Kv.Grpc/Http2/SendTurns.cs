@@ -2,12 +2,19 @@ namespace Kv.Grpc.Http2;
 
 /// <summary>Makes the streams of a connection take turns with their <see cref="PulledBytes"/>. nghttp2 serves the
 /// oldest stream for as long as it has data, so one long response would delay all later ones. A stream therefore steps
-/// back after a turn, until the others have nothing to send. Used only by the I/O loop.</summary>
+/// back after a turn, until the others have nothing to send, or have sent a turn of buffered bytes. Used only by the
+/// I/O loop.</summary>
 internal sealed class SendTurns
 {
     private const int TurnBytes = 64 * 1024;
 
     private readonly List<int> _waiting = [];
+    private long _bufferedBytes;
+
+    /// <summary>Whether the waiting streams should go on although others have more to send.</summary>
+    public bool IsOverdue => _bufferedBytes >= TurnBytes;
+
+    public void OnBufferedSent(long bytes) => _bufferedBytes += _waiting.Count > 0 ? bytes : 0;
 
     /// <summary>Whether streams wait for their turn, and the client has room for them.</summary>
     public bool IsAnyReady(nint session) => _waiting.Count > 0 && Nghttp2.RemoteWindow(session) > 0;
@@ -30,7 +37,8 @@ internal sealed class SendTurns
         return count == 0 ? Nghttp2.Deferred : count;
     }
 
-    /// <summary>Call it when nghttp2 has nothing else to send. Returns true if streams got another turn.</summary>
+    /// <summary>Call it when nghttp2 has nothing else to send, or if <see cref="IsOverdue"/>. Returns true if streams
+    /// got another turn.</summary>
     public bool TryResume(nint session)
     {
         if (!IsAnyReady(session) || FollowUps.IsRunning)
@@ -38,6 +46,7 @@ internal sealed class SendTurns
         foreach (int id in _waiting)
             _ = Nghttp2.ResumeData(session, id);
         _waiting.Clear();
+        _bufferedBytes = 0;
         return true;
     }
 }

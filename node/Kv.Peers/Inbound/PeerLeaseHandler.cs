@@ -2,8 +2,8 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Grpc;
 using Kv.Primitives;
-using Kv.Wire;
 using Kv.Store.Leases;
+using Kv.Wire;
 using Leasepb;
 using Microsoft.AspNetCore.Http;
 

@@ -28,6 +28,9 @@ internal sealed class KvReadHandler(
     ReadObserver observer,
     int messageBytes)
 {
+    // Twice the usual interval between commits of the database file.
+    private static readonly TimeSpan CommitPause = TimeSpan.FromMilliseconds(200);
+
     private static readonly Marshaller<byte[]> Raw = Marshallers.Create(static bytes => bytes, static bytes => bytes);
 
     private static readonly Method<byte[], byte[]> RangeStreamMethod =
@@ -125,6 +128,7 @@ internal sealed class KvReadHandler(
 
     private static async ValueTask<Status> AnswerAsync(bool isLong, Func<ReadAttempt> read, GrpcCall call)
     {
+        bool hasPaused = false;
         for (long bytes = 0; !call.IsAbandoned;)
         {
             // Reads that have waited for memory resume together, and would fill the thread pool's queue.
@@ -132,7 +136,14 @@ internal sealed class KvReadHandler(
             if (attempt.LackingBytes == 0)
                 return await attempt.SendAsync(call);
 
-            // Rows that are not in the file yet count too, and there may be more of them next time.
+            // Rows need no memory once they are in the file. Newer ones may have taken their place by then.
+            if (attempt.HadPendingRows && !hasPaused)
+            {
+                hasPaused = true;
+                await Task.Delay(CommitPause);
+                continue;
+            }
+
             bytes = Math.Max(bytes, attempt.LackingBytes + (bytes / 2));
             if (!await call.TryReserveAsync(bytes) && !call.IsAbandoned)
                 return GrpcErrors.ToStatus(KvError.Overloaded);
@@ -222,7 +233,7 @@ internal sealed class KvReadHandler(
         {
             // A sorted stream keeps its order, so it must not give up its reservation to wait for a larger one.
             if (stream.HeldBytes == 0)
-                await call.ReserveAsync(sortBytes + stream.NextBytes);
+                await call.ReserveAsync(sortBytes + stream.NextBytes + StoreResponses.TurnBytes);
             using (RangeReply part =
                 await LongReadLane.Shared.RunAsync(() => stream.Next(headers.ForReply()), call.CancellationToken))
             {

@@ -43,7 +43,7 @@ internal sealed class KvWriteHandler(
             error = unknown;
         if (error == KvError.None)
             error = quota.CheckPut(body);
-        return error == KvError.None ? ProposeAsync(entry, _puts, call, reply) : RefuseAsync(error);
+        return error == KvError.None ? AdmitAsync(entry, _puts, call, reply) : RefuseAsync(error);
     }
 
     public ValueTask<Status> DeleteRangeAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
@@ -79,7 +79,7 @@ internal sealed class KvWriteHandler(
     }
 
     private ValueTask<Status> AdmitAsync(byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply) =>
-        admission.TryAdmit(entry.AsSpan(LoggedRequest.BodyRangeOf(entry)), isTxn: times == _txns, call)
+        admission.TryAdmit(entry.AsSpan(LoggedRequest.BodyRangeOf(entry)), KindOf(times), call)
             ? ProposeAsync(entry, times, call, reply)
             : AdmitLargeAsync(entry, times, call, reply);
 
@@ -96,11 +96,14 @@ internal sealed class KvWriteHandler(
         }
 
         if (error == KvError.None)
-            error = await admission.AdmitAsync(entry.AsMemory(LoggedRequest.BodyRangeOf(entry)), times == _txns, call);
+            error = await admission.AdmitAsync(entry.AsMemory(LoggedRequest.BodyRangeOf(entry)), KindOf(times), call);
         return error == KvError.None
             ? await ProposeAsync(entry, times, call, reply, mayPark: false)
             : GrpcErrors.ToStatus(error);
     }
+
+    private RequestOpKind KindOf(OutcomeHistogram times) =>
+        times == _puts ? RequestOpKind.Put : times == _txns ? RequestOpKind.Txn : RequestOpKind.DeleteRange;
 
     private KvError CheckPermissions(byte[] entry) =>
         LoggedRequest.TryParse(entry, out LoggedRequest request)

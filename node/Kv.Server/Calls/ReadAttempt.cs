@@ -9,8 +9,14 @@ namespace Kv.Server.Calls;
 /// <param name="LackingBytes">If not 0, the read must run again when it has reserved so much.</param>
 internal readonly record struct ReadAttempt(KvError Error, IStoreResponse? Unsent = null, long LackingBytes = 0)
 {
+    // The references of a read that has not reserved yet take less.
+    private const long PendingBytesMin = 256 * 1024;
+
     /// <summary>The read was skipped, because its client has given it up.</summary>
     public static ReadAttempt Abandoned => new(KvError.None) { IsAbandoned = true };
+
+    /// <summary>Whether the response lacked memory for large rows that are not in the database file yet.</summary>
+    public bool HadPendingRows { get; private init; }
 
     private bool IsAbandoned { get; init; }
 
@@ -23,7 +29,7 @@ internal readonly record struct ReadAttempt(KvError Error, IStoreResponse? Unsen
         if (error == KvError.None && call.Memory.TryResize(bytes))
             return new ReadAttempt(error, response);
         response.Dispose();
-        return new ReadAttempt(error, LackingBytes: bytes);
+        return new ReadAttempt(error, LackingBytes: bytes) { HadPendingRows = bytes > PendingBytesMin };
     }
 
     public ValueTask<Status> SendAsync(GrpcCall call) => Unsent is not null

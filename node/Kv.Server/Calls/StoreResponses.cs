@@ -9,6 +9,11 @@ namespace Kv.Server.Calls;
 /// the client reads them, and the call reserves only the memory of their references.</summary>
 internal static class StoreResponses
 {
+    /// <summary>A response also holds those of its rows that are not in the database file yet. Their size is known only
+    /// afterwards, and a write cannot run again. So while its connection has no room, such a call first waits for this
+    /// much. The rows can then overdraw the budget only by the writes that are in progress.</summary>
+    public const int TurnBytes = 64 * 1024;
+
     /// <summary>Returns false if the response must not be copied. It is disposed otherwise.</summary>
     public static bool TryCopy(IStoreResponse response, MessageWriter reply)
     {

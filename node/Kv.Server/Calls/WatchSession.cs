@@ -36,7 +36,7 @@ internal sealed class WatchSession
     }
 
     /// <summary>Runs until the client cancels the call or sends a malformed request, or nothing can ever be sent
-    /// again. Some clients close a watcher without resetting its stream, and etcd keeps those streams forever.</summary>
+    /// again. Some clients close a watcher without resetting its stream. etcd keeps those streams forever.</summary>
     public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken);
@@ -107,7 +107,10 @@ internal sealed class WatchSession
         while (output.HasMore)
         {
             await message.FlushAsync(_context.CancellationToken);
-            await _context.ReserveAsync(output.PieceBytesMax);
+
+            // An in-process caller has reserved for the whole message, and others may wait for that memory.
+            if (!_context.IsLocal)
+                await _context.ReserveAsync(output.PieceBytesMax);
             output.WriteMore(message);
             _context.Memory.Release();
         }

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Reserves what a deletion or a transaction will need when it is applied: the references of its response, and
-/// its tombstones until they are in the database file. This must come before the Raft log. An applied write cannot be
+/// <summary>Reserves what a write will need when it is applied: the references of its response, and its
+/// tombstones until they are in the database file. This must come before the Raft log. An applied write cannot be
 /// rejected any more, and an entry that exhausts the heap would abort every member, again at every restart.</summary>
 /// <param name="rowBytesMax">The size of the largest request, which no row exceeds by much.</param>
 internal sealed class WriteAdmission(MvccStore store, CallBudget budget, int rowBytesMax, ILogger log)
@@ -22,23 +22,26 @@ internal sealed class WriteAdmission(MvccStore store, CallBudget budget, int row
     private long SmallDeletionBytes => budget.Memory.HeapBytes / SmallDeletionPart;
 
     /// <summary>Admits most writes. The others need <see cref="AdmitAsync"/>.</summary>
-    public bool TryAdmit(ReadOnlySpan<byte> request, bool isTxn, GrpcCall call)
+    public bool TryAdmit(ReadOnlySpan<byte> request, RequestOpKind kind, GrpcCall call)
     {
-        RequestCost cost = Measure(request, isTxn, RequestCost.QuickKeysMax);
+        bool hasRoom = call.Account.Responses.HasRoom(0);
+        if (kind == RequestOpKind.Put && hasRoom)
+            return true;
+        var cost = RequestCost.OfOperation(store, kind, request, RequestCost.QuickKeysMax);
         return !cost.IsLong && cost.DeletionBytes <= SmallDeletionBytes && !MayExceedMessage(cost)
-
-            && call.Memory.TryRaise(cost.ReadBytes);
+            && (cost.Rows == 0 || hasRoom) && call.Memory.TryRaise(cost.ReadBytes);
     }
 
     /// <summary>Measures all keys of the write, and waits for its memory.</summary>
-    public async ValueTask<KvError> AdmitAsync(ReadOnlyMemory<byte> request, bool isTxn, GrpcCall call)
+    public async ValueTask<KvError> AdmitAsync(ReadOnlyMemory<byte> request, RequestOpKind kind, GrpcCall call)
     {
         RequestCost cost = await LongReadLane.Shared.RunAsync(
-            () => Measure(request.Span, isTxn, keysMax: int.MaxValue), call.CancellationToken);
+            () => RequestCost.OfOperation(store, kind, request.Span, keysMax: int.MaxValue), call.CancellationToken);
         if (cost.ResponseBytes > store.AnswerBytesMax / 2)
             return KvError.AnswerTooLarge;
         long deletionBytes = cost.DeletionBytes > SmallDeletionBytes ? cost.DeletionBytes : 0;
-        if (!await call.TryReserveAsync(cost.ReadBytes + deletionBytes))
+        long rowBytes = cost.Rows > 0 ? StoreResponses.TurnBytes : 0;
+        if (!await call.TryReserveAsync(cost.ReadBytes + rowBytes + deletionBytes))
         {
             if (!call.IsAbandoned)
                 Report(cost);
@@ -46,16 +49,11 @@ internal sealed class WriteAdmission(MvccStore store, CallBudget budget, int row
         }
 
         bool isTooLarge = MayExceedMessage(cost) && await LongReadLane.Shared.RunAsync(
-            () => (isTxn ? AnswerMeasure.OfTxn(store, request.Span) : AnswerMeasure.OfDelete(store, request.Span))
-                > AnswerSize.BytesMax,
-            call.CancellationToken);
+            () => AnswerMeasure.Of(store, kind, request.Span) > AnswerSize.BytesMax, call.CancellationToken);
         return isTooLarge ? KvError.AnswerTooLarge : KvError.None;
     }
 
     private bool MayExceedMessage(in RequestCost cost) => cost.Rows > AnswerSize.BytesMax / rowBytesMax;
-
-    private RequestCost Measure(ReadOnlySpan<byte> request, bool isTxn, long keysMax) =>
-        isTxn ? RequestCost.OfTxn(store, request, keysMax) : RequestCost.OfDelete(store, request, keysMax);
 
     private void Report(in RequestCost cost)
     {

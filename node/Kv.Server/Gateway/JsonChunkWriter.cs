@@ -6,15 +6,15 @@ using Kv.Wire;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>Converts a response to JSON field by field as it arrives, so only a few keys of a large range are in memory
+/// <summary>Converts a response to JSON field by field as it arrives, so only a small part of it is in memory
 /// at once. This relies on the server writing fields in field-number order, which keeps the elements of a repeated
-/// field together. A large message inside the response, as in a transaction, is converted in the same way.</summary>
+/// field together. Large messages and values inside the response are converted piece by piece too.</summary>
 internal sealed class JsonChunkWriter : IDisposable
 {
     // Two varints: a tag, followed by a length or a value.
     private const int HeadBytesMax = 20;
 
-    private const int WholeBytesMax = 64 * 1024;
+    private const int WholeBytesMax = 16 * 1024;
 
     private readonly LocalResponseReader _answer;
     private readonly Utf8JsonWriter _writer;
@@ -22,6 +22,7 @@ internal sealed class JsonChunkWriter : IDisposable
     // The response, and the messages inside it that have been entered.
     private readonly Stack<OpenMessage> _open = new();
     private long _position;
+    private long _valueBytesLeft;
     private byte[] _parted = [];
     private long _requested = 1;
 
@@ -58,34 +59,57 @@ internal sealed class JsonChunkWriter : IDisposable
         while (true)
         {
             ReadOnlySequence<byte> rest = piece.Slice(taken);
-            _requested = FieldBytes(rest, out int number, out int headBytes);
-            if (_requested > WholeBytesMax && _open.Peek().Type.Fields[number] is var inner && IsNested(inner))
-            {
-                BeginField(number);
-                _writer.WriteStartObject();
-                _open.Push(new OpenMessage(inner.MessageType, _position + _requested));
-                _requested = headBytes;
-            }
-            else if (rest.Length < _requested)
-            {
+            long used = _valueBytesLeft > 0 ? WriteValuePiece(rest) : TryWriteField(rest);
+            if (used == 0)
                 return taken;
-            }
-            else
-            {
-                ReadOnlySequence<byte> field = rest.Slice(0, _requested);
-                WriteField(field.IsSingleSegment ? field.FirstSpan : Join(field));
-            }
-
-            taken += _requested;
-            _position += _requested;
+            taken += used;
+            _position += used;
             while (_open.Peek().End == _position)
                 CloseMessage();
         }
     }
 
-    // A KeyValue is as it was stored, so its fields may be in any order.
-    private static bool IsNested(FieldDescriptor field) =>
-        field.FieldType == FieldType.Message && field.MessageType != Mvccpb.KeyValue.Descriptor;
+    // Converts a small field, or the start of a large one. Returns the number of bytes consumed.
+    private long TryWriteField(in ReadOnlySequence<byte> rest)
+    {
+        _requested = FieldBytes(rest, out int number, out int headBytes);
+        if (_requested > WholeBytesMax
+            && _open.Peek().Type.FindFieldByNumber(number) is { FieldType: FieldType.Message or FieldType.Bytes } large)
+        {
+            BeginField(number);
+            if (large.FieldType == FieldType.Bytes)
+            {
+                _valueBytesLeft = _requested - headBytes;
+            }
+            else
+            {
+                _writer.WriteStartObject();
+                _open.Push(new OpenMessage(large.MessageType, _position + _requested));
+            }
+
+            _requested = 1;
+            return headBytes;
+        }
+
+        if (rest.Length < _requested)
+            return 0;
+        ReadOnlySequence<byte> field = rest.Slice(0, _requested);
+        WriteField(field.IsSingleSegment ? field.FirstSpan : Join(field));
+        return field.Length;
+    }
+
+    private long WriteValuePiece(in ReadOnlySequence<byte> rest)
+    {
+        ReadOnlySequence<byte> piece = rest.Slice(0, Math.Min(rest.Length, _valueBytesLeft));
+        foreach (ReadOnlyMemory<byte> segment in piece)
+        {
+            _valueBytesLeft -= segment.Length;
+            if (!segment.IsEmpty)
+                _writer.WriteBase64StringSegment(segment.Span, isFinalSegment: _valueBytesLeft == 0);
+        }
+
+        return piece.Length;
+    }
 
     // Reuses one array to avoid a large allocation for each field.
     private ReadOnlySpan<byte> Join(in ReadOnlySequence<byte> field)
@@ -124,6 +148,8 @@ internal sealed class JsonChunkWriter : IDisposable
     {
         var reader = new ProtoReader(bytes);
         Invariant.Require(reader.MoveNext());
+        if (_open.Peek().Type.FindFieldByNumber(reader.Field) is null)
+            return; // a later etcd may have stored more fields in a KeyValue
         JsonResponse.WriteValue(_writer, ref reader, BeginField(reader.Field));
         Invariant.Require(!reader.IsMalformed);
     }

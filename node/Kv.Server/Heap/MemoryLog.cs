@@ -21,6 +21,9 @@ internal static partial class MemoryLog
     public static partial void RejectedDeletion(
         ILogger log, long keys, long neededBytes, long heapLimitBytes, long heapUsedBytes);
 
+    [LoggerMessage(LogLevel.Warning, "calls wait for memory that other clients hold; raise the memory limit")]
+    public static partial void Waiting(ILogger log, string part, int waitingCalls, long usedBytes, long maxBytes);
+
     [LoggerMessage(LogLevel.Information, "the memory limit of the container has changed")]
     public static partial void Resized(ILogger log, long containerLimitBytes, long heapLimitBytes);
 

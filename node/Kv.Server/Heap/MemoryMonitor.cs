@@ -1,4 +1,5 @@
 using Kv.Grpc;
+using Kv.Memory;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Heap;
@@ -106,6 +107,7 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
             return;
         _nextReview = Now + ReviewInterval;
         ReportRejections();
+        ReportWaiting();
         TrimIfQuiet();
     }
 
@@ -185,6 +187,15 @@ internal sealed class MemoryMonitor(IHeap heap, CallBudget budget, Func<long> ke
             return;
         MemoryLog.RejectedRequests(log, rejected - _rejected, heap.LimitBytes, heap.UsedBytes, budget.Limits.BytesMax);
         _rejected = rejected;
+    }
+
+    private void ReportWaiting()
+    {
+        foreach (BudgetPart part in budget.Memory.Parts)
+        {
+            if (part.WaitingCount > 0)
+                MemoryLog.Waiting(log, part.Name, part.WaitingCount, part.AllBytes, part.BytesMax);
+        }
     }
 
     private void TrimIfQuiet()

@@ -1,6 +1,5 @@
 using System.Runtime;
 using System.Runtime.InteropServices;
-using Kv.Server.Boot;
 
 namespace Kv.Server.Heap;
 

@@ -13,7 +13,8 @@ public sealed class ConnectionMetrics
         ("stalled", ConnectionLimit.Stalled),
     ];
 
-    private IReadOnlyList<(string Name, ConnectionQuota Quota)> _ports = [("client", new ConnectionQuota(0, new MemoryBudget(0)))];
+    private IReadOnlyList<(string Name, ConnectionQuota Quota)> _ports =
+        [("client", new ConnectionQuota(0, new MemoryBudget(0)))];
 
     public ConnectionMetrics(MetricRegistry registry)
     {

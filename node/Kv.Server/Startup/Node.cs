@@ -434,8 +434,14 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
     {
         if (_damage!.Explains(fault))
             return;
-        Log.Failed(log, new InvalidOperationException($"{what}: {fault.Message}", fault));
-        process.Exit(ExitFailed);
+        try
+        {
+            Log.Failed(log, new InvalidOperationException($"{what}: {fault.Message}", fault));
+        }
+        finally
+        {
+            process.Exit(ExitFailed); // without memory, logging can fail too
+        }
     }
 
     // With --force-new-cluster, a restart would remove the members that have joined since.

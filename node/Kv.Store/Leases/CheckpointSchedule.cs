@@ -85,7 +85,12 @@ internal sealed class CheckpointSchedule(LeaseStore leases, LeaseExpiryOptions o
                 _taken++;
         }
 
-        due.AddRange(_batch);
+        // The ID of a lease may have been granted again since the batch was taken.
+        foreach (LeaseCheckpoint checkpoint in _batch)
+        {
+            bool isNew = leases.TryFind(checkpoint.Id, out Lease? lease) && lease.CheckpointBatch != _taken;
+            due.Add(isNew ? checkpoint with { RemainingTtl = lease!.Ttl } : checkpoint);
+        }
     }
 
     // Adds the lease to the batch if it needs a checkpoint. Returns the time of its next check.

@@ -4,18 +4,19 @@ namespace Kv.Store;
 /// values, so this looks up every row.</summary>
 public static class AnswerMeasure
 {
-    public static long OfDelete(MvccStore store, ReadOnlySpan<byte> request)
+    /// <summary>For a transaction, returns the size for the larger branch. It may stop above
+    /// <see cref="AnswerSize.BytesMax"/>.</summary>
+    public static long Of(MvccStore store, RequestOpKind kind, ReadOnlySpan<byte> request) => kind switch
     {
-        DeleteRangeRequestView.TryRead(request, out DeleteRangeRequestView delete);
-        return delete.WantsPrevious ? Of(store, new RangeRequestView { Key = delete.Key, RangeEnd = delete.RangeEnd }) : 0;
-    }
-
-    /// <summary>Returns the size for the larger branch. It stops above <see cref="AnswerSize.BytesMax"/>.</summary>
-    public static long OfTxn(MvccStore store, ReadOnlySpan<byte> request)
-    {
-        var txn = new TxnRequestView(request);
-        return Math.Max(Of(store, txn.Success), Of(store, txn.Failure));
-    }
+        RequestOpKind.Range when RangeRequestView.TryRead(request, out RangeRequestView range) => Of(store, range),
+        RequestOpKind.Put when PutRequestView.TryRead(request, out PutRequestView put) && put.WantsPrevious =>
+            Of(store, new RangeRequestView { Key = put.Key }),
+        RequestOpKind.DeleteRange when DeleteRangeRequestView.TryRead(request, out var keys) && keys.WantsPrevious =>
+            Of(store, new RangeRequestView { Key = keys.Key, RangeEnd = keys.RangeEnd }),
+        RequestOpKind.Txn =>
+            Math.Max(Of(store, new TxnRequestView(request).Success), Of(store, new TxnRequestView(request).Failure)),
+        _ => 0,
+    };
 
     private static long Of(MvccStore store, MessageList operations)
     {
@@ -23,14 +24,7 @@ public static class AnswerMeasure
         foreach (ReadOnlySpan<byte> message in operations)
         {
             RequestOpView.TryRead(message, out RequestOpView operation);
-            bytes += operation.Kind switch
-            {
-                RequestOpKind.Range when RangeRequestView.TryRead(operation.Request, out RangeRequestView range) =>
-                    Of(store, range),
-                RequestOpKind.DeleteRange => OfDelete(store, operation.Request),
-                RequestOpKind.Txn => OfTxn(store, operation.Request),
-                _ => 0,
-            };
+            bytes += Of(store, operation.Kind, operation.Request);
             if (bytes > AnswerSize.BytesMax)
                 break;
         }

@@ -9,8 +9,7 @@ public interface IStoreResponse : IByteSource, IDisposable
     /// <summary>The size of the encoded message.</summary>
     long EncodedBytes { get; }
 
-    /// <summary>Prepares for a long wait: lets go of the uncommitted rows that the response does not refer to.
-    /// </summary>
+    /// <summary>Prepares for a long wait: releases the uncommitted rows that the response does not refer to.</summary>
     /// <returns>The memory that the response still holds.</returns>
     long Shrink();
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Kv.Storage;
 using Kv.Store.Watching;
-using Kv.Wire;
 
 namespace Kv.Store;
 

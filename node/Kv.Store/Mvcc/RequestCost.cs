@@ -73,21 +73,26 @@ public readonly record struct RequestCost(
             Math.Max(one.DeletionBytes, other.DeletionBytes));
     }
 
+    /// <inheritdoc cref="OfRange"/>
+    public static RequestCost OfOperation(
+        MvccStore store, RequestOpKind kind, ReadOnlySpan<byte> request, long keysMax) => kind switch
+        {
+            RequestOpKind.Range when RangeRequestView.TryRead(request, out RangeRequestView range) =>
+                OfRange(store, range, keysMax),
+            RequestOpKind.Put when PutRequestView.TryRead(request, out PutRequestView put) && put.WantsPrevious =>
+                new(VisitedKeys: 1, Rows: 1, RangeReply.BytesFor(1)),
+            RequestOpKind.DeleteRange => OfDelete(store, request, keysMax),
+            RequestOpKind.Txn => OfTxn(store, request, keysMax),
+            _ => default,
+        };
+
     private static RequestCost Of(MvccStore store, MessageList operations, long keysMax)
     {
         RequestCost sum = default;
         foreach (ReadOnlySpan<byte> message in operations)
         {
             RequestOpView.TryRead(message, out RequestOpView operation);
-            long left = keysMax - sum.VisitedKeys;
-            RequestCost cost = operation.Kind switch
-            {
-                RequestOpKind.Range when RangeRequestView.TryRead(operation.Request, out RangeRequestView range) =>
-                    OfRange(store, range, left),
-                RequestOpKind.DeleteRange => OfDelete(store, operation.Request, left),
-                RequestOpKind.Txn => OfTxn(store, operation.Request, left),
-                _ => default,
-            };
+            RequestCost cost = OfOperation(store, operation.Kind, operation.Request, keysMax - sum.VisitedKeys);
             sum = new(
                 sum.VisitedKeys + cost.VisitedKeys,
                 sum.Rows + cost.Rows,

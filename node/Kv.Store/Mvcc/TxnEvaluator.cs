@@ -1,5 +1,3 @@
-using Kv.Wire;
-
 namespace Kv.Store;
 
 /// <summary>Executes an encoded transaction in three passes. The first evaluates all comparisons, including nested

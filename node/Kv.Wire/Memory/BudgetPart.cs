@@ -8,6 +8,7 @@ public sealed class BudgetPart
 {
     private const int FairPart = 8;
     private const int LargePart = 4;
+    private const int OversizeTimes = 2;
 
     // The queue is polled while it is not empty, so that releasing memory is a single subtraction.
     private static readonly TimeSpan ServeInterval = TimeSpan.FromMilliseconds(5);
@@ -25,7 +26,7 @@ public sealed class BudgetPart
     internal BudgetPart(string name, double openShare, TimeProvider time, bool hasOversize = false)
     {
         (Name, _openShare, _time) = (name, openShare, time);
-        Oversize = hasOversize ? new BudgetPart(name, openShare: 0, time) : null;
+        Oversize = hasOversize ? new BudgetPart(name, openShare: 1, time) : null;
     }
 
     public string Name { get; }
@@ -35,10 +36,14 @@ public sealed class BudgetPart
     public long BytesMax
     {
         get => Volatile.Read(ref _bytesMax);
-        set => Volatile.Write(ref _bytesMax, value);
+        set
+        {
+            Volatile.Write(ref _bytesMax, value);
+            Oversize?.BytesMax = OversizeTimes * value;
+        }
     }
 
-    /// <summary>Includes a reservation that is too large for the part.</summary>
+    /// <summary>Includes the reservations that are too large for the part.</summary>
     public long AllBytes => Bytes + (Oversize?.Bytes ?? 0);
 
     public int WaitingCount => _waiters.Count + (Oversize?.WaitingCount ?? 0);
@@ -54,7 +59,7 @@ public sealed class BudgetPart
         || (Volatile.Read(ref _refusedAt) is not long.MinValue and var at
             && _time.GetElapsedTime(at) < ScarceAfterRefusal);
 
-    /// <summary>Takes the reservations above <see cref="LargeBytes"/>. Its size is 0, so it holds one at a time.
+    /// <summary>Takes the reservations above <see cref="LargeBytes"/>, so that they leave this part to the others.
     /// </summary>
     internal BudgetPart? Oversize { get; }
 

@@ -63,7 +63,7 @@ public sealed class MemoryBudget
 
     public long Bytes => Streams.AllBytes + Requests.AllBytes + Responses.AllBytes + Events.AllBytes + Copies.AllBytes;
 
-    /// <summary>Tells whether the heap has room for a reservation that is too large for its part.</summary>
+    /// <summary>Tells whether the heap has room for reservations that are too large for their part.</summary>
     public Func<long, bool> FitsHeap { get; set; } = static _ => true;
 
     /// <summary>Sizes the parts. Each may keep what it holds and take its share of the free memory, up to its usual

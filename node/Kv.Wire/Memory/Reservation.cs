@@ -2,7 +2,7 @@ namespace Kv.Memory;
 
 /// <summary>The memory that one call holds for its response. The call states the total that it needs next. It gives up
 /// what it has before it waits, so two calls never wait for each other. Not thread-safe.
-/// <para>A total that is too large for its part may use whatever the heap has free, one call at a time.</para>
+/// <para>A total that is too large for its part waits in a separate queue, and must also fit into the free heap.</para>
 /// </summary>
 public sealed class Reservation(MemoryShare usual, MemoryBudget budget)
 {
@@ -47,20 +47,20 @@ public sealed class Reservation(MemoryShare usual, MemoryBudget budget)
         if (!await share.TryReserveAsync(bytes, cancellationToken))
             return false;
         (_share, _bytes) = (share, bytes);
-        if (share == usual || budget.FitsHeap(bytes))
+        if (share == usual || budget.FitsHeap(share.Part.Bytes)) // the others may not have taken theirs yet
             return true;
         Release();
         return false;
     }
 
     /// <summary>Changes the total to what the call holds already, even if there is no room. Others then wait for it.
-    /// </summary>
+    /// The call must have found room in its part before it took the memory, or nothing would bound this.</summary>
     public void Settle(long bytes)
     {
         if (TryResize(bytes))
             return;
         Release();
-        _share = bytes <= usual.Part.LargeBytes ? usual : usual.Oversize!;
+        _share = usual;
         Set(bytes);
     }
 

@@ -87,6 +87,14 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
+    public async Task An_oversized_reservation_does_not_wait_for_another_while_there_is_room_for_both()
+    {
+        Assert.True(await new Reservation(Connect(), _budget).TryResizeAsync(PartBytes / 2, default));
+        Assert.True(await new Reservation(Connect(), _budget).TryResizeAsync(PartBytes / 2, default).AsTask()
+            .WaitAsync(Eventually.Deadline));
+    }
+
+    [Fact]
     public async Task A_reservation_that_the_heap_cannot_hold_fails_and_keeps_nothing()
     {
         _budget.FitsHeap = bytes => bytes < 2 * PartBytes;

@@ -64,6 +64,25 @@ public sealed class ResponseMemoryTests
     }
 
     [Fact]
+    public async Task Only_a_put_that_returns_a_value_waits_for_memory()
+    {
+        await using CallServer server = await StartAsync();
+        server.World.Put("large", new string('v', 900_000));
+        Action release = HoldAll();
+        _budget.Responses.BytesMax--;
+        Task<PutResponse> replacing =
+            server.KeyValues.PutAsync(new PutRequest { Key = "large".Bytes(), PrevKv = true }).ResponseAsync;
+        await Eventually.HoldsAsync(() => _budget.Responses.WaitingCount == 1, "the put waits");
+
+        Task plain = server.KeyValues.PutAsync(Some.Put("plain")).ResponseAsync;
+        Assert.Equal("plain", (await server.ApplyNextAsync()).Put.Key.ToStringUtf8());
+        await plain.WaitAsync(Eventually.Deadline);
+        release();
+        await server.ApplyNextAsync();
+        Assert.Equal(900_000, (await replacing.WaitAsync(Eventually.Deadline)).PrevKv.Value.Length);
+    }
+
+    [Fact]
     public async Task A_write_whose_response_exceeds_the_largest_message_is_not_proposed()
     {
         await using CallServer server = await StartAsync();

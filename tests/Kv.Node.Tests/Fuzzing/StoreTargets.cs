@@ -80,7 +80,7 @@ internal static class StoreTargets
         var reply = new Reply();
         if (field == LoggedRequest.TxnField)
         {
-            _ = (QuotaCost.Txn(request), AnswerMeasure.OfTxn(store.Parts.Kv, request));
+            _ = (QuotaCost.Txn(request), AnswerMeasure.Of(store.Parts.Kv, RequestOpKind.Txn, request));
             using var read = new ResponseBuffer();
             if (!RequestCost.OfTxn(store.Parts.Kv, request, int.MaxValue).IsLong && RequestChecks.IsReadOnly(request))
                 store.Parts.Kv.ReadTxn(request, default, read, out _);

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
@@ -154,6 +155,37 @@ public sealed class ConnectionQuotaTests
 
         // The window ends before the first response does.
         new StreamEndReader(client).Await(1);
+    }
+
+    [Fact]
+    public async Task Small_responses_that_fill_the_window_do_not_hold_up_a_long_one()
+    {
+        const int Count = 60;
+        await using GrpcServer server = await StartAsync(new ConnectionQuota(), answer: (request, call, reply) =>
+        {
+            Interlocked.Increment(ref _answered);
+            return SendAsync(call, reply, request.IsEmpty ? ReplyBytes : 4 * ReplyBytes);
+        });
+        using Socket client = Open(server, windowBytes: 0);
+        client.Send([.. RawHttp2.Call(1, Path), .. RawHttp2.Message(1, [1])]);
+        for (int stream = 3; stream <= (2 * Count) + 1; stream += 2)
+            client.Send([.. RawHttp2.Call(stream, Path), .. RawHttp2.Message(stream, [])]);
+        await UntilAsync(() => Volatile.Read(ref _answered) == Count + 1);
+
+        // The connection's window ends after a third of all bytes.
+        client.Send([
+            .. RawHttp2.Frame(RawHttp2.WindowUpdate, 0, 0, [0, 16, 0, 0]),
+            .. RawHttp2.Frame(RawHttp2.Settings, 0, 0, [0, RawHttp2.InitialWindowSize, 0, 16, 0, 0]),
+        ]);
+        using var frames = new NetworkStream(client);
+        byte[] head = new byte[RawHttp2.FrameHeaderBytes];
+        for (int received = 0; received < 4 * ReplyBytes;)
+        {
+            await frames.ReadExactlyAsync(head).AsTask().WaitAsync(WaitTimeout);
+            int length = BinaryPrimitives.ReadInt32BigEndian(head) >>> 8;
+            await frames.ReadExactlyAsync(new byte[length]);
+            received += head is [_, _, _, RawHttp2.Data, _, 0, 0, 0, 1] ? length : 0;
+        }
     }
 
     [Theory]

@@ -1,6 +1,6 @@
 using Kv.Grpc;
-using Kv.Server.Heap;
 using Kv.Server.Configuration;
+using Kv.Server.Heap;
 
 namespace Kv.Node.Tests.Heap;
 

@@ -162,8 +162,8 @@ internal sealed class SimulatedServices(MemberProcess process, AssembledMember m
     {
         byte[] entry =
             LoggedRequest.Encode(field, new ReadOnlySequence<byte>(request), member.Proposer.NextId());
-        Propose(entry, (error, answered) =>
-            reply(error == KvError.None ? new Outcome(error, parse(answered.Writer.TakeEncoded())) : new Outcome(error)));
+        Propose(entry, (error, answered) => reply(
+            error == KvError.None ? new Outcome(error, parse(answered.Writer.TakeEncoded())) : new Outcome(error)));
     }
 
     /// <summary>Waits for a read index. As in a real node, concurrent reads share one round.</summary>
