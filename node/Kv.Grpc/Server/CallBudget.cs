@@ -66,9 +66,10 @@ public sealed class CallBudget(MemoryBudget memory, Status refusal)
 
     /// <summary>Reserves bytes, or returns false if that would exceed a limit. An oversized reservation succeeds if it
     /// is the only one, because it could otherwise never succeed.</summary>
-    internal bool TryHold(long bytes, MemoryShare connection)
+    /// <param name="isAlone">Whether the connection has only one request at a time, as in HTTP/1.1.</param>
+    internal bool TryHold(long bytes, MemoryShare connection, bool isAlone = false)
     {
-        bool fitsConnection = connection.Bytes == 0 || connection.Bytes + bytes <= Limits.ConnectionBytesMax;
+        bool fitsConnection = isAlone || connection.Bytes == 0 || connection.Bytes + bytes <= Limits.ConnectionBytesMax;
         if (fitsConnection && connection.TryReserve(bytes))
             return true;
         connection.Part.OnRefused();

@@ -98,7 +98,7 @@ public sealed class PlainHttpCall
     /// the request must then be rejected.</summary>
     public bool TryHold(long bytes)
     {
-        if (_budget?.TryHold(bytes, _transport.Memory.Requests) == false)
+        if (_budget?.TryHold(bytes, _transport.Memory.Requests, isAlone: !IsHttp2) == false)
             return false;
         Interlocked.Add(ref _held, bytes);
         return true;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
+using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Interop.Tests.Hostile;
@@ -60,6 +61,33 @@ public sealed class GatewayLoadTests
         Assert.EndsWith($$"""}],"count":"{{Keys}}"}""", end, StringComparison.Ordinal);
         Assert.InRange(length, Keys * (ValueBytes * 4L / 3), long.MaxValue);
         Assert.InRange(held, long.MinValue, Keys * (long)ValueBytes / 2);
+    }
+
+    [Fact]
+    public async Task Large_values_inside_a_nested_transaction_arrive_whole()
+    {
+        using var folder = new TempDirectory();
+        await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(folder["m1"]));
+        using var api = new ApiClient(node.Url);
+        var random = new Random(1);
+        byte[][] values = [.. ((int[])[1_000_001, 5, 16_385, 70_000]).Select(bytes => new byte[bytes])];
+        for (int key = 0; key < values.Length; key++)
+        {
+            random.NextBytes(values[key]);
+            var put = new PutRequest { Key = ByteString.CopyFrom((byte)key), Value = ByteString.CopyFrom(values[key]) };
+            await api.CallAsync<PutResponse>("KV/Put", put);
+        }
+
+        const string Delete = """{"request_delete_range":{"key":"AA==","range_end":"AA==","prev_kv":true}}""";
+        using var client = new HttpClient { Timeout = WaitTimeout };
+        using var txn = new StringContent(
+            $$$"""{"success":[{"request_txn":{"success":[{{{Delete}}}]}},{"request_put":{"key":"AA=="}}]}""");
+        using HttpResponseMessage response = await client.PostAsync(new Uri(node.Url, "/v3/kv/txn"), txn);
+
+        JsonNode responses = JsonNode.Parse(await response.Content.ReadAsStringAsync())!["responses"]!;
+        JsonNode rows = responses[0]!["response_txn"]!["responses"]![0]!["response_delete_range"]!["prev_kvs"]!;
+        Assert.Equal(values, rows.AsArray().Select(row => Convert.FromBase64String((string)row!["value"]!)));
+        Assert.NotNull(responses[1]!["response_put"]);
     }
 
     [Fact]
