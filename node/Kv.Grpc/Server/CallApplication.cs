@@ -178,7 +178,8 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         {
             // The client disconnected, so no response is needed.
         }
-        catch (Exception gone) when (gone is ConnectionResetException or OperationCanceledException)
+        catch (Exception gone) when (gone is ConnectionResetException or ConnectionAbortedException
+            || (gone is OperationCanceledException && slot is { IsEvicted: true }))
         {
             transport.Reset(); // the same, before the token has fired
         }

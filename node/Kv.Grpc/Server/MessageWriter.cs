@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Kv.Grpc.Wire;
 using Kv.Memory;
+using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Grpc;
 
@@ -82,7 +83,7 @@ public sealed class MessageWriter : IBufferWriter<byte>
             return;
         HandOver();
         if ((await _pipe!.FlushAsync(cancellationToken)).IsCompleted)
-            throw new OperationCanceledException("The client disconnected.");
+            throw new ConnectionAbortedException("The client disconnected.");
     }
 
     /// <inheritdoc cref="GrpcCall.TryWriteAsync"/>

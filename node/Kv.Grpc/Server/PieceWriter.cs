@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Kv.Memory;
+using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Grpc;
 
@@ -26,7 +27,7 @@ internal static class PieceWriter
                 source.WriteTo(pipe, piece);
                 limit.CancelAfter(timeout);
                 if ((await pipe.FlushAsync(limit.Token)).IsCompleted)
-                    throw new OperationCanceledException("The client disconnected.");
+                    throw new ConnectionAbortedException("The client disconnected.");
             }
             finally
             {

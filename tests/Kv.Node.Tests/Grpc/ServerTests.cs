@@ -84,6 +84,17 @@ public sealed class ServerTests
     }
 
     [Fact]
+    public async Task A_timeout_inside_a_plain_handler_is_a_fault_and_not_a_client_that_left()
+    {
+        await using NotesServer server = await NotesServer.StartAsync(
+            new() { PlainHttp = _ => throw new TaskCanceledException() });
+        using HttpClient http = new();
+
+        Assert.Equal(HttpStatusCode.InternalServerError, (await http.GetAsync(server.Address)).StatusCode);
+        Assert.IsType<TaskCanceledException>(Assert.Single(server.Faults));
+    }
+
+    [Fact]
     public async Task The_protocol_is_detected_when_bytes_arrive_one_at_a_time()
     {
         await using NotesServer server = await NotesServer.StartAsync(new GrpcServerOptions
