@@ -12,6 +12,9 @@ internal static class HeapLimit
     // The runtime cannot add to the address space that it reserved at the start, and a heap needs gaps.
     private const int AddressSpacePart = 2;
 
+    // The runtime rounds its limit.
+    private const int StepBytes = 1 << 20;
+
     private static readonly Lock Gate = new();
     private static readonly List<Action<long>> Followers = [];
 
@@ -27,10 +30,11 @@ internal static class HeapLimit
     public static void Start()
     {
         long bytes = Bytes;
-        var container = new ContainerLimit();
-        _containerBytes = container.Read() ?? 0;
         bool isLimited = ReadSetting(HardLimit) > 0;
-        _container = !isLimited || Math.Abs(bytes - (_containerBytes / 4 * 3)) < 1 << 20 ? container : null;
+        _container = IsSetByUser() ? null : new ContainerLimit();
+
+        // What the runtime saw. The container may have changed since, or its limit may be unreadable for the moment.
+        _containerBytes = isLimited ? bytes / 3 * 4 : bytes;
 
         // The threshold is nine tenths of the container, whatever limit a user has set.
         long raised = Math.Min(HeapReserve.EndOf(bytes), GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes);
@@ -58,7 +62,7 @@ internal static class HeapLimit
     /// <summary>Reads the container's limit again. Call it from one thread.</summary>
     public static void Update(ILogger log)
     {
-        if (_container?.Read() is { } containerBytes && containerBytes != _containerBytes)
+        if (_container?.Read() is { } containerBytes && Math.Abs(containerBytes - _containerBytes) >= StepBytes)
         {
             (long wanted, long possible) = (containerBytes / 4 * 3, ReadSetting("GCRegionRange") / AddressSpacePart);
             (_containerBytes, _isRuntimeBehind) = (containerBytes, true);
@@ -76,6 +80,11 @@ internal static class HeapLimit
         if (_isRuntimeBehind)
             _isRuntimeBehind = !TrySetRuntime(HeapReserve.EndOf(Bytes));
     }
+
+    // The limit has variants that end in Percent, SOH and so on.
+    private static bool IsSetByUser() => Environment.GetEnvironmentVariables().Keys.Cast<string>().Any(
+        name => name.Split('_', 2) is ["DOTNET" or "COMPlus", string setting]
+            && (setting.StartsWith(HardLimit, StringComparison.Ordinal) || setting == "GCTotalPhysicalMemory"));
 
     private static long ReadSetting(string name) =>
         GC.GetConfigurationVariables().GetValueOrDefault(name) as long? ?? 0;
