@@ -224,10 +224,13 @@ public sealed class GrpcCall : ServerCallContext
         return Reply.TryWriteAsync(source, bytes, isPinning, CancellationToken);
     }
 
-    /// <summary>Like <see cref="TryWriteAsync"/>, but throws <see cref="OperationCanceledException"/>.</summary>
+    /// <summary>Like <see cref="TryWriteAsync"/>, but copies few bytes at once, and throws
+    /// <see cref="OperationCanceledException"/>.</summary>
     public async ValueTask WriteAsync(IByteSource source, long bytes, bool isPinning)
     {
-        if (!await TryWriteAsync(source, bytes, isPinning))
+        if (Reply.MayCopy(bytes))
+            source.WriteTo(Reply, bytes);
+        else if (!await TryWriteAsync(source, bytes, isPinning))
             throw Gone();
     }
 

@@ -36,9 +36,6 @@ internal sealed class KvReadHandler(
     private static readonly Method<byte[], byte[]> RangeStreamMethod =
         new(MethodType.ServerStreaming, "etcdserverpb.KV", "RangeStream", Raw, Raw);
 
-    // More keys than this make a transaction's response too large, and a range is oversized long before.
-    private long KeysMax => store.AnswerBytesMax / 16;
-
     public ValueTask<Status> RangeAsync(ReadOnlySequence<byte> request, GrpcCall call, MessageWriter reply)
     {
         if (!request.IsSingleSegment)
@@ -122,7 +119,7 @@ internal sealed class KvReadHandler(
             await LinearizableReads.WaitAsync(round);
         return await AnswerAsync(
             isLong ?? CostOf(request, RequestCost.QuickKeysMax).IsLong,
-            () => ReadRange(request, CostOf(request, KeysMax), call, reply, span),
+            () => ReadRange(request, CostOf(request, RequestCost.AllKeys), call, reply, span),
             call);
     }
 
@@ -193,8 +190,8 @@ internal sealed class KvReadHandler(
         KvError error = authorizer.Identify(call, out Caller caller);
         if (error == KvError.None)
             error = authorizer.CheckTxn(caller, request);
-        RequestCost cost = error == KvError.None ? RequestCost.OfTxn(store, request, KeysMax) : default;
-        if (cost.ResponseBytes > store.AnswerBytesMax / 2)
+        RequestCost cost = error == KvError.None ? RequestCost.OfTxn(store, request, RequestCost.AllKeys) : default;
+        if (cost.IsTooLargeFor(store))
             error = KvError.AnswerTooLarge;
         else if (!call.Memory.TryRaise(cost.ReadBytes))
             return new ReadAttempt(error, LackingBytes: cost.ReadBytes);
@@ -228,7 +225,7 @@ internal sealed class KvReadHandler(
         observer.OnRangeStream();
         var call = (GrpcCall)context;
         RangeStream stream = store.OpenStream(request, messageBytes);
-        long sortBytes = IsSorted(request) ? CostOf(request, KeysMax).SortBytes : 0;
+        long sortBytes = IsSorted(request) ? CostOf(request, RequestCost.AllKeys).SortBytes : 0;
         while (!stream.IsDone)
         {
             // A sorted stream keeps its order, so it must not give up its reservation to wait for a larger one.

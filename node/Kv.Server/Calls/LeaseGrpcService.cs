@@ -4,7 +4,6 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Grpc;
-using Kv.Memory;
 using Kv.Server.Consensus;
 using Kv.Server.Leases;
 using Kv.Server.Tokens;
@@ -109,16 +108,8 @@ internal sealed class LeaseGrpcService(
             GrpcErrors.ThrowIfRefused(authorizer.CheckRead(caller, key, default));
         life.Header = headers.Now();
         var response = new LeaseKeyList(life.ToByteArray(), keys);
-        if (reply.MayCopy(response.EncodedBytes))
-        {
-            response.WriteTo(reply, response.EncodedBytes);
-        }
-        else
-        {
-            call.BeginMessage(response.EncodedBytes);
-            await call.WriteAsync(response, response.EncodedBytes, isPinning: true);
-        }
-
+        reply.DeclareLength(response.EncodedBytes);
+        await call.WriteAsync(response, response.EncodedBytes, isPinning: true);
         return Status.DefaultSuccess;
     }
 

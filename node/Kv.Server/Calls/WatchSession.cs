@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Grpc;
-using Kv.Memory;
 using Kv.Server.Observers;
 using Kv.Server.Tokens;
 using Kv.Store;
@@ -63,11 +62,7 @@ internal sealed class WatchSession
                     ResumeReading();
                     GrpcErrors.ThrowIfRefused(output.Error);
                     MessageWriter message = _context.BeginMessage(output.EncodedBytes);
-                    if (message.MayCopy(output.BufferedBytes))
-                        output.WriteTo(message, output.BufferedBytes);
-                    else
-                        await _context.WriteAsync(output, output.BufferedBytes, isPinning: false);
-
+                    await _context.WriteAsync(output, output.BufferedBytes, isPinning: false);
                     if (output.HasMore)
                         await WriteRestAsync(output, message);
                     await _context.SendAsync();

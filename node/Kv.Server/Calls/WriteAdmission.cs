@@ -36,8 +36,8 @@ internal sealed class WriteAdmission(MvccStore store, CallBudget budget, int row
     public async ValueTask<KvError> AdmitAsync(ReadOnlyMemory<byte> request, RequestOpKind kind, GrpcCall call)
     {
         RequestCost cost = await LongReadLane.Shared.RunAsync(
-            () => RequestCost.OfOperation(store, kind, request.Span, keysMax: int.MaxValue), call.CancellationToken);
-        if (cost.ResponseBytes > store.AnswerBytesMax / 2)
+            () => RequestCost.OfOperation(store, kind, request.Span, RequestCost.AllKeys), call.CancellationToken);
+        if (cost.IsTooLargeFor(store))
             return KvError.AnswerTooLarge;
         long deletionBytes = cost.DeletionBytes > SmallDeletionBytes ? cost.DeletionBytes : 0;
         long rowBytes = cost.Rows > 0 ? StoreResponses.TurnBytes : 0;

@@ -14,6 +14,9 @@ public readonly record struct RequestCost(
     /// <summary>About a millisecond of work. To learn only whether a request is long, measure this many keys.</summary>
     public const long QuickKeysMax = 5000;
 
+    /// <summary>A reservation must measure every key.</summary>
+    public const long AllKeys = long.MaxValue;
+
     // The state and the rank of a key, in a list that grows by doubling.
     private const int SortedKeyBytes = 128;
 
@@ -29,6 +32,9 @@ public readonly record struct RequestCost(
 
     /// <summary>What building the response takes.</summary>
     public long ReadBytes => ResponseBytes + SortBytes;
+
+    /// <summary>Half of the store's limit is left for keys that are written before the request runs.</summary>
+    public bool IsTooLargeFor(MvccStore store) => ResponseBytes > store.AnswerBytesMax / 2;
 
     /// <param name="keysMax">Measuring may stop once it has visited more keys.</param>
     public static RequestCost OfRange(MvccStore store, in RangeRequestView range, long keysMax)

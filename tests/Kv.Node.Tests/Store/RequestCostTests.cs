@@ -13,7 +13,7 @@ public sealed class RequestCostTests
         store.Apply(Some.Txn(Some.Puts(500)));
         store.Put(new string('z', 100_000));
 
-        var cost = RequestCost.OfDelete(store.Store, Some.Delete("k", "\0").ToByteArray(), int.MaxValue);
+        var cost = RequestCost.OfDelete(store.Store, Some.Delete("k", "\0").ToByteArray(), RequestCost.AllKeys);
         Assert.InRange(cost.DeletionBytes, 1e5, 2e5);
     }
 
@@ -27,7 +27,7 @@ public sealed class RequestCostTests
         var nested = new RequestOp { RequestTxn = new TxnRequest { Success = { Delete("2900", "\0") } } };
         var txn = new TxnRequest { Success = { Delete("1500", "") }, Failure = { Delete("1", "2"), nested } };
 
-        var cost = RequestCost.OfTxn(store.Store, txn.ToByteArray(), int.MaxValue);
+        var cost = RequestCost.OfTxn(store.Store, txn.ToByteArray(), RequestCost.AllKeys);
         Assert.Equal((600, 600 * 89 / 2), (cost.DeletedKeys, cost.DeletionBytes));
         Assert.InRange(RequestCost.OfTxn(store.Store, txn.ToByteArray(), keysMax: 2).DeletedKeys, 3, 599);
     }
@@ -44,7 +44,7 @@ public sealed class RequestCostTests
         byte[] request =
             new RangeRequest { Key = "key".Bytes(), RangeEnd = "kez".Bytes(), Limit = limit }.ToByteArray();
         RangeRequestView.TryRead(request, out RangeRequestView range);
-        var cost = RequestCost.OfRange(store.Store, range, int.MaxValue);
+        var cost = RequestCost.OfRange(store.Store, range, RequestCost.AllKeys);
 
         using RangeReply reply = store.Store.Range(request, StoreHarness.Header);
         Assert.InRange(cost.ResponseBytes, reply.Shrink(), reply.Shrink() + 16_384);
