@@ -18,6 +18,10 @@ public sealed class CrcChain(uint first)
         Value = Multiply(Value, length < _factors.Length ? _factors[length] : FactorOf(length)) ^ crc;
     }
 
+    /// <summary>Appends two pieces whose checksums are not known.</summary>
+    public void Append(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) =>
+        Value = Crc32C.Append(Crc32C.Append(Value, one), other);
+
     private static uint FactorOf(int length)
     {
         uint factor = One;

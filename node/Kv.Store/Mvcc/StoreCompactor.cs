@@ -21,13 +21,13 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     private readonly Queue<CompactionJob> _waiting = new();
     private readonly RowGroup _group = new();
     private readonly DroppedRevisions _dropped = new();
+    private readonly CompactionHasher _hash = new();
 
     // Reused, because allocating a list of this size for each commit triggers full garbage collections.
     private readonly List<(Revision Revision, bool IsDelete)> _dead = [];
     private CompactionJob? _current;
     private byte[] _nextKey = [];
     private Revision _nextRow;
-    private RowHash _hash;
     private bool _isAnyKept;
     private long _deleted;
     private long _rewrittenBytes;
@@ -59,7 +59,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
 
         _nextKey = [];
         _nextRow = default;
-        _hash = new RowHash();
+        _hash.Begin();
         _isAnyKept = false;
         _deleted = 0;
         _dropped.Clear();
@@ -128,10 +128,8 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
             (Revision revision, bool isDelete, ValueSlice row) = _group.Rows[index];
             bool isOld = revision.Main <= job.Previous;
             bool isPassed = isOld && ((_isAnyKept && !isKept[index]) || (isDelete && revision.Main == job.Previous));
-            if (job.KeepsHash && index + 1 < _group.Count)
-                CpuCache.Prefetch(view.Read(_group.Rows[index + 1].Value));
-            if (job.KeepsHash && !isPassed)
-                _hash.Add(revision, isDelete, view.Read(row));
+            if (job.KeepsHash)
+                _hash.Add(revision, isDelete, view.Read(row), isHashed: !isPassed, isKept[index]);
             if (!isKept[index])
                 _dead.Add((revision, isDelete));
             else if (isAnyDead)
@@ -179,10 +177,12 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     {
         CompactionJob job = _current!;
         _current = null;
+        uint hash = job.KeepsHash ? _hash.Value : 0;
+        _hash.End(job.Revision);
         if (job.KeepsHash)
-            Hashes.Add(new KeyValueHash(_hash.Value, job.Previous, job.Revision));
+            Hashes.Add(new KeyValueHash(hash, job.Previous, job.Revision));
         Interlocked.Decrement(ref _unfinished);
-        options.Observer?.OnFinished(job.Revision, _deleted, job.KeepsHash ? _hash.Value : 0);
+        options.Observer?.OnFinished(job.Revision, _deleted, hash);
         job.Finished?.Invoke();
         StartNext();
     }

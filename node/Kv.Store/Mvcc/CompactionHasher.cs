@@ -1,0 +1,76 @@
+using Kv.Storage;
+
+namespace Kv.Store;
+
+/// <summary>Computes the <see cref="RowHash"/> of one compaction after another, without reading the large rows that an
+/// earlier one has read. It remembers their checksums, four bytes each, and joins those.
+/// <para>The checksums need no revisions beside them. The rows that a compaction keeps are the first rows of the next
+/// one, in the same order.</para></summary>
+internal sealed class CompactionHasher
+{
+    /// <summary>Reading a smaller row takes no longer than joining its checksum.</summary>
+    public const int RowBytesMin = 512;
+
+    /// <summary>Each compaction reads one in so many of the remembered rows again, so that the hashes of the members
+    /// still show damage to any of them.</summary>
+    public const int RereadPeriod = 16;
+
+    private readonly List<uint> _checksums = [];
+    private CrcChain? _chain;
+    private long _rememberedUntil;
+    private int _taken;
+    private int _kept;
+    private uint _round;
+
+    public uint Value => _chain!.Value;
+
+    public void Begin()
+    {
+        _chain = new CrcChain(new RowHash().Value);
+        (_taken, _kept) = (0, 0);
+        _round++;
+    }
+
+    /// <summary>Call it for every row up to the compaction's revision, in order.</summary>
+    /// <param name="isHashed">Whether the row is part of the hash.</param>
+    /// <param name="isKept">Whether the row stays in the file.</param>
+    public void Add(Revision revision, bool isDelete, ReadOnlySpan<byte> value, bool isHashed, bool isKept)
+    {
+        Span<byte> key = stackalloc byte[Revision.DeletionBytes];
+        key = key[..revision.Encode(key, isDelete)];
+        if (value.Length < RowBytesMin)
+        {
+            if (isHashed)
+                _chain!.Append(key, value);
+            return;
+        }
+
+        // Damage can change the number of large rows. The hash then differs from the peers', as it should.
+        int place = _taken++;
+        bool isKnown = revision.Main <= _rememberedUntil && place < _checksums.Count && !IsDue(revision);
+        if (!isHashed && !isKept)
+            return;
+        uint checksum = isKnown ? _checksums[place] : Crc32C.Append(Crc32C.Compute(key), value);
+        if (isHashed)
+            _chain!.Append(checksum, key.Length + value.Length);
+        if (!isKept)
+            return;
+        if (_kept < _checksums.Count)
+            _checksums[_kept] = checksum;
+        else
+            _checksums.Add(checksum);
+        _kept++;
+    }
+
+    /// <summary>Ends a compaction. If it has added no rows, the next one reads all.</summary>
+    public void End(long revision)
+    {
+        _checksums.RemoveRange(_kept, _checksums.Count - _kept);
+        if (_checksums.Capacity > 4L * _kept)
+            _checksums.TrimExcess();
+        _rememberedUntil = revision;
+        _chain = null;
+    }
+
+    private bool IsDue(Revision revision) => (revision.Main + revision.Sub + _round) % RereadPeriod == 0;
+}
