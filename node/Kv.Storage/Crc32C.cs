@@ -1,5 +1,6 @@
-using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace Kv.Storage;
 
@@ -14,39 +15,45 @@ public static class Crc32C
     // What each byte of a checksum becomes after a block of zeros.
     private static readonly uint[] AfterBlock = TabulateAfterBlock();
 
+    private interface IStep
+    {
+        static abstract ulong Add(ulong crc, ulong word);
+    }
+
     public static uint Compute(ReadOnlySpan<byte> data) => Append(0, data);
 
-    public static uint Append(uint crc, ReadOnlySpan<byte> data)
+    // In a native program, BitOperations asks for the processor's features again at each word.
+    public static uint Append(uint crc, ReadOnlySpan<byte> data) =>
+        Sse42.X64.IsSupported ? Append<X64Step>(crc, data) : Append<AnyStep>(crc, data);
+
+    private static uint Append<TStep>(uint crc, ReadOnlySpan<byte> data)
+        where TStep : struct, IStep
     {
         crc = ~crc;
         for (; data.Length >= 3 * BlockBytes; data = data[(3 * BlockBytes)..])
-            crc = AppendBlocks(crc, data[..(3 * BlockBytes)]);
-        while (data.Length >= sizeof(ulong))
-        {
-            crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt64LittleEndian(data));
-            data = data[sizeof(ulong)..];
-        }
-
+            crc = AppendBlocks<TStep>(crc, data);
+        for (; data.Length >= sizeof(ulong); data = data[sizeof(ulong)..])
+            crc = (uint)TStep.Add(crc, MemoryMarshal.Read<ulong>(data));
         foreach (byte value in data)
             crc = BitOperations.Crc32C(crc, value);
         return ~crc;
     }
 
-    private static uint AppendBlocks(uint first, ReadOnlySpan<byte> blocks)
+    private static uint AppendBlocks<TStep>(ulong first, ReadOnlySpan<byte> blocks)
+        where TStep : struct, IStep
     {
-        (uint second, uint third) = (0, 0);
-        for (int at = 0; at < BlockBytes; at += sizeof(ulong))
+        const int Words = BlockBytes / sizeof(ulong);
+        ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(blocks)[..(3 * Words)];
+        (ulong second, ulong third) = (0, 0);
+        for (int at = 0; at < Words; at++)
         {
-            first = BitOperations.Crc32C(first, WordAt(blocks, at));
-            second = BitOperations.Crc32C(second, WordAt(blocks, at + BlockBytes));
-            third = BitOperations.Crc32C(third, WordAt(blocks, at + (2 * BlockBytes)));
+            first = TStep.Add(first, words[at]);
+            second = TStep.Add(second, words[at + Words]);
+            third = TStep.Add(third, words[at + (2 * Words)]);
         }
 
-        return SkipBlock(SkipBlock(first) ^ second) ^ third;
+        return SkipBlock(SkipBlock((uint)first) ^ (uint)second) ^ (uint)third;
     }
-
-    private static ulong WordAt(ReadOnlySpan<byte> bytes, int at) =>
-        BinaryPrimitives.ReadUInt64LittleEndian(bytes.Slice(at, sizeof(ulong)));
 
     private static uint SkipBlock(uint crc) =>
         AfterBlock[crc & 0xFF] ^ AfterBlock[ByteValues + ((crc >> 8) & 0xFF)]
@@ -63,5 +70,15 @@ public static class Crc32C
         }
 
         return table;
+    }
+
+    private readonly struct X64Step : IStep
+    {
+        public static ulong Add(ulong crc, ulong word) => Sse42.X64.Crc32(crc, word);
+    }
+
+    private readonly struct AnyStep : IStep
+    {
+        public static ulong Add(ulong crc, ulong word) => BitOperations.Crc32C((uint)crc, word);
     }
 }
