@@ -68,7 +68,7 @@ internal static class ServerHost
     private static void AddKestrel(WebApplicationBuilder builder)
     {
         builder.WebHost.UseKestrelCore();
-        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(BlockPool.Instance);
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(BlockPool.Sockets);
         ServiceDescriptor kestrel = builder.Services.Single(service => service.ServiceType == typeof(IServer));
         builder.Services.Remove(kestrel);
         builder.Services.AddKeyedSingleton(typeof(IServer), HttpProtocols.Http1, kestrel.ImplementationType!);

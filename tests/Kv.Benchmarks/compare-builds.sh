@@ -5,8 +5,9 @@
 #
 #   tests/Kv.Benchmarks/compare-builds.sh BEFORE/kv-node AFTER/kv-node [start put range serializable txn watch login]
 #
-# Pass the same binary twice to see the machine's noise. The extra scenario `status` measures a cheap typed method.
-# Settings: PAIRS (3) of fresh members, TURNS (8) of each, REQUESTS (30000) per turn, and KV_BENCH and DATA of measure.sh
+# Pass the same binary twice to see the machine's noise. The extra scenario `status` measures a cheap typed method,
+# `span` a range of 10,000 keys of 1 KiB, and `large_range` and `large_put` a value of 1 MB.
+# Settings: PAIRS (3) of fresh members, TURNS (8) of each, REQUESTS (30000) per turn, and TLS, KV_BENCH and DATA of measure.sh
 set -euo pipefail
 
 [ $# -ge 2 ] || { echo "usage: compare-builds.sh BEFORE AFTER [SCENARIO...]" >&2; exit 2; }
@@ -18,17 +19,19 @@ shift 2
 members=1
 source "$(dirname "$0")/measure.sh"
 
-api() { curl -sS -f --max-time 10 -o /dev/null "http://$(client_of "$leader")/v3/$1" -d "$2"; } # path, JSON
+api() { # path, JSON
+    CURL_CA_BUNDLE=$data/ca.crt curl -sS -f --max-time 10 -o /dev/null "$(url_of "$leader")/v3/$1" -d "$2"
+}
 
 # h2load sees HTTP 200 for a failed call too.
 must_not_have_failed() {
-    curl -sS -f --max-time 5 "http://$(client_of "$leader")/metrics" \
+    curl -sS -f --max-time 5 "$(http_of "$leader")/metrics" \
         | awk '/^grpc_server_handled_total/ && !/"OK"|"Watch"/ && $2 > 0 { print; bad = 1 } END { exit bad }' >&2
 }
 
 start_build() {
     node=("${builds[leader]}")
-    initial="m$leader=http://$(peer_of "$leader")"
+    initial="m$leader=$scheme://$(peer_of "$leader")"
     extra=(--log-level info --bcrypt-cost 4) # the lowest cost, so that hashing hides as little as possible
     start_member ours "$leader"
 }
@@ -37,7 +40,7 @@ cpu_ticks() { sed 's/.*) //' "/proc/${pids[leader]}/stat" | awk '{ print $12 + $
 
 send() { # method, frame, options of h2load
     exec timeout 120 h2load "${@:3}" "--data=$data/$2.frame" -H 'content-type: application/grpc' \
-        "http://$(client_of "$leader")/etcdserverpb.$1"
+        "$(url_of "$leader")/etcdserverpb.$1"
 }
 
 turn() { # method, frame, connections, streams, requests
@@ -72,6 +75,9 @@ run_range() { turn KV/Range range; }
 run_serializable() { turn KV/Range serializable; }
 run_txn() { turn KV/Txn txn; }
 run_status() { turn Maintenance/Status empty; }
+run_span() { turn KV/Range span 4 1 32; }
+run_large_range() { turn KV/Range range 4 4 400; }
+run_large_put() { turn KV/Put large 4 4 96; }
 run_login() { turn Auth/Authenticate login 4 1 200; }
 
 # Measures puts while 100 watchers receive every event. The watchers exit when their member stops.
@@ -83,6 +89,9 @@ run_watch() {
 
 set_up_watch() { send Watch/Watch watch -c 10 -m 10 -n 100 > /dev/null & }
 
+set_up_span() { kv_bench txn --sequential --span 100 --total 100 --keys 10000 --value-bytes 1024; }
+set_up_large_range() { (send KV/Put large -n 1) > /dev/null; }
+
 set_up_login() {
     api auth/user/add '{"name":"root","password":"secret"}'
     api auth/user/grant '{"user":"root","role":"root"}'
@@ -90,6 +99,8 @@ set_up_login() {
 }
 
 prepare
+"${bench[@]}" frame put --value-bytes 1000000 > "$data/large.frame"
+"${bench[@]}" frame range --span 10000 > "$data/span.frame"
 printf '\0\0\0\0\0' > "$data/empty.frame"
 printf '\0\0\0\0\016\012\004root\022\006secret' > "$data/login.frame"
 # If key "a" does not exist, put "b" = "v".

@@ -8,26 +8,29 @@ namespace Kv.Grpc;
 /// with memory that no limit counts. This pool keeps a fixed number of blocks.</summary>
 internal sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
-    private const int BlockBytes = 4096;
-    private const int IdleMax = 2048;
+    private const int IdleBytesMax = 8 << 20;
 
-    private readonly ConcurrentQueue<Block> _idle = new();
+    // A bag returns the block that was used last, which is still in the processor's cache.
+    private readonly ConcurrentBag<Block> _idle = [];
+    private readonly int _blockBytes;
     private int _idleCount;
 
-    private BlockPool()
-    {
-    }
+    private BlockPool(int blockBytes) => _blockBytes = blockBytes;
 
-    public static BlockPool Instance { get; } = new();
+    public static BlockPool Instance { get; } = new(4096);
+
+    /// <summary>For the pipes of sockets. Each block that is received takes two system calls, and an idle connection
+    /// holds none.</summary>
+    public static BlockPool Sockets { get; } = new(16 * 1024);
 
     public override int MaxBufferSize => int.MaxValue;
 
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
     {
-        if (minBufferSize > BlockBytes)
+        if (minBufferSize > _blockBytes)
             return new RentedArray(BoundedArrayPool.Rent(minBufferSize));
-        if (!_idle.TryDequeue(out Block? block))
-            return new Block(GC.AllocateUninitializedArray<byte>(BlockBytes), this);
+        if (!_idle.TryTake(out Block? block))
+            return new Block(GC.AllocateUninitializedArray<byte>(_blockBytes), this);
         Interlocked.Decrement(ref _idleCount);
         return block;
     }
@@ -41,10 +44,10 @@ internal sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 
     private void Return(Block block)
     {
-        if (Volatile.Read(ref _idleCount) >= IdleMax)
+        if (Volatile.Read(ref _idleCount) >= IdleBytesMax / _blockBytes)
             return;
         Interlocked.Increment(ref _idleCount);
-        _idle.Enqueue(block);
+        _idle.Add(block);
     }
 
     private sealed class Block(byte[] bytes, BlockPool pool) : IMemoryOwner<byte>

@@ -6,10 +6,6 @@ namespace Kv.Grpc.Http2;
 /// write.</summary>
 internal sealed class FrameOutput
 {
-    // The transport's own blocks have 4 KiB. Each costs a lock, a pool operation and an I/O vector.
-    private const int BulkBytesMin = 16 * 1024;
-    private const int BulkBufferBytes = 64 * 1024;
-
     private PipeWriter? _transport;
     private Memory<byte> _room;
     private int _used;
@@ -46,8 +42,7 @@ internal sealed class FrameOutput
             bytes = bytes[room.Length..];
             _used += room.Length;
             End();
-            bool isBulk = Written >= BulkBytesMin && _bytesMax >= BulkBufferBytes;
-            _room = _transport!.GetMemory(isBulk ? BulkBufferBytes : 0);
+            _room = _transport!.GetMemory();
         }
     }
 

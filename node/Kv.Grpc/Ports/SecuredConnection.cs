@@ -12,15 +12,13 @@ namespace Kv.Grpc;
 /// On close it sends close_notify, so that the client can tell a clean close from a broken connection.</summary>
 internal sealed class SecuredConnection : WrappedConnection, ITlsConnectionFeature, ITlsApplicationProtocolFeature
 {
-    // The maximum payload of a TLS record. A smaller buffer would produce more records and more sends.
+    // The maximum payload of a TLS record.
     private const int BufferBytes = 16 * 1024;
-
-    private static readonly TimeSpan CloseNotifyTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SslStream _tls;
 
     public SecuredConnection(ConnectionContext plain, SslStream tls)
-        : base(plain, PipesOf(tls))
+        : base(plain, PipesOf(tls, plain.Transport.Output))
     {
         _tls = tls;
         ClientCertificate = tls.RemoteCertificate as X509Certificate2;
@@ -46,28 +44,17 @@ internal sealed class SecuredConnection : WrappedConnection, ITlsConnectionFeatu
 
     public override async ValueTask DisposeAsync()
     {
-        Task farewell = SendCloseNotifyAsync();
-        try
-        {
-            await farewell.WaitAsync(CloseNotifyTimeout);
-        }
-        catch (TimeoutException)
-        {
-            Abort(); // the client is not reading, so skip close_notify
-            await farewell;
-        }
-
+        await WriteCloseNotifyAsync();
         await _tls.DisposeAsync();
         await base.DisposeAsync();
     }
 
-    private static DuplexPipe PipesOf(SslStream tls) => new(
+    private static DuplexPipe PipesOf(SslStream tls, PipeWriter records) => new(
         PipeReader.Create(
             tls, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true, useZeroByteReads: true)),
-        PipeWriter.Create(
-            tls, new StreamPipeWriterOptions(BlockPool.Instance, minimumBufferSize: BufferBytes, leaveOpen: true)));
+        new TlsWriter(tls, records));
 
-    private async Task SendCloseNotifyAsync()
+    private async Task WriteCloseNotifyAsync()
     {
         try
         {

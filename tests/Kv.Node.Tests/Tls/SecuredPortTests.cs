@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -84,6 +85,33 @@ public sealed class SecuredPortTests
             byte[] answer = await response.Content.ReadAsByteArrayAsync();
             Assert.Equal(payload, answer[^payload.Length..]);
         }
+    }
+
+    /// <summary>TLS 1.2 shows the type of each record, so the test need not decrypt them.</summary>
+    [Fact]
+    [SuppressMessage("Security", "CA5398:Avoid hardcoded SslProtocols values", Justification = "See the summary.")]
+    public async Task A_long_response_comes_in_full_records_and_ends_with_close_notify()
+    {
+        const int Records = 200, RecordBytes = 16 * 1024, HeadBytes = 5, Alert = 21;
+        await using SecuredServer server = await SecuredServer.StartAsync(options: new GrpcServerOptions
+        {
+            PlainHttp = async call => await call.ResponseBody.WriteAsync(new byte[Records * RecordBytes]),
+        });
+        using Socket socket = RawHttp2.Connect(server.Notes.Port);
+        await using var raw = new NetworkStream(socket);
+        await using var tls = new SslStream(raw, leaveInnerStreamOpen: true, (_, shown, _, _) => shown is not null);
+        await tls.AuthenticateAsClientAsync("localhost", null, SslProtocols.Tls12, checkCertificateRevocation: false);
+        await tls.WriteAsync("GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"u8.ToArray());
+        using var received = new MemoryStream();
+        await raw.CopyToAsync(received).WaitAsync(WaitTimeout);
+
+        byte[] bytes = received.ToArray();
+        List<byte> types = [];
+        for (int at = 0; at < bytes.Length; at += HeadBytes + ((bytes[at + 3] << 8) | bytes[at + 4]))
+            types.Add(bytes[at]);
+        Assert.InRange(bytes.Length, Records * RecordBytes, int.MaxValue);
+        Assert.InRange(types.Count, Records, Records + 10);
+        Assert.Equal(Alert, types[^1]);
     }
 
     [Fact]
