@@ -13,6 +13,13 @@ public static partial class ThreadPriorities
     // The usual value for background work. The thread gets idle CPU time, or about a tenth under contention.
     private const int Niceness = 10;
 
+    private const int ThreadClock = 3; // CLOCK_THREAD_CPUTIME_ID
+
+    /// <summary>The processor time of the calling thread so far; zero if the system does not tell.</summary>
+    public static TimeSpan CpuTime => GetTime(ThreadClock, out TimeSpec time) == 0
+        ? TimeSpan.FromSeconds(time.Seconds, microseconds: time.Nanoseconds / 1000)
+        : TimeSpan.Zero;
+
     /// <summary>Lowers the priority of the calling thread and of any threads it starts later. Failure is ignored.
     /// </summary>
     public static void LowerPriority() => _ = SetPriority(Process, Self, Niceness);
@@ -28,4 +35,10 @@ public static partial class ThreadPriorities
 
     [LibraryImport("libc", EntryPoint = "setpriority")]
     private static partial int SetPriority(int which, uint who, int niceness);
+
+    [LibraryImport("libc", EntryPoint = "clock_gettime")]
+    private static partial int GetTime(int clock, out TimeSpec time);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct TimeSpec(long Seconds, long Nanoseconds);
 }

@@ -10,7 +10,8 @@ namespace Kv.Server.Tokens;
 /// <summary>Hashes and verifies passwords. bcrypt is slow by design (about 50 ms at cost 10), so it runs on dedicated
 /// threads. A few checks a second run at normal priority, so that a login on a busy machine does not time out. The rest
 /// run at low priority, on one thread per two processors, so that a flood of logins does not delay reads and writes. If
-/// their queue is full, requests are rejected at once.</summary>
+/// their queue is full, requests are rejected at once. During a flood, checks get normal priority only if the others
+/// are starved. Otherwise they would occupy the processors that the flood leaves to the requests.</summary>
 internal sealed class PasswordLane : IDisposable
 {
     // bcrypt uses only the first 72 bytes. Go's implementation refuses to hash longer passwords.
@@ -22,6 +23,7 @@ internal sealed class PasswordLane : IDisposable
     // After a burst of this size, checks at normal priority use about a quarter of one processor.
     private const int PromptBurst = 8;
     private static readonly TimeSpan PromptInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan TellingMin = TimeSpan.FromMilliseconds(10);
 
     private readonly BlockingCollection<Work> _prompt = new(PromptBurst);
     private readonly BlockingCollection<Work> _waiting;
@@ -32,6 +34,7 @@ internal sealed class PasswordLane : IDisposable
     private readonly string _nobodys;
     private double _promptAllowance; // guarded by _lock
     private long _allowanceAt; // guarded by _lock
+    private volatile bool _isStarved = true;
 
     /// <param name="cost">The bcrypt cost for new hashes: 2^cost rounds.</param>
     public PasswordLane(int cost)
@@ -48,7 +51,7 @@ internal sealed class PasswordLane : IDisposable
         _waiting = new BlockingCollection<Work>(threads * waitingPerThread);
         for (int index = 0; index < threads; index++)
             new Thread(RunAtLowPriority) { IsBackground = true, Name = $"passwords-{index}" }.Start();
-        new Thread(() => Run(_prompt)) { IsBackground = true, Name = "passwords" }.Start();
+        new Thread(RunPromptly) { IsBackground = true, Name = "passwords" }.Start();
     }
 
     /// <summary>Returns the bcrypt hash in base64, the form used in Raft entries. Throws with etcd's status if the
@@ -117,7 +120,7 @@ internal sealed class PasswordLane : IDisposable
             long now = _time.GetTimestamp();
             double earned = _time.GetElapsedTime(_allowanceAt, now) / PromptInterval;
             (_promptAllowance, _allowanceAt) = (Math.Min(_burst, _promptAllowance + earned), now);
-            if (_promptAllowance < 1 || !_prompt.TryAdd(item))
+            if (_promptAllowance < 1 || (_waiting.Count > 0 && !_isStarved) || !_prompt.TryAdd(item))
                 return false;
             _promptAllowance--;
             return true;
@@ -136,12 +139,21 @@ internal sealed class PasswordLane : IDisposable
     private void RunAtLowPriority()
     {
         ThreadPriorities.LowerPriority();
-        Run(_waiting);
+        foreach (Work next in _waiting.GetConsumingEnumerable())
+        {
+            (long began, TimeSpan used) = (_time.GetTimestamp(), ThreadPriorities.CpuTime);
+            next.Run();
+
+            // Work that was cancelled is too short to tell.
+            TimeSpan took = _time.GetElapsedTime(began);
+            if (took >= TellingMin)
+                _isStarved = took > 2 * (ThreadPriorities.CpuTime - used);
+        }
     }
 
-    private static void Run(BlockingCollection<Work> queue)
+    private void RunPromptly()
     {
-        foreach (Work next in queue.GetConsumingEnumerable())
+        foreach (Work next in _prompt.GetConsumingEnumerable())
             next.Run();
     }
 

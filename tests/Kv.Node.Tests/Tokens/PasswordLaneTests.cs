@@ -1,5 +1,6 @@
 using System.Text;
 using Grpc.Core;
+using Kv.Primitives;
 using Kv.Server.Tokens;
 using Kv.Testing;
 
@@ -120,6 +121,38 @@ public sealed class PasswordLaneTests
         // The numbered threads are those of low priority.
         Task<bool[]> CheckThriceAsync() => Task.WhenAll(Enumerable.Range(0, 3).Select(_ =>
             lane.Enqueue(() => Thread.CurrentThread.Name == "passwords-0", default))).WaitAsync(Eventually.Deadline);
+    }
+
+    [Theory]
+    [InlineData(15, "passwords-0")]
+    [InlineData(60_000, "passwords")]
+    public async Task During_a_flood_a_check_gets_normal_priority_only_if_the_others_are_starved(
+        int tookMilliseconds, string thread)
+    {
+        var time = new ManualTime();
+        using var lane = new PasswordLane(Cost, threads: 1, waitingPerThread: 8, burst: 1, time);
+        using SemaphoreSlim begun = new(0), mayEnd = new(0);
+        _ = lane.Enqueue(() => 0, default); // takes the allowance
+        _ = lane.Enqueue(Compute, default);
+        Task<bool> held = lane.Enqueue(() => begun.Release() == 0 && mayEnd.Wait(Eventually.Deadline), default);
+        _ = lane.Enqueue(() => 0, default);
+        Assert.True(await begun.WaitAsync(Eventually.Deadline));
+        time.Advance(TimeSpan.FromSeconds(1));
+
+        Task<string?> check = lane.Enqueue(() => Thread.CurrentThread.Name, default);
+        mayEnd.Release();
+
+        Assert.True(await held);
+        Assert.Equal(thread, await check.WaitAsync(Eventually.Deadline));
+
+        int Compute()
+        {
+            TimeSpan until = ThreadPriorities.CpuTime + TimeSpan.FromMilliseconds(10);
+            while (ThreadPriorities.CpuTime < until)
+                Thread.SpinWait(100);
+            time.Advance(TimeSpan.FromMilliseconds(tookMilliseconds));
+            return 0;
+        }
     }
 
     private static string Hash(string logged) => Encoding.ASCII.GetString(Convert.FromBase64String(logged));
