@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
@@ -297,7 +298,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
             if (!_isOver)
                 _memory.Report(_isFlushed ? 0 : _session.QueuedFrames);
         }
-        catch (Exception gone) when (gone is IOException or OperationCanceledException)
+        catch (Exception gone) when (gone is IOException or SocketException or OperationCanceledException)
         {
             Close(); // the client disconnected
         }

@@ -178,8 +178,8 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         {
             // The client disconnected, so no response is needed.
         }
-        catch (Exception gone) when (gone is ConnectionResetException or ConnectionAbortedException
-            || (gone is OperationCanceledException && slot is { IsEvicted: true }))
+        catch (Exception gone) when (
+            IsOfConnection(gone) || (gone is OperationCanceledException && slot is { IsEvicted: true }))
         {
             transport.Reset(); // the same, before the token has fired
         }
@@ -200,6 +200,11 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
             slot?.EndRequest();
         }
     }
+
+    // TLS wraps what the socket throws.
+    private static bool IsOfConnection(Exception? fault) =>
+        fault is ConnectionResetException or ConnectionAbortedException
+        || (fault is IOException && IsOfConnection(fault.InnerException));
 
     // RFC 9110, 6.6.1.
     private static void SetDate(CallTransport transport) =>

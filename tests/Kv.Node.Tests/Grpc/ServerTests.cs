@@ -5,6 +5,7 @@ using Grpc.Core;
 using Kv.Client;
 using Kv.Grpc;
 using Kv.Node.Tests.Grpc.Proto;
+using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Node.Tests.Grpc;
 
@@ -92,6 +93,17 @@ public sealed class ServerTests
 
         Assert.Equal(HttpStatusCode.InternalServerError, (await http.GetAsync(server.Address)).StatusCode);
         Assert.IsType<TaskCanceledException>(Assert.Single(server.Faults));
+    }
+
+    [Fact]
+    public async Task An_aborted_connection_is_no_fault_of_a_plain_handler_also_under_TLS()
+    {
+        await using NotesServer server = await NotesServer.StartAsync(
+            new() { PlainHttp = _ => throw new IOException("The read failed.", new ConnectionAbortedException()) });
+        using HttpClient http = new();
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => http.GetAsync(server.Address));
+        Assert.Empty(server.Faults);
     }
 
     [Fact]
