@@ -81,10 +81,11 @@ internal static class HeapLimit
             _isRuntimeBehind = !TrySetRuntime(HeapReserve.EndOf(Bytes));
     }
 
-    // The limit has variants that end in Percent, SOH and so on.
+    // The limit has variants that end in Percent, SOH and so on. The runtime ignores a value of zero.
     private static bool IsSetByUser() => Environment.GetEnvironmentVariables().Keys.Cast<string>().Any(
-        name => name.Split('_', 2) is ["DOTNET" or "COMPlus", string setting]
-            && (setting.StartsWith(HardLimit, StringComparison.Ordinal) || setting == "GCTotalPhysicalMemory"));
+        name => (name.StartsWith($"DOTNET_{HardLimit}", StringComparison.Ordinal)
+                || name == "DOTNET_GCTotalPhysicalMemory")
+            && Environment.GetEnvironmentVariable(name).AsSpan().ContainsAnyExcept('0', 'x'));
 
     private static long ReadSetting(string name) =>
         GC.GetConfigurationVariables().GetValueOrDefault(name) as long? ?? 0;
