@@ -14,6 +14,9 @@ internal sealed unsafe class Http2Session : IDisposable
     private const int SmallHeadersBytes = 1024; // the connection's streams share the strings of ordinary headers
     private const int IdleStreamsMax = 2 * Backpressure.CallsFree;
 
+    // The budget learns of new streams only after a step, so a step must not open many.
+    private const int ReceivedStepBytes = 4096;
+
     // A busy client may reset this many streams when its deadlines expire. That is harmless, because CallBudget bounds
     // the work that they started. nghttp2's default is 33 per second.
     private const ulong ResetsPerSecondMax = 20_000;
@@ -92,15 +95,19 @@ internal sealed unsafe class Http2Session : IDisposable
         long taken = 0;
         foreach (ReadOnlyMemory<byte> segment in bytes)
         {
-            fixed (byte* at = segment.Span)
+            for (int from = 0; from < segment.Length; from += ReceivedStepBytes)
             {
-                if (Nghttp2.Receive(_session, at, (nuint)segment.Length) < 0)
-                    return -1;
-            }
+                int count = Math.Min(segment.Length - from, ReceivedStepBytes);
+                fixed (byte* at = segment.Span[from..])
+                {
+                    if (Nghttp2.Receive(_session, at, (nuint)count) < 0)
+                        return -1;
+                }
 
-            taken += segment.Length;
-            if (Begun.Count >= callsEnough)
-                break;
+                taken += count;
+                if (Begun.Count >= callsEnough)
+                    return taken;
+            }
         }
 
         return taken;
