@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Security;
 
@@ -26,7 +25,7 @@ internal sealed class TlsWriter(SslStream tls, PipeWriter records) : PipeWriter
     {
         if (_buffer is not null && _buffer.Length - _used < Math.Max(sizeHint, 1))
             Encrypt();
-        _buffer ??= ArrayPool<byte>.Shared.Rent(Math.Max(sizeHint, BufferBytes));
+        _buffer ??= BoundedArrayPool.Rent(Math.Max(sizeHint, BufferBytes));
         return _buffer.AsMemory(_used);
     }
 
@@ -67,7 +66,7 @@ internal sealed class TlsWriter(SslStream tls, PipeWriter records) : PipeWriter
         finally
         {
             (_buffer, _used) = (null, 0);
-            ArrayPool<byte>.Shared.Return(buffer);
+            BoundedArrayPool.Return(buffer);
         }
     }
 }

@@ -50,7 +50,7 @@ internal sealed class CompactionHasher
         bool isKnown = revision.Main <= _rememberedUntil && place < _checksums.Count && !IsDue(revision);
         if (!isHashed && !isKept)
             return;
-        uint checksum = isKnown ? _checksums[place] : Crc32C.Append(Crc32C.Compute(key), value);
+        uint checksum = isKnown ? _checksums[place] : RowHash.ChecksumOf(key, value);
         if (isHashed)
             _chain!.Append(checksum, key.Length + value.Length);
         if (!isKept)

@@ -8,6 +8,10 @@ internal struct RowHash()
 {
     public uint Value { get; private set; } = Crc32C.Compute(StoreBuckets.Name(StoreBucket.Key));
 
+    /// <summary>The checksum of one row, which a <see cref="CrcChain"/> can join to the hash.</summary>
+    public static uint ChecksumOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        Crc32C.Append(Crc32C.Compute(key), value);
+
     public void Add(Revision revision, bool isDelete, ReadOnlySpan<byte> value)
     {
         Span<byte> key = stackalloc byte[Revision.DeletionBytes];

@@ -51,7 +51,7 @@ public sealed class ScannedHistory
             return 0;
         var second = default(HashCode);
         second.AddBytes(row.Key);
-        BinaryPrimitives.WriteUInt32LittleEndian(digest, Crc32C.Append(Crc32C.Compute(key), value));
+        BinaryPrimitives.WriteUInt32LittleEndian(digest, RowHash.ChecksumOf(key, value));
         BinaryPrimitives.WriteUInt32LittleEndian(digest[KeyHashOffset..], Crc32C.Compute(row.Key));
         BinaryPrimitives.WriteInt32LittleEndian(digest[(KeyHashOffset + sizeof(uint))..], second.ToHashCode());
         return LengthOffset + Varint.Write(digest[LengthOffset..], (ulong)(key.Length + value.Length));

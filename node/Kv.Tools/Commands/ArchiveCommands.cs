@@ -102,7 +102,7 @@ public sealed class ArchiveCommands
         var command = new Command("verify", "Restores an archive and compares its hash with the running cluster's");
         return _job.Define(_source.AddTo(cluster.AddTo(command)), async (parsed, token) =>
         {
-            ThreadPriorities.LowerPriority();
+            ThreadPriorities.LowerProcessPriority();
             ClusterAccess access = cluster.Read(parsed);
             TimeSpan limit = _source.ReadWait(parsed);
             return SnapshotJson.Of(await _source.TryOutAsync(parsed, (folder, replay) =>

@@ -43,7 +43,7 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats)
         return job.Define(_store.AddTo(cluster.AddTo(command)), async (parsed, cancellationToken) =>
         {
             // Lower the CPU priority, because a latency-sensitive member may run on the same machine.
-            ThreadPriorities.LowerPriority();
+            ThreadPriorities.LowerProcessPriority();
             var options = new TakeOptions(cluster.Read(parsed))
             {
                 OwnerUid = ReadOwner(parsed),
