@@ -68,7 +68,7 @@ public sealed class CommandLine
         Add(root, "lease-keepalive", "Keeps leases alive.", (options, at) => new LeaseLoad(options, at).RunAsync());
         Add(root, "lease-expiry", "Puts while leases expire.", (options, at) => new ExpiryLoad(options, at).RunAsync());
         Add(root, "unread", "Puts; watchers never read.", (options, at) => new UnreadLoad(options, at).RunAsync());
-        root.Add(new NodesCarriedCommand().Build());
+        root.Add(new TrialCommand().Build());
         root.Add(Frame());
         root.Add(Collector());
         return root;

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Measures the cost of auth on a single kv-node with USERS (1000) users and ROLES (100) roles. Runs one user's puts
-# and ranges with auth on and off, in turn. Then measures the 99th percentile of 500 puts a second, with and without
-# 50 logins a second (bcrypt cost 10).
+# and ranges with auth on and off, in turn.
 #
 #   tests/Kv.Benchmarks/auth.sh                 5 pairs
 #
@@ -79,42 +78,7 @@ measure_all() { # column
     h2load_run /etcdserverpb.KV/Range "$data/range.frame"
 }
 
-paced() { # seconds, connections, requests a second of each, frame, method, log
-    rm -f "$6" # h2load would append to it
-    timeout 60 h2load -c "$2" -m 100 -t 1 --rps "$3" -D "$1" "--data=$4" --log-file="$6" \
-        -H 'content-type: application/grpc' -H 'te: trailers' "${headers[@]}" \
-        "http://$(client_of 1)/etcdserverpb.$5" > "$data/paced.$(basename "$6")"
-}
-
-logged_in() {
-    curl -s --max-time 5 "http://$(client_of 1)/metrics" \
-        | awk '/^grpc_server_handled_total.*"OK".*"Authenticate"/ { printf "%d", $2 }'
-}
-
-measure_logins() {
-    local pid before
-    scenario=puts_500_per_s
-    paced 3 1 500 "$data/put.frame" KV/Put "$data/warm.log" # also warms up; multiple connections would all send at once
-    for pair in $(seq 1 "$PAIRS"); do
-        column=second
-        paced "$SECONDS_EACH" 1 500 "$data/put.frame" KV/Put "$data/puts.log"
-        note p99_us "$(p99_of "$data/puts.log")"
-        column=first
-        before=$(logged_in)
-        paced $((SECONDS_EACH + 2)) 5 10 "$data/login.frame" Auth/Authenticate "$data/logins.log" &
-        pid=$!
-        sleep 1
-        paced "$SECONDS_EACH" 1 500 "$data/put.frame" KV/Put "$data/puts.log"
-        note p99_us "$(p99_of "$data/puts.log")"
-        wait "$pid"
-        echo "with logins: $(wc -l < "$data/logins.log") asked for, $(($(logged_in) - before)) of them granted" >&2
-    done
-    print_table "with logins" without
-}
-
 prepare
-# AuthenticateRequest of user bench with password secret.
-printf '\0\0\0\0\017\012\005bench\022\006secret' > "$data/login.frame"
 : > "$results"
 extra=(--bcrypt-cost 4)
 start_servers ours
@@ -138,6 +102,3 @@ for pair in $(seq 1 "$PAIRS"); do
     echo "pair $pair of $PAIRS done" >&2
 done
 print_table "auth on" off
-: > "$results"
-turn_on
-measure_logins

@@ -89,7 +89,7 @@ run_watch() {
 
 set_up_watch() { send Watch/Watch watch -c 10 -m 10 -n 100 > /dev/null & }
 
-set_up_span() { kv_bench txn --sequential --span 100 --total 100 --keys 10000 --value-bytes 1024; }
+set_up_span() { fill_span; }
 set_up_large_range() { (send KV/Put large -n 1) > /dev/null; }
 
 set_up_login() {
@@ -100,7 +100,6 @@ set_up_login() {
 
 prepare
 "${bench[@]}" frame put --value-bytes 1000000 > "$data/large.frame"
-"${bench[@]}" frame range --span 10000 > "$data/span.frame"
 printf '\0\0\0\0\0' > "$data/empty.frame"
 printf '\0\0\0\0\016\012\004root\022\006secret' > "$data/login.frame"
 # If key "a" does not exist, put "b" = "v".

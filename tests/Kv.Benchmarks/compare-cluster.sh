@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the same loads in turn against three members of ours and of a real etcd 3.5 on this machine, and prints medians
+# Runs the same loads in turn against three members of ours and of a real etcd on this machine, and prints medians
 # and ratios. CPU is that of all three members.
 #
 #   tests/Kv.Benchmarks/compare-cluster.sh                      all scenarios, 5 pairs
@@ -82,7 +82,7 @@ run_failover() {
 # In etcd 3.5 the second flag has only an experimental form, which kv-node does not have.
 flags_catchup() {
     local entries=--snapshot-catchup-entries
-    [ "$side" = ours ] || entries=--experimental-snapshot-catchup-entries
+    [ "$side" = ours ] || [[ $(etcd_name) != *\ 3.5.* ]] || entries=--experimental-snapshot-catchup-entries
     extra=(--snapshot-count 1000 "$entries" 100)
 }
 

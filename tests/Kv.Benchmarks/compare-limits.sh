@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares kv-node with a real etcd 3.5 where memory is short or the store is large. The default sizes fit a machine
+# Compares kv-node with a real etcd where memory is short or the store is large. The default sizes fit a machine
 # with two cores. "Memory" is anonymous memory, which excludes the mapped database file.
 #
 #   PAIRS=1 tests/Kv.Benchmarks/compare-limits.sh leases unread
@@ -58,7 +58,7 @@ run_container() {
     local lease renewing load number used peak=0 alive=0 endpoints=() elections
     elections=$(metric "$leader" etcd_server_leader_changes_seen_total)
     lease=$(ctl lease grant 5 | awk '{ print $2 }')
-    timeout 600 "${etcd}ctl" --endpoints "$(url_of "$leader")" lease keep-alive "$lease" > /dev/null 2>&1 &
+    timeout 600 "${node[@]}" etcdctl --endpoints "$(url_of "$leader")" lease keep-alive "$lease" > /dev/null 2>&1 &
     renewing=$!
     for number in "${!pids[@]}"; do endpoints+=("$(url_of "$number")"); done
     timeout 600 "${bench[@]}" put --endpoints "${endpoints[@]}" --clients "${BURST:-200}" --connections 20 \
@@ -138,15 +138,9 @@ run_hash() {
     measure_hash after_cpu_ms
 }
 
-fill_span() {
-    local span=${SPAN:-10000}
-    kv_bench txn --sequential --span 100 --total $((span / 100)) --keys "$span" --value-bytes 1024
-    "${bench[@]}" frame range --span "$span" > "$data/span.frame"
-}
-
 run_ranges() {
     fill_span
-    h2load_measure /etcdserverpb.KV/Range "$data/span.frame" 4 1 60 160
+    h2load_measure /etcdserverpb.KV/Range "$data/span.frame" 4 1 32 100
 }
 
 run_beside() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the same loads in turn against a single kv-node and a real etcd 3.5 on this machine, and prints medians
+# Runs the same loads in turn against a single kv-node and a real etcd on this machine, and prints medians
 # and ratios.
 #
 #   tests/Kv.Benchmarks/compare.sh                      all scenarios, 5 pairs

@@ -1,12 +1,13 @@
-# Sourced by compare.sh, compare-cluster.sh and others. Starts kv-node and a real etcd 3.5 in turn, runs loads, and
+# Sourced by compare.sh, compare-cluster.sh and others. Starts kv-node and a real etcd in turn, runs loads, and
 # prints medians and ratios. The caller sets scenarios (an array; each needs a function run_NAME) and members (a count).
 #
 # Settings:   PAIRS (5), WARMUP (300000) and REQUESTS (100000) of h2load, SECONDS_EACH of the timed ones (10),
 #             DATA (where data goes), SIDES ("ours etcd"; "etcd etcd" tries the script; "ours" runs one side), KV_CACHE,
+#             KV_ETCD (a program of etcd 3.5 or later; else Debian's 3.5 is fetched),
 #             KV_NODE (a published node; else it is published first, which takes minutes),
 #             KV_BENCH (a built kv-bench.dll; else it is built first),
 #             SERVER_CPUS and LOAD_CPUS (as for taskset: "0" and "1" keep servers and h2load from taking each other's time),
-#             TLS=1 (TLS on the client and peer ports, in compare.sh, compare-cluster.sh and compare-limits.sh)
+#             TLS=1 (TLS on the client and peer ports, in the scripts that compare with etcd or another build)
 # etcd gets its best settings: gRPC on a port of its own, and the snapshot count of etcd 3.7.
 # Each server is fresh for each run, with its data on the same disk. Every step has a time limit.
 
@@ -171,7 +172,7 @@ kv_bench() {
 }
 told() { awk -v name="$1" '$1 == name { print $2 }' "$data/out"; }
 
-ctl() { "${etcd}ctl" --endpoints "$(url_of "$leader")" --command-timeout "${STEP_SECONDS}s" "$@"; }
+ctl() { "${node[@]}" etcdctl --endpoints "$(url_of "$leader")" --command-timeout "${STEP_SECONDS}s" "$@"; }
 revision() { metric "$leader" etcd_debugging_mvcc_current_revision; }
 compact() { ctl compaction --physical "$(revision)" > /dev/null; }
 
@@ -239,6 +240,12 @@ run_range() {
     h2load_run /etcdserverpb.KV/Range "$data/range.frame"
 }
 
+fill_span() {
+    local span=${SPAN:-10000}
+    kv_bench txn --sequential --span 100 --total $((span / 100)) --keys "$span" --value-bytes 1024
+    "${bench[@]}" frame range --span "$span" > "$data/span.frame"
+}
+
 run_serializable() {
     kv_bench put --sequential --total 1 --keys 1
     h2load_run /etcdserverpb.KV/Range "$data/serializable.frame"
@@ -266,10 +273,13 @@ print_table() { # names of the two columns
                 a = median(row SUBSEP "first")
                 b = median(row SUBSEP "second")
                 ratio = (b > 0) ? sprintf("%.2f", a / b) : "-"
-                printf("| %s | %s | %.0f | %.0f | %s |\n", name[1], name[2], a, b, ratio)
+                digits = a < 100 && b < 100 ? "%.2f" : "%.0f"
+                printf("| %s | %s | " digits " | " digits " | %s |\n", name[1], name[2], a, b, ratio)
             }
         }'
 }
+
+etcd_name() { "$etcd" --version | awk 'NR == 1 { print "etcd", $3 }'; }
 
 # Runs each scenario PAIRS times on both sides, and prints the table.
 run_scenarios() {
@@ -297,5 +307,5 @@ run_scenarios() {
             done
         done
     done
-    print_table ours "etcd $("$etcd" --version | awk 'NR == 1 { print $3 }')"
+    print_table ours "$(etcd_name)"
 }

@@ -1,48 +1,116 @@
 #!/usr/bin/env bash
 # Finds the largest Kubernetes cluster whose load three members carry, with TLS and fsync, for kv-node and for etcd.
-# Each search takes 5 to 10 minutes.
 #
-#   tests/Kv.Benchmarks/nodes-carried.sh [heartbeats] [pods9] [pods30] [same] [idle]
+#   tests/Kv.Benchmarks/nodes-carried.sh [pods9] [same] [idle] [heartbeats] [pods30]
 #
-# "same" runs one trial of SAME (2000) nodes with 9 pods each, to compare CPU and memory. "idle" compares idle members.
-# Settings: TRIAL_SECONDS (30), FIRST (the size of the first trial; a second number is for etcd), KV_ETCD (another etcd),
+# A search moves up or down in steps of 15%, until one size is carried and the next is not. Each trial gets fresh
+# members, and takes one to two minutes. Each search starts where the last one of the same program ended.
+# "same" runs one trial of SAME (1000) nodes with 9 pods each, to compare CPU and memory. "idle" compares idle members.
+# Settings: FIRST (the size of the first trial; a second number is for etcd), TRIAL (more options of
+#           "kv-bench kubernetes", such as --pages), STORES (a directory that keeps the stores for later runs),
 #           and those of measure.sh
 set -euo pipefail
 
-: "${TRIAL_SECONDS:=30}" "${SAME:=2000}" "${PAIRS:=3}"
+: "${SAME:=1000}" "${PAIRS:=3}"
 scenarios=("$@")
-[ $# -gt 0 ] || scenarios=(heartbeats pods9 pods30 same idle)
+[ $# -gt 0 ] || scenarios=(pods9 same idle)
 members=3
 TLS=1
 source "$(dirname "$0")/measure.sh"
 
-tls=(--cacert "$data/ca.crt" --cert "$data/member.crt" --key "$data/member.key")
+STORES=${STORES:-$data}
+declare -A found # by scenario and side
 
-member_flags() { extra=(--quota-backend-bytes $((32 << 30)) --trusted-ca-file "$data/ca.crt" --client-cert-auth); }
-
-search() { # pods per node, options
-    timeout 3600 "${bench[@]}" nodes-carried --endpoints "$(url_of 1)" "$(url_of 2)" "$(url_of 3)" "${tls[@]}" \
-        --pids "${pids[@]}" --seconds "$TRIAL_SECONDS" --pods-per-node "$@" | tee "$data/out" >&2
+member_flags() {
+    extra=(--quota-backend-bytes $((32 << 30)))
+    [ "$scheme" = http ] || extra+=(--trusted-ca-file "$data/ca.crt" --client-cert-auth)
+    [ "$scheme" = https ] || extra+=(--unsafe-no-fsync --announced-version 3.5.30 --max-wals 1)
 }
 
-carried() { # pods per node, first size
-    local first=${FIRST:-$2}
-    if [ "$side" = ours ]; then first=${first% *}; else first=${first#* }; fi
-    search "$1" --nodes "$first"
-    note nodes "$(told nodes_carried)"
+restore() { # database, member
+    "${node[@]}" etcdutl snapshot restore "$1" --skip-hash-check --data-dir "$data/m$2" --name "m$2" \
+        --initial-cluster "$initial" --initial-advertise-peer-urls "$scheme://$(peer_of "$2")" > "$data/log$2" 2>&1 ||
+        { cat "$data/log$2" >&2; exit 1; }
 }
 
-run_heartbeats() { carried 0 20000; }
-run_pods9() { carried 9 2000; }
-run_pods30() { carried 30 1000; }
+# A sole kv-node without TLS writes each store, because three members would take minutes.
+write_store() { # file, options of kv-bench
+    local scheme=http members=1 initial="m1=http://$(peer_of 1)"
+    start_servers ours
+    timeout 3600 "${bench[@]}" kubernetes --fill-only --endpoints "$(url_of 1)" "${@:2}"
+    stop_servers
+    mv "$data/m1/member/snap/db" "$1"
+    rm -r "$data/m1"
+}
 
-cell() { awk -F '|' -v at="$1" -v by="$2" '/^\| [0-9]/ { value = $(at + 1) } END { print value * by }' "$data/out"; }
+# Fresh members have no log of the fill to delete, and none of its garbage. A restore gives all members the same
+# database. So the large one is restored once, and then replaces that of a small restore. The last three are kept.
+start_with_store() { # pods per node, nodes
+    local number store=$STORES/store-$side-$1-$2
+    stop_servers
+    rm -rf "$data"/m[0-9]*
+    [ -f "$data/small.db" ] || write_store "$data/small.db" --nodes 1
+    if [ ! -f "$store" ]; then
+        ls -t "$STORES/store-$side"-* 2> /dev/null | tail -n +3 | xargs -r rm || true
+        write_store "$data/large.db" --pods-per-node "$1" --nodes "$2"
+        restore "$data/large.db" 1
+        mv "$data/m1/member/snap/db" "$store"
+        rm -r "$data/m1" "$data/large.db"
+    fi
+    for number in $(seq "$members"); do
+        restore "$data/small.db" "$number"
+        cp "$store" "$data/m$number/member/snap/db"
+    done
+    sync -f "$data"
+    start_servers "$side"
+}
+
+trial() { # pods per node, nodes
+    start_with_store "$@"
+    local number endpoints=("$(url_of "$leader")")
+    for number in "${!pids[@]}"; do [ "$number" = "$leader" ] || endpoints+=("$(url_of "$number")"); done
+    # shellcheck disable=SC2086
+    timeout 3600 "${bench[@]}" kubernetes --endpoints "${endpoints[@]}" --pids "${pids[@]}" --disk "$data" \
+        --cacert "$data/ca.crt" --cert "$data/member.crt" --key "$data/member.key" \
+        --pods-per-node "$1" --nodes "$2" ${TRIAL:-} > "$data/out" || exit 1
+    echo "$side, $2 nodes, after $SECONDS s: $(tr -s ' ' < "$data/out" | paste -s -d ,)" >&2
+}
+
+# A trial that the machine spoiled is repeated once.
+is_carried() { # pods per node, nodes
+    for _ in 1 2; do
+
+        trial "$@"
+        [ "$(told verdict)" != carried ] || return 0
+        [ "$(told slowest_cause)" = Machine ] || break
+    done
+    return 1
+}
+
+search() { # pods per node, first sizes
+    local nodes=${FIRST:-$2} carried=0 failed=0
+    if [ "$side" = ours ]; then nodes=${nodes% *}; else nodes=${nodes#* }; fi
+    nodes=${found[$scenario$side]:-$nodes}
+    while [ $((carried * failed)) = 0 ] && [ "$nodes" -ge 100 ] && [ "$nodes" -le 2000000 ]; do
+        if is_carried "$1" "$nodes"; then
+            carried=$nodes nodes=$(((nodes * 115 + 50) / 100))
+        else
+            failed=$nodes nodes=$(((nodes * 100 + 57) / 115))
+        fi
+    done
+    [ "$carried" = 0 ] || found[$scenario$side]=$carried
+    note nodes "$carried"
+}
+
+run_heartbeats() { search 0 "60000 20000"; }
+run_pods9() { search 9 "7000 1300"; }
+run_pods30() { search 30 "4000 800"; }
 
 run_same() {
-    search 9 --nodes "$SAME" --once
-    note write_p99_us "$(cell 3 1000)"
-    note millicores "$(cell 5 1000)"
-    note heap_mb "$(cell 6 1)"
+    local name
+    trial 9 "$SAME"
+    [ "$(told verdict)" = carried ] || echo "$side does not carry $SAME nodes. Lower SAME." >&2
+    for name in write_p99_ms list_write_p99_ms members_millicores heap_mb; do note "$name" "$(told "$name")"; done
 }
 
 run_idle() {

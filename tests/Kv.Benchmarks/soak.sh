@@ -30,7 +30,7 @@ load() {
     puts=$!
     send Range soak-range &
     ranges=$!
-    timeout "$ROUND" "${etcd}ctl" --endpoints "$(client_of 1)" watch --prefix "" > /dev/null &
+    timeout "$ROUND" "${node[@]}" etcdctl --endpoints "$(client_of 1)" watch --prefix "" > /dev/null &
     watch=$!
     while [ "$SECONDS" -lt "$end" ]; do
         lease=$(ctl lease grant 10 | awk '{ print $2 }')

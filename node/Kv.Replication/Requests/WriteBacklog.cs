@@ -15,8 +15,8 @@ public sealed class WriteBacklog(TimeSpan timeout, TimeProvider time)
     /// <summary>This many requests may be pending regardless of throughput.</summary>
     public const long AlwaysMax = 20_000;
 
-    // A larger backlog does not raise throughput and makes each request more expensive; see "Four times the load" in
-    // docs/performance.md.
+    // A larger backlog does not raise throughput and makes each request more expensive; see "What was tried" in
+    // tests/Kv.Benchmarks/RESULTS.md.
     private const long BusyFrom = 2000;
     private static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(1);
 

@@ -20,20 +20,17 @@ public sealed class Arrivals(int seed)
 
     public void AddPeriodic(TimeSpan period, Start start) => Add(new Source(() => period.TotalSeconds, start));
 
-    public void AddOnce(TimeSpan at, Start start) =>
-        _next.Enqueue(new Source(() => double.PositiveInfinity, start), at.TotalSeconds);
-
-    /// <summary>Blocks until the time is over, or the caller gives up.</summary>
-    public void Run(TimeSpan duration, Func<bool> givesUp)
+    /// <summary>Blocks until the caller says that it is over.</summary>
+    public void Run(Func<bool> isOver)
     {
         long began = Stopwatch.GetTimestamp();
         using var never = new ManualResetEventSlim(initialState: false, spinCount: 0);
-        while (_next.TryPeek(out _, out double due) && due < duration.TotalSeconds && !givesUp())
+        while (_next.TryPeek(out _, out double due) && !isOver())
         {
             double early = due - Stopwatch.GetElapsedTime(began).TotalSeconds;
             if (early > 0)
                 never.Wait((int)Math.Ceiling(early * 1000));
-            StartUpTo(Math.Min(Stopwatch.GetElapsedTime(began).TotalSeconds, duration.TotalSeconds), began);
+            StartUpTo(Stopwatch.GetElapsedTime(began).TotalSeconds, began);
         }
     }
 

@@ -3,24 +3,25 @@ using Google.Protobuf;
 
 namespace Kv.Benchmarks.Kubernetes;
 
-/// <summary>The objects of an imitated Kubernetes cluster. They stay from one trial to the next, and only grow, so a
-/// trial after a larger one has more objects in its store than it needs.</summary>
-/// <param name="warmupWrites">Enough to push the large entries that created the objects out of the members' logs. etcd
-/// keeps up to 15,000 entries in memory.</param>
-public sealed class ControlPlane(Profile profile, StoreClient store, int warmupWrites)
+/// <summary>The objects of an imitated Kubernetes cluster.</summary>
+public sealed class ControlPlane(Profile profile, int nodes, StoreClient store)
 {
     private const int FirstNewEvent = 1 << 30;
 
     private static readonly ByteString CompactionKey = ByteString.CopyFromUtf8($"{ObjectType.Root}compact_rev_key");
+
+    // Marks a filled store that no trial has used. Its revision separates the objects from the history.
+    private static readonly ByteString FilledKey = ByteString.CopyFromUtf8($"{ObjectType.Root}filled");
 
     private readonly KV.KVClient _kv = store.Kv;
     private readonly Lease.LeaseClient _leases = store.Leases;
     private readonly Lock _lock = new();
     private (Task<long>? Id, int Keys, int Seconds) _lease;
     private int _events = FirstNewEvent;
-    private int _nodes;
 
     public Profile Profile => profile;
+
+    public int NodeCount => nodes;
 
     public ObjectType Heartbeats { get; } = new("leases", Profile.HeartbeatBytes, store);
 
@@ -34,6 +35,8 @@ public sealed class ControlPlane(Profile profile, StoreClient store, int warmupW
     public IReadOnlyList<ObjectType> Quiet { get; } =
         [.. Enumerable.Range(0, Profile.QuietTypes).Select(index => new ObjectType($"quiet-{index}", 0, store))];
 
+    private ByteString Size => ByteString.CopyFromUtf8($"{nodes} nodes with {profile.PodsPerNode} pods each");
+
     public async Task<bool> IsStoreEmptyAsync(CancellationToken cancellationToken)
     {
         var zero = ByteString.CopyFrom(0);
@@ -41,41 +44,53 @@ public sealed class ControlPlane(Profile profile, StoreClient store, int warmupW
         return (await _kv.RangeAsync(all, cancellationToken: cancellationToken)).Count == 0;
     }
 
-    /// <returns>The store's revision afterwards.</returns>
-    public async Task<long> GrowAsync(int nodes, CancellationToken cancellationToken)
+    /// <summary>The types that API servers watch and list.</summary>
+    public IEnumerable<ObjectType> Cached => [Heartbeats, Nodes, Pods, .. Quiet];
+
+    /// <summary>Creates the objects, and then writes the history of five minutes.</summary>
+    public async Task FillAsync(CancellationToken token)
     {
-        await Heartbeats.FillAsync(nodes, grant: null, cancellationToken);
-        await Nodes.FillAsync(profile.HasPods ? nodes : 0, grant: null, cancellationToken);
-        await Pods.FillAsync(nodes * profile.PodsPerNode, grant: null, cancellationToken);
-        await Events.FillAsync(
-            (int)(nodes * profile.EventsPerSecond * Profile.EventSeconds),
-            keys => LeaseAsync(keys, Profile.EventSeconds),
-            cancellationToken);
+        Task<long> Grant(int keys) => LeaseAsync(keys, Profile.EventSeconds);
+        await Heartbeats.FillAsync(nodes, grant: null, token);
+        await Nodes.FillAsync(profile.HasPods ? nodes : 0, grant: null, token);
+        await Pods.FillAsync(nodes * profile.PodsPerNode, grant: null, token);
+        await Events.FillAsync((int)(nodes * profile.EventsPerSecond * Profile.EventSeconds), Grant, token);
+        await _kv.PutAsync(new PutRequest { Key = FilledKey }, cancellationToken: token);
 
-        var put = new PutRequest { Key = CompactionKey };
-        var parallel = new ParallelOptions { MaxDegreeOfParallelism = 200, CancellationToken = cancellationToken };
-        await Parallel.ForAsync(
-            0,
-            nodes > _nodes ? warmupWrites : 0,
-            parallel,
-            async (_, token) => await _kv.PutAsync(put, cancellationToken: token));
-        _nodes = Math.Max(_nodes, nodes);
+        int History(double perSecond) => (int)(nodes * perSecond * Profile.CompactionPeriod.TotalSeconds);
+        await Nodes.RewriteAsync(History(profile.StatusesPerSecond), grant: null, token);
+        await Pods.RewriteAsync(History(profile.PodWritesPerSecond), grant: null, token);
+        await Events.RewriteAsync(History(profile.EventsPerSecond), Grant, token);
+        await Heartbeats.RewriteAsync(History(Profile.HeartbeatsPerSecond), grant: null, token);
 
-        // The trial starts from a store without history, and without the work of an earlier compaction.
-        long revision = (await _kv.PutAsync(put, cancellationToken: cancellationToken)).Header.Revision;
-        await _kv.CompactAsync(
-            new CompactionRequest { Revision = revision, Physical = true }, cancellationToken: cancellationToken);
-        return (await _kv.PutAsync(put, cancellationToken: cancellationToken)).Header.Revision;
+        await _kv.PutAsync(new PutRequest { Key = FilledKey, Value = Size }, cancellationToken: token);
+    }
+
+    /// <summary>Takes over a store that was filled for this size, and runs the compaction that came before its history.
+    /// </summary>
+    /// <returns>The store's revision afterwards, or null if it is another store. That is left unchanged.</returns>
+    public async Task<long?> OpenAsync(CancellationToken token)
+    {
+        RangeResponse filled = await _kv.RangeAsync(new RangeRequest { Key = FilledKey }, cancellationToken: token);
+        if (filled.Kvs is not [var mark] || mark.Value != Size)
+            return null;
+        await _kv.DeleteRangeAsync(new DeleteRangeRequest { Key = FilledKey }, cancellationToken: token);
+        await CompactAsync(mark.CreateRevision, token);
+        foreach (ObjectType type in (ObjectType[])[Heartbeats, Nodes, Pods])
+            await type.LoadRevisionsAsync(token);
+        return await PutAsync(token);
     }
 
     /// <param name="seconds">The event's life.</param>
     public async Task AddEventAsync(int seconds) =>
         await Events.CreateAsync(Interlocked.Increment(ref _events), await LeaseAsync(1, seconds));
 
+    /// <summary>Returns when the first member has removed the history.</summary>
     public async Task CompactAsync(long revision, CancellationToken cancellationToken)
     {
-        await _kv.PutAsync(new PutRequest { Key = CompactionKey }, cancellationToken: cancellationToken);
-        await _kv.CompactAsync(new CompactionRequest { Revision = revision }, cancellationToken: cancellationToken);
+        await PutAsync(cancellationToken);
+        await _kv.CompactAsync(
+            new CompactionRequest { Revision = revision, Physical = true }, cancellationToken: cancellationToken);
     }
 
     /// <summary>Makes the next event take a new lease.</summary>
@@ -84,6 +99,9 @@ public sealed class ControlPlane(Profile profile, StoreClient store, int warmupW
         lock (_lock)
             _lease = default;
     }
+
+    private async Task<long> PutAsync(CancellationToken token) =>
+        (await _kv.PutAsync(new PutRequest { Key = CompactionKey }, cancellationToken: token)).Header.Revision;
 
     private Task<long> LeaseAsync(int keys, int seconds)
     {

@@ -13,8 +13,8 @@ public sealed class ObjectType
     /// <summary>The prefix of all keys that the benchmark writes.</summary>
     public const string Root = "/kv-bench/";
 
-    private const int PutsPerFill = 64;
-    private const int ConflictsMax = 5;
+    private const int PutsPerFill = 128;
+    private const int ConflictsMax = 20;
 
     private readonly string _name;
     private readonly byte[] _value;
@@ -33,24 +33,44 @@ public sealed class ObjectType
 
     public ByteString End => ByteString.CopyFromUtf8($"{Root}{_name}0");
 
-    /// <summary>The acknowledged writes since this was last replaced.</summary>
-    public RevisionSum Written { get; set; } = new();
+    /// <summary>The acknowledged writes of single objects.</summary>
+    public RevisionSum Written { get; } = new();
 
-    /// <summary>Creates objects until there are so many.</summary>
+    /// <summary>Creates the objects, many in each transaction.</summary>
     /// <param name="grant">Gives the lease for the next few objects.</param>
-    public async Task FillAsync(int count, Func<int, Task<long>>? grant, CancellationToken cancellationToken)
+    public Task FillAsync(int count, Func<int, Task<long>>? grant, CancellationToken cancellationToken)
     {
-        int present = _revisions.Length;
-        Array.Resize(ref _revisions, Math.Max(present, count));
-        var parallel = new ParallelOptions { MaxDegreeOfParallelism = 4, CancellationToken = cancellationToken };
-        IEnumerable<int[]> groups = Enumerable.Range(present, _revisions.Length - present).Chunk(PutsPerFill);
-        await Parallel.ForEachAsync(groups, parallel, async (group, token) =>
+        _revisions = new long[count];
+        return RewriteAsync(count, grant, cancellationToken);
+    }
+
+    /// <summary>Writes the objects in turn, many in each transaction, which leaves history.</summary>
+    /// <inheritdoc cref="FillAsync"/>
+    public async Task RewriteAsync(int writes, Func<int, Task<long>>? grant, CancellationToken cancellationToken)
+    {
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };
+        for (; writes > 0; writes -= _revisions.Length)
+        {
+            IEnumerable<int[]> groups = Enumerable.Range(0, Math.Min(writes, _revisions.Length)).Chunk(PutsPerFill);
+            await Parallel.ForEachAsync(groups, parallel, PutAsync);
+        }
+
+        async ValueTask PutAsync(int[] group, CancellationToken token)
         {
             long lease = grant is null ? 0 : await grant(group.Length);
             var puts = new TxnRequest { Success = { group.Select(index => Put(KeyOf(index), _value, lease)) } };
             TxnResponse done = await _store.Kv.TxnAsync(puts, cancellationToken: token);
             _revisions.AsSpan(group[0], group.Length).Fill(done.Header.Revision);
-        });
+        }
+    }
+
+    /// <summary>Reads the revisions of the objects that <see cref="FillAsync"/> created.</summary>
+    public async Task LoadRevisionsAsync(CancellationToken cancellationToken)
+    {
+        RangeResponse all = await _store.Kv.RangeAsync(
+            new RangeRequest { Key = Start, RangeEnd = End, KeysOnly = true }, cancellationToken: cancellationToken);
+        Dictionary<ByteString, long> revisions = all.Kvs.ToDictionary(each => each.Key, each => each.ModRevision);
+        _revisions = [.. Enumerable.Range(0, revisions.Count).Select(index => revisions[KeyOf(index)])];
     }
 
     /// <summary>Updates or deletes an object, or creates it if it is missing.</summary>
@@ -95,21 +115,6 @@ public sealed class ObjectType
     public Task<RangeResponse> CountAsync(CancellationToken cancellationToken) => _store.Kv.RangeAsync(
         new RangeRequest { Key = Start, RangeEnd = End, CountOnly = true },
         cancellationToken: cancellationToken).ResponseAsync;
-
-    /// <summary>Reads the first objects in pages, all at one revision.</summary>
-    public async Task ListAsync(int count, CancellationToken cancellationToken)
-    {
-        var page = new RangeRequest { Key = Start, RangeEnd = End };
-        for (bool hasMore = true; hasMore && count > 0; count -= Profile.PageKeys)
-        {
-            page.Limit = Math.Min(count, Profile.PageKeys);
-            RangeResponse read = await _store.Lists.RangeAsync(page, cancellationToken: cancellationToken);
-            page.Revision = page.Revision == 0 ? read.Header.Revision : page.Revision;
-            hasMore = read.More;
-            if (hasMore)
-                page.Key = ByteString.CopyFrom([.. read.Kvs[^1].Key, 0]);
-        }
-    }
 
     private static TxnRequest Guard(ByteString key, long revision, RequestOp change) => new()
     {

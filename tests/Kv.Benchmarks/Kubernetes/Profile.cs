@@ -22,8 +22,10 @@ public sealed record Profile(int PodsPerNode)
 
     public const int PageKeys = 10_000;
 
-    /// <summary>One API server lists all objects in this time.</summary>
-    public static readonly TimeSpan ListPeriod = TimeSpan.FromMinutes(30);
+    /// <summary>Since Kubernetes 1.34, each API server lists all cached objects every 5 to 7.5 minutes.</summary>
+    public static readonly TimeSpan ListPeriod = TimeSpan.FromMinutes(6.25) / ApiServers;
+
+    public static readonly TimeSpan CompactionPeriod = TimeSpan.FromMinutes(5);
 
     /// <summary>Each API server counts the events once a minute.</summary>
     public static readonly TimeSpan CountPeriod = TimeSpan.FromMinutes(1) / ApiServers;

@@ -16,16 +16,13 @@ public sealed class StoreClient : IDisposable
     public StoreClient(IReadOnlyList<string> endpoints, Func<GrpcChannelOptions> options)
     {
         (_endpoints, _options) = (endpoints, options);
-        ClientChannel first = OpenChannel(server: 0);
+        ClientChannel first = OpenChannel();
         Kv = new KV.KVClient(first.CreateCallInvoker());
         Leases = new Lease.LeaseClient(first.CreateCallInvoker());
-        Lists = new KV.KVClient(OpenChannel(Profile.ApiServers - 1).CreateCallInvoker());
     }
 
     /// <summary>For the calls that are large or rare.</summary>
     public KV.KVClient Kv { get; }
-
-    public KV.KVClient Lists { get; }
 
     public Lease.LeaseClient Leases { get; }
 
@@ -43,11 +40,11 @@ public sealed class StoreClient : IDisposable
         return connection;
     }
 
-    private ClientChannel OpenChannel(int server)
+    private ClientChannel OpenChannel()
     {
         GrpcChannelOptions own = _options();
         own.MaxReceiveMessageSize = null;
-        var channel = new ClientChannel(_endpoints[server % _endpoints.Count], own);
+        var channel = new ClientChannel(_endpoints[0], own);
         _opened.Add(channel);
         return channel;
     }

@@ -5,115 +5,153 @@ using Kv.Benchmarks.Measurements;
 
 namespace Kv.Benchmarks.Kubernetes;
 
-/// <summary>Puts the load of so many nodes on the store, once. A write's latency counts from when it was due.</summary>
-/// <param name="processes">The members' process IDs, if they run on this machine.</param>
-public sealed class Trial(ControlPlane plane, int nodes, TimeSpan duration, IReadOnlyList<int> processes)
+/// <summary>Puts the load of a control plane on a filled store, once. A write's latency counts from when it was due.
+/// </summary>
+public sealed class Trial
 {
     private const int OpenMax = 20_000;
 
-    private static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan CompactionPeriod = TimeSpan.FromMinutes(5);
+    // Events live for a short time, so that they expire at the rate at which they are made.
+    private const int EventSeconds = 5;
 
-    private readonly Profile _profile = plane.Profile;
-    private readonly LatencyHistogram _writes = new();
-    private readonly Lock _lock = new();
+    private static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(30);
+
+    // The other members finish a little later, and so does the garbage collection after a list.
+    private static readonly TimeSpan Aftermath = TimeSpan.FromSeconds(1);
+
+    private readonly ControlPlane _plane;
+    private readonly TrialOptions _options;
+    private readonly Cycle _cycle = new();
+    private readonly CycleLatencies _writes;
+    private readonly CycleLatencies _delays;
+    private readonly Dictionary<Phase, TrialResult.Usage> _usage = [];
     private readonly List<TypeWatcher> _watchers = [];
     private string? _fault;
     private int _open;
-    private int _slow;
+    private bool _wasStreamed;
 
-    public async Task<TrialResult> RunAsync(CancellationToken cancellationToken)
+    public Trial(ControlPlane plane, TrialOptions options) =>
+        (_plane, _options, _writes, _delays) = (plane, options, new(_cycle), new(_cycle));
+
+    private int Nodes => _plane.NodeCount;
+
+    private int Pods => Nodes * _plane.Profile.PodsPerNode;
+
+    /// <param name="revision">The store's current revision.</param>
+    public async Task<TrialResult> RunAsync(long revision, CancellationToken cancellationToken)
     {
-        long revision = await plane.GrowAsync(nodes, cancellationToken);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        end.CancelAfter(duration + (3 * SettleLimit));
+        end.CancelAfter(_options.Quiet + Profile.CompactionPeriod);
+        using var stalls = new StallWatch(_options.DiskDirectory);
         try
         {
             await WatchAsync(revision, end.Token);
-            TrialResult result = await MeasureAsync(Plan(revision, end.Token));
-            await CheckWatchesAsync(end.Token);
-            await end.CancelAsync();
-            _watchers.ForEach(each => each.Dispose());
-            _watchers.ForEach(each => result.Delays.Add(each.Delays));
-            return result with { Fault = _fault };
+            Arrivals arrivals = Plan(end.Token);
+            _ = TrackAsync(RunPhasesAsync(revision, end.Token), due: null);
+            await Task.Factory.StartNew(
+                () => arrivals.Run(IsOver), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            if (Volatile.Read(ref _fault) is null)
+                await CheckWatchesAsync(cancellationToken);
+            return new TrialResult(_cycle, _writes, _delays)
+            {
+                Fault = _fault,
+                UsageAtStart = _usage,
+                SlowestCause = stalls.CauseOf(_writes.Slowest.Due, _writes.Slowest.Ended),
+                WasStreamed = _wasStreamed,
+            };
         }
         finally
         {
+            await end.CancelAsync();
             _watchers.ForEach(each => each.Dispose());
         }
     }
 
     private async Task WatchAsync(long revision, CancellationToken token)
     {
-        foreach (ObjectType type in (ObjectType[])[plane.Heartbeats, plane.Nodes, plane.Pods, .. plane.Quiet])
+        foreach (ObjectType type in _plane.Cached)
         {
-            type.Written = new RevisionSum();
             foreach (LeanConnection connection in type.Connections)
             {
-                _watchers.Add(new TypeWatcher(type, connection));
+                _watchers.Add(new TypeWatcher(type, connection, _delays));
                 await _watchers[^1].StartAsync(revision).WaitAsync(token);
             }
         }
     }
 
-    private Arrivals Plan(long revision, CancellationToken token)
+    private async Task RunPhasesAsync(long revision, CancellationToken token)
     {
-        var arrivals = new Arrivals(nodes);
-        void Write(double perNode, Func<int, long, Task> write) =>
-            arrivals.AddRandom(nodes * perNode, (number, due) => _ = TrackAsync(write(number, due), due));
-        void Read(Task read) => _ = TrackAsync(read, due: null);
-
-        Write(Profile.HeartbeatsPerSecond, (n, due) => plane.Heartbeats.WriteAsync(n % nodes, false, due));
-        Write(_profile.StatusesPerSecond, (n, due) => plane.Nodes.WriteAsync(n % nodes, false, due));
-        Write(_profile.PodWritesPerSecond, (n, due) => WritePodAsync(n, due));
-
-        // In a short trial, events live for a short time, so that they expire at the rate at which they are made.
-        int life = (int)Math.Clamp(duration.TotalSeconds / 4, 5, Profile.EventSeconds);
-        Write(_profile.EventsPerSecond, (_, _) => plane.AddEventAsync(life));
-        plane.EndLease();
-        arrivals.AddPeriodic(TimeSpan.FromSeconds(Math.Min(life / 2, 60)), (_, _) => plane.EndLease());
-
-        int pods = nodes * _profile.PodsPerNode;
-        arrivals.AddRandom(nodes * _profile.GetsPerSecond, (n, _) => Read(plane.Pods.GetAsync(n % pods)));
-        arrivals.AddPeriodic(TimeSpan.FromSeconds(1), (n, _) => Read(ReadFromCacheAsync(n)));
-        arrivals.AddPeriodic(Profile.CountPeriod, (_, _) => Read(plane.Events.CountAsync(token)));
-        arrivals.AddOnce(duration * 0.7, (_, _) => Read(ListAsync(token)));
-        for (TimeSpan at = Min(duration, CompactionPeriod) * 0.4; at < duration; at += CompactionPeriod)
-            arrivals.AddOnce(at, (_, _) => Read(CompactAsync()));
-        return arrivals;
-
-        async Task CompactAsync()
+        await PauseAsync(_options.Quiet / 4, token);
+        Begin(Phase.Quiet);
+        await PauseAsync(_options.Quiet, token);
+        Begin(Phase.List);
+        foreach (ObjectType type in _plane.Cached)
         {
-            long now = (await plane.Heartbeats.GetAsync(0)).Header.Revision;
-            await plane.CompactAsync(Interlocked.Exchange(ref revision, now), token);
+            // A list shares its connection with the type's writes and its watch, as in an API server.
+            var list = new ObjectList(type, type.Connections[^1]);
+            await list.ReadAsync(_options.TriesStream).WaitAsync(token);
+            _wasStreamed = list.WasStreamed;
         }
+
+        await PauseAsync(Aftermath, token);
+        Begin(Phase.Compaction);
+        await _plane.CompactAsync(revision, token);
+        await PauseAsync(Aftermath, token);
+        Begin(Phase.Over);
     }
 
-    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+    private static async Task PauseAsync(TimeSpan time, CancellationToken token)
+    {
+        using var timer = new PeriodicTimer(time);
+        await timer.WaitForNextTickAsync(token);
+    }
+
+    private void Begin(Phase phase)
+    {
+        _usage[phase] = TrialResult.Usage.Read(_options.Processes);
+        _cycle.Begin(phase, Stopwatch.GetTimestamp());
+    }
+
+    private bool IsOver()
+    {
+        if (Volatile.Read(ref _open) > OpenMax)
+            Fail("writes are too slow");
+        return Volatile.Read(ref _fault) is not null || _cycle.IsOver;
+    }
+
+    private Arrivals Plan(CancellationToken token)
+    {
+        var arrivals = new Arrivals(Nodes);
+        void Write(double perNode, Func<int, long, Task> write) =>
+            arrivals.AddRandom(Nodes * perNode, (number, due) => _ = TrackAsync(write(number, due), due));
+        void Read(Task read) => _ = TrackAsync(read, due: null);
+
+        Profile profile = _plane.Profile;
+        Write(Profile.HeartbeatsPerSecond, (n, due) => _plane.Heartbeats.WriteAsync(n % Nodes, false, due));
+        Write(profile.StatusesPerSecond, (n, due) => _plane.Nodes.WriteAsync(n % Nodes, false, due));
+        Write(profile.PodWritesPerSecond, WritePodAsync);
+        Write(profile.EventsPerSecond, (_, _) => _plane.AddEventAsync(EventSeconds));
+        arrivals.AddPeriodic(TimeSpan.FromSeconds(EventSeconds / 2), (_, _) => _plane.EndLease());
+        arrivals.AddRandom(Nodes * profile.GetsPerSecond, (n, _) => Read(_plane.Pods.GetAsync(n % Pods)));
+        arrivals.AddPeriodic(TimeSpan.FromSeconds(1), (n, _) => Read(ReadFromCacheAsync(n)));
+        arrivals.AddPeriodic(Profile.CountPeriod, (_, _) => Read(_plane.Events.CountAsync(token)));
+        return arrivals;
+    }
 
     // The pods of a group take their steps in turn, each about a second after its last.
     private Task WritePodAsync(int number, long due)
     {
-        int size = Math.Max(1, (int)(nodes * _profile.PodWritesPerSecond));
+        int size = Math.Max(1, (int)(Nodes * _plane.Profile.PodWritesPerSecond));
         (int round, int member) = Math.DivRem(number, size);
         (int group, int step) = Math.DivRem(round, Profile.WritesPerPod);
-        return plane.Pods.WriteAsync(((group * size) + member) % (nodes * _profile.PodsPerNode), step == 0, due);
+        return _plane.Pods.WriteAsync(((group * size) + member) % Pods, step == 0, due);
     }
 
     // An API server asks for the revision, and then for the progress of its watch.
     private async Task ReadFromCacheAsync(int number)
     {
-        await plane.Heartbeats.GetAsync(number % nodes);
+        await _plane.Heartbeats.GetAsync(number % Nodes);
         _watchers[number % _watchers.Count].AskForProgress();
-    }
-
-    // A trial that is shorter than the period of lists reads its share of one.
-    private async Task ListAsync(CancellationToken token)
-    {
-        int count = (int)Math.Ceiling(nodes * Math.Min(1, duration / Profile.ListPeriod));
-        await plane.Heartbeats.ListAsync(count, token);
-        await plane.Nodes.ListAsync(count, token);
-        await plane.Pods.ListAsync(count * _profile.PodsPerNode, token);
     }
 
     /// <param name="due">Null for a call whose latency does not count.</param>
@@ -123,14 +161,8 @@ public sealed class Trial(ControlPlane plane, int nodes, TimeSpan duration, IRea
         try
         {
             await call;
-            if (due is null)
-                return;
-            TimeSpan latency = Stopwatch.GetElapsedTime(due.Value);
-            lock (_lock)
-            {
-                _writes.Record(latency);
-                _slow += latency >= TrialResult.WriteLimit ? 1 : 0;
-            }
+            if (due is not null)
+                _writes.Record(due.Value, Stopwatch.GetTimestamp());
         }
         catch (Exception fault) when (fault is RpcException or OperationCanceledException or InvalidOperationException)
         {
@@ -140,31 +172,6 @@ public sealed class Trial(ControlPlane plane, int nodes, TimeSpan duration, IRea
         {
             Interlocked.Decrement(ref _open);
         }
-    }
-
-    private async Task<TrialResult> MeasureAsync(Arrivals arrivals)
-    {
-        // With this many slow writes, the rest of the trial cannot bring the p99 under its limit.
-        double slowMax = 10 + (0.02 * nodes * _profile.WritesPerSecond * duration.TotalSeconds);
-        bool GivesUp()
-        {
-            if (Volatile.Read(ref _slow) > slowMax || Volatile.Read(ref _open) > OpenMax)
-                Fail("writes are too slow");
-            return Volatile.Read(ref _fault) is not null;
-        }
-
-        ServerUsage[] before = [.. processes.Select(ServerUsage.Read)];
-        (long began, TimeSpan own) = (Stopwatch.GetTimestamp(), Environment.CpuUsage.TotalTime);
-        await Task.Factory.StartNew(
-            () => arrivals.Run(duration, GivesUp), default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        ServerUsage[] after = [.. processes.Select(ServerUsage.Read)];
-        return new TrialResult(nodes, _writes, new LatencyHistogram(), null)
-        {
-            Elapsed = Stopwatch.GetElapsedTime(began),
-            OwnCpu = Environment.CpuUsage.TotalTime - own,
-            MembersCpu = TimeSpan.FromTicks(after.Sum(each => each.Cpu.Ticks) - before.Sum(each => each.Cpu.Ticks)),
-            HeapBytes = after.Select(each => each.AnonymousBytes).DefaultIfEmpty().Max(),
-        };
     }
 
     private async Task CheckWatchesAsync(CancellationToken token)

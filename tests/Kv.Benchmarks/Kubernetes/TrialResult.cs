@@ -1,37 +1,77 @@
+using System.Diagnostics;
 using System.Globalization;
 using Kv.Benchmarks.Measurements;
 
 namespace Kv.Benchmarks.Kubernetes;
 
-/// <summary>What a trial measured.</summary>
-/// <param name="Fault">The first failed call, or what was wrong with a watch.</param>
-public sealed record TrialResult(int Nodes, LatencyHistogram Writes, LatencyHistogram Delays, string? Fault)
+/// <summary>What a trial measured, printed as "name value" pairs for both people and scripts.</summary>
+public sealed record TrialResult(Cycle Cycle, CycleLatencies Writes, CycleLatencies Delays)
 {
-    public const string Heading =
-        "| Nodes | Writes/s | Write p99, ms | Watch p99, ms | Members' cores | Largest heap, MB | Generator's cores | "
-        + "Verdict |\n|---|---|---|---|---|---|---|---|";
-
     public static readonly TimeSpan WriteLimit = TimeSpan.FromMilliseconds(100);
     public static readonly TimeSpan DelayLimit = TimeSpan.FromSeconds(1);
 
-    public required TimeSpan Elapsed { get; init; }
+    /// <summary>The first failed call, or what was wrong with a watch.</summary>
+    public string? Fault { get; init; }
 
-    public TimeSpan MembersCpu { get; init; }
+    public required IReadOnlyDictionary<Phase, Usage> UsageAtStart { get; init; }
 
-    public TimeSpan OwnCpu { get; init; }
+    public StallCause SlowestCause { get; init; }
 
-    public long HeapBytes { get; init; }
+    public bool WasStreamed { get; init; }
 
-    public bool IsCarried => Objection is null;
+    private string Verdict => Fault
+        ?? (Cycle.Weight(Phase.Quiet) < 0 ? "lists and compactions take more than the whole time"
+            : Writes.P99() >= WriteLimit ? "writes are too slow"
+            : Delays.P99() >= DelayLimit ? "watches are too slow"
+            : "carried");
 
-    private string? Objection => Fault
-        ?? (Writes.Percentile(0.99) >= WriteLimit ? "writes are too slow"
-            : Delays.Percentile(0.99) >= DelayLimit ? "watches are too slow"
-            : null);
+    public override string ToString()
+    {
+        (long due, long ended) = Writes.Slowest;
+        (string Name, object Value)[] slowest =
+        [
+            ("verdict", Verdict),
+            ("slowest_write_ms", Stopwatch.GetElapsedTime(due, ended).TotalMilliseconds),
+            ("slowest_phase", Cycle.PhaseAt(due)),
+            ("slowest_cause", SlowestCause),
+        ];
 
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"| {Nodes} | {Writes.Count / Elapsed.TotalSeconds:f0} | {Writes.Percentile(0.99).TotalMilliseconds:f1} | " +
-        $"{Delays.Percentile(0.99).TotalMilliseconds:f1} | {MembersCpu / Elapsed:f2} | {HeapBytes / 1e6:f0} | " +
-        $"{OwnCpu / Elapsed:f2} | {Objection ?? "carried"} |");
+        // A trial that was cut short does not stand for five minutes.
+        return string.Concat(slowest.Concat(Fault is null ? Figures() : []).Select(
+            each => string.Create(CultureInfo.InvariantCulture, $"{each.Name,-24} {Text(each.Value)}\n")));
+    }
+
+    private static object Text(object value) =>
+        value is double number ? number.ToString("f1", CultureInfo.InvariantCulture) : value;
+
+    private (string Name, object Value)[] Figures() =>
+    [
+        ("write_p99_ms", Writes.P99().TotalMilliseconds),
+        ("quiet_write_p99_ms", Writes.P99(Phase.Quiet).TotalMilliseconds),
+        ("list_write_p99_ms", Writes.P99(Phase.List).TotalMilliseconds),
+        ("compaction_write_p99_ms", Writes.P99(Phase.Compaction).TotalMilliseconds),
+        ("watch_p99_ms", Delays.P99().TotalMilliseconds),
+        ("list_method", WasStreamed ? "RangeStream" : "pages"),
+        ("list_seconds", Cycle.Length(Phase.List).TotalSeconds),
+        ("compaction_seconds", Cycle.Length(Phase.Compaction).TotalSeconds),
+        ("members_millicores", Millicores(each => each.MembersCpu)),
+        ("generator_millicores", Millicores(each => each.OwnCpu)),
+        ("heap_mb", Cycle.Measured.Max(phase => UsageAtStart[phase + 1].HeapBytes) / 1e6),
+    ];
+
+    private double Millicores(Func<Usage, TimeSpan> cpu) => 1000 * Cycle.Measured.Sum(phase =>
+        (cpu(UsageAtStart[phase + 1]) - cpu(UsageAtStart[phase])) * Cycle.Weight(phase) / Profile.CompactionPeriod);
+
+    /// <param name="HeapBytes">The anonymous memory of the largest member.</param>
+    public sealed record Usage(TimeSpan MembersCpu, TimeSpan OwnCpu, long HeapBytes)
+    {
+        public static Usage Read(IEnumerable<int> processes)
+        {
+            ServerUsage[] members = [.. processes.Select(ServerUsage.Read)];
+            return new(
+                TimeSpan.FromTicks(members.Sum(each => each.Cpu.Ticks)),
+                Environment.CpuUsage.TotalTime,
+                members.Select(each => each.AnonymousBytes).DefaultIfEmpty().Max());
+        }
+    }
 }

@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Benchmarks.Lean;
-using Kv.Benchmarks.Measurements;
 using Kv.Wire;
 
 namespace Kv.Benchmarks.Kubernetes;
@@ -16,19 +15,15 @@ public sealed class TypeWatcher : IDisposable
     private readonly LeanCall _call;
     private readonly RevisionSum _seen = new();
     private readonly TaskCompletionSource _created = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Lock _lock = new();
+    private readonly CycleLatencies _delays;
     private long _revision;
-    private bool _isOver;
 
-    public TypeWatcher(ObjectType type, LeanConnection connection)
+    /// <param name="delays">Gets the times from when writes were due until their events arrived.</param>
+    public TypeWatcher(ObjectType type, LeanConnection connection, CycleLatencies delays)
     {
-        (_type, _connection) = (type, connection);
+        (_type, _connection, _delays) = (type, connection, delays);
         _call = new LeanCall(Take, OnEnded);
     }
-
-    /// <summary>The times from when writes were due until their events arrived. Read it after <see cref="Dispose"/>.
-    /// </summary>
-    public LatencyHistogram Delays { get; } = new();
 
     /// <summary>Whether the events so far are those of the acknowledged writes.</summary>
     public bool HasAll => _seen.Value == _type.Written.Value;
@@ -53,12 +48,7 @@ public sealed class TypeWatcher : IDisposable
     public void AskForProgress() =>
         _connection.Continue(_call, new WatchRequest { ProgressRequest = new WatchProgressRequest() });
 
-    public void Dispose()
-    {
-        lock (_lock)
-            _isOver = true;
-        _connection.Abort(_call);
-    }
+    public void Dispose() => _connection.Abort(_call);
 
     // If the watch existed and the trial is not over, events will be missing.
     private void OnEnded(string? fault) =>
@@ -67,11 +57,7 @@ public sealed class TypeWatcher : IDisposable
     private void Take(ReadOnlySpan<byte> message)
     {
         _created.TrySetResult();
-        lock (_lock)
-        {
-            if (!_isOver)
-                TakeEvents(new ProtoReader(message));
-        }
+        TakeEvents(new ProtoReader(message));
     }
 
     private void TakeEvents(ProtoReader response)
@@ -101,7 +87,7 @@ public sealed class TypeWatcher : IDisposable
             }
             else if (pair.Field == Mvccpb.KeyValue.ValueFieldNumber && pair.Span() is { Length: >= sizeof(long) } value)
             {
-                Delays.Record(Stopwatch.GetElapsedTime(BinaryPrimitives.ReadInt64LittleEndian(value)));
+                _delays.Record(BinaryPrimitives.ReadInt64LittleEndian(value), Stopwatch.GetTimestamp());
             }
         }
     }

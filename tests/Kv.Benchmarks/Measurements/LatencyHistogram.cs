@@ -8,7 +8,7 @@ namespace Kv.Benchmarks.Measurements;
 /// nanoseconds   0 .. 63   one bucket each
 ///              64 .. 127  32 buckets of width 2; then 32 of width 4, 32 of width 8, ...
 /// </code>
-/// Not thread-safe: use one per writer and merge them with <see cref="Add(LatencyHistogram)"/>.</summary>
+/// Not thread-safe: use one per writer and merge them with <see cref="Add"/>.</summary>
 public sealed class LatencyHistogram
 {
     private const int LinearBits = 6;
@@ -30,11 +30,12 @@ public sealed class LatencyHistogram
             Max = duration;
     }
 
-    public void Add(LatencyHistogram other)
+    /// <param name="times">How many times each of its values counts.</param>
+    public void Add(LatencyHistogram other, long times = 1)
     {
         for (int bucket = 0; bucket < BucketCount; bucket++)
-            _counts[bucket] += other._counts[bucket];
-        Count += other.Count;
+            _counts[bucket] += other._counts[bucket] * times;
+        Count += other.Count * times;
         Max = Max > other.Max ? Max : other.Max;
     }
 

@@ -1,9 +1,11 @@
 using System.CommandLine;
+using System.Diagnostics;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Benchmarks.Kubernetes;
+using Kv.Benchmarks.Measurements;
 using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;
@@ -14,24 +16,92 @@ namespace Kv.Interop.Tests.Benchmarks;
 [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class NodesCarriedTests
 {
+    private const string Refusal = "The store has keys. Use an empty one, because it will be compacted.\n";
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(true, "RangeStream")]
+    [InlineData(false, "pages")]
+    public async Task A_trial_loses_no_event_and_the_used_store_is_refused_afterwards(bool isOurs, string method)
+    {
+        NodeProgram program = isOurs ? NodeProgram.Ours : NodeProgram.Etcd35;
+        await using TestCluster cluster = await TestCluster.StartAsync([program]);
+        string[] trial = [$"--endpoints={cluster.Nodes["m1"].Url}", "--nodes=100", "--seconds=2"];
+
+        (int code, string output) = await RunAsync(trial);
+
+        Assert.Matches(@"^verdict +(carried|\w+ are too slow)\n", output);
+        Assert.Matches($@"\nlist_method +{method}\n", output);
+        Assert.Equal(0, code);
+        Assert.Equal((1, Refusal), await RunAsync(trial));
+    }
+
+    [Fact]
+    public async Task A_filled_store_serves_only_a_trial_of_its_own_size()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Ours]);
+        string endpoints = $"--endpoints={cluster.Nodes["m1"].Url}";
+
+        Assert.Equal((0, ""), await RunAsync([endpoints, "--nodes=20", "--fill-only"]));
+
+        Assert.Equal((1, Refusal), await RunAsync([endpoints, "--nodes=21"]));
+        Assert.Matches(
+            @"\nlist_method +pages\n", (await RunAsync([endpoints, "--nodes=20", "--seconds=1", "--pages"])).Output);
+    }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_trial_loses_no_event_and_the_used_store_is_refused_afterwards(bool isOurs)
+    public async Task A_list_reads_every_object(bool streams)
     {
-        NodeProgram program = isOurs ? NodeProgram.Ours : NodeProgram.Etcd35;
-        await using TestCluster cluster = await TestCluster.StartAsync([program]);
-        string[] trial =
-            [$"--endpoints={cluster.Nodes["m1"].Url}", "--nodes=100", "--once", "--seconds=2", "--warmup-writes=10"];
+        await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Ours]);
+        using var store = new StoreClient([$"{cluster.Nodes["m1"].Url}"], () => new GrpcChannelOptions());
+        var type = new ObjectType("pods", Profile.ObjectBytes, store);
+        await type.FillAsync(450, grant: null, Token);
+        var list = new ObjectList(type, type.Connections[0]);
 
-        (int code, string output) = await RunAsync(trial);
+        Assert.Equal(450, await list.ReadAsync(streams, pageKeys: 100));
+        Assert.Equal(streams, list.WasStreamed);
+    }
 
-        Assert.Matches(@"\n\| 100 \| [1-9].* \| (carried|\w+ are too slow) \|\n", output);
-        Assert.Equal(0, code);
-        Assert.Equal(
-            (1, "The store has keys. Use an empty one, because it will be compacted.\n"), await RunAsync(trial));
+    // A list of one second occurs 2.4 times in five minutes, which is 0.8% of the time.
+    [Theory]
+    [InlineData(1, 0, false)]
+    [InlineData(2, 0, true)]
+    [InlineData(0, 2, false)]
+    [InlineData(0, 4, true)]
+    [InlineData(1, 1, true)]
+    public void Slow_phases_count_by_their_share_of_five_minutes(int listSeconds, int compactionSeconds, bool isSlow)
+    {
+        const int Quiet = 20;
+        static long At(double seconds) => (long)((1 + seconds) * Stopwatch.Frequency);
+        var cycle = new Cycle();
+        cycle.Begin(Phase.Quiet, At(0));
+        cycle.Begin(Phase.List, At(Quiet));
+        cycle.Begin(Phase.Compaction, At(Quiet + listSeconds));
+        cycle.Begin(Phase.Over, At(Quiet + listSeconds + compactionSeconds));
+        var writes = new CycleLatencies(cycle);
+
+        for (double due = 0.005; due < Quiet + listSeconds + compactionSeconds; due += 0.01)
+            writes.Record(At(due), At(due + (due < Quiet ? 0.001 : 0.5)));
+
+        Assert.Equal(isSlow, writes.P99() >= TrialResult.WriteLimit);
+    }
+
+    [Theory]
+    [InlineData(StallCause.Machine, 60, StallCause.Machine)]
+    [InlineData(StallCause.Disk, 60, StallCause.Disk)]
+    [InlineData(StallCause.Machine, 40, StallCause.Member)]
+    public void A_stall_is_the_members_unless_something_else_stood_still_for_half_of_it(
+        StallCause stalled, int percent, StallCause named)
+    {
+        long unit = Stopwatch.Frequency / 100;
+        using var stalls = new StallWatch(directory: null);
+
+        stalls.Record(stalled, from: 0, to: (100 + percent) * unit);
+
+        Assert.Equal(named, stalls.CauseOf(from: 100 * unit, to: 200 * unit));
     }
 
     [Fact]
@@ -42,14 +112,15 @@ public sealed class NodesCarriedTests
         var type = new ObjectType("pods", valueBytes: 100, store);
         await type.FillAsync(1, grant: null, Token); // revision 2
         await type.WriteAsync(0, deletes: false, due: 0);
-        using var whole = new TypeWatcher(type, type.Connections[0]);
-        using var late = new TypeWatcher(type, type.Connections[1]);
+        var delays = new CycleLatencies(new Cycle());
+        using var whole = new TypeWatcher(type, type.Connections[0], new CycleLatencies(new Cycle()));
+        using var late = new TypeWatcher(type, type.Connections[1], delays);
         await whole.StartAsync(revision: 2);
         await late.StartAsync(revision: 3);
 
         await type.WriteAsync(0, deletes: false, due: 0);
 
-        await cluster.UntilAsync("the events arrive", () => Task.FromResult(whole.HasAll && late.Delays.Count == 1));
+        await cluster.UntilAsync("the events arrive", () => Task.FromResult(whole.HasAll && delays.Count == 1));
         Assert.False(late.HasAll);
     }
 
@@ -91,33 +162,18 @@ public sealed class NodesCarriedTests
         using var store = new StoreClient([$"{cluster.Nodes["m1"].Url}"], () => new GrpcChannelOptions());
         var type = new ObjectType("pods", Profile.ObjectBytes, store);
         await type.FillAsync(Objects, grant: null, Token);
-        using var watcher = new TypeWatcher(type, type.Connections[0]);
+        var delays = new CycleLatencies(new Cycle());
+        using var watcher = new TypeWatcher(type, type.Connections[0], delays);
         await watcher.StartAsync((await type.GetAsync(0)).Header.Revision);
 
         await Task.WhenAll(Enumerable.Range(0, Objects).Select(index => type.WriteAsync(index, false, due: 0)));
 
         await cluster.UntilAsync("the events arrive", () => Task.FromResult(watcher.HasAll));
-        Assert.Equal(Objects, watcher.Delays.Count);
+        await cluster.UntilAsync("their delays are counted", () => Task.FromResult(delays.Count == Objects));
     }
 
     [Theory]
-    [InlineData(0, 0)]
-    [InlineData(300, 268)]
-    [InlineData(1000, 893)]
-    [InlineData(77_000, 68_750)]
-    [InlineData(500_000, 100_000)]
-    public async Task The_search_ends_near_the_limit_although_each_size_fails_once(int limit, int least)
-    {
-        HashSet<int> tried = [];
-
-        int found = await SizeSearch.RunAsync(
-            first: 1000, most: 100_000, nodes => Task.FromResult(!tried.Add(nodes) && nodes <= limit));
-
-        Assert.InRange(found, least, Math.Min(limit, 100_000));
-    }
-
-    [Theory]
-    [InlineData("--seconds=0", "--seconds must be a number from 1 to 86400.")]
+    [InlineData("--seconds=0", "--seconds must be a number from 1 to 240.")]
     [InlineData("--cacert=/missing", "/missing")]
     [InlineData("--endpoints=localhost:2379", "--endpoints needs URLs with http or https, not 'localhost:2379'.")]
     public async Task A_wrong_option_is_named(string option, string error)
@@ -131,7 +187,7 @@ public sealed class NodesCarriedTests
     private static async Task<(int Code, string Output)> RunAsync(string[] arguments)
     {
         await using var output = new StringWriter();
-        int code = await new Kv.Benchmarks.CommandLine().Build().Parse(["nodes-carried", .. arguments]).InvokeAsync(
+        int code = await new Kv.Benchmarks.CommandLine().Build().Parse(["kubernetes", .. arguments]).InvokeAsync(
             new InvocationConfiguration { Output = output, Error = output, ProcessTerminationTimeout = null }, Token);
         return (code, output.ToString());
     }

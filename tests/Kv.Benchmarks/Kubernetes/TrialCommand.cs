@@ -6,8 +6,9 @@ using static Kv.Benchmarks.Options.NumberOption;
 
 namespace Kv.Benchmarks.Kubernetes;
 
-/// <summary>The subcommand <c>nodes-carried</c>.</summary>
-public sealed class NodesCarriedCommand
+/// <summary>The subcommand <c>kubernetes</c>, which runs one trial. <c>nodes-carried.sh</c> searches the sizes.
+/// </summary>
+public sealed class TrialCommand
 {
     private const int NodesMax = 2_000_000;
 
@@ -28,18 +29,29 @@ public sealed class NodesCarriedCommand
     private readonly Option<FileInfo> _certificate = File("--cert", "The client's certificate.");
     private readonly Option<FileInfo> _key = File("--key", "The client's key.");
     private readonly Option<int> _pods = Number("--pods-per-node", 9, "0 means heartbeats only.", 0, 250);
-    private readonly Option<int> _first = Number("--nodes", 1000, "The size of the first trial.", 1, NodesMax);
-    private readonly Option<bool> _once = new("--once") { Description = "Run only the first trial." };
-    private readonly Option<int> _seconds = Number("--seconds", 30, "The length of each trial.", 1, 86_400);
+    private readonly Option<int> _nodes = Number("--nodes", 1000, "The size of the cluster.", 1, NodesMax);
+    private readonly Option<int> _seconds = Number("--seconds", 20, "The length of the quiet phase.", 1, 240);
 
-    private readonly Option<int> _warmup = Number(
-        "--warmup-writes", 16_000, "Small writes that follow the creation of objects.", 0, 1_000_000);
+    private readonly Option<bool> _pages = new("--pages")
+    {
+        Description = "List in pages, as Kubernetes 1.34 does. Otherwise lists try RangeStream first, as in 1.37.",
+    };
+
+    private readonly Option<DirectoryInfo> _disk = new Option<DirectoryInfo>("--disk")
+    {
+        Description = "A directory on the members' disk, to recognize its stalls.",
+    }.AcceptExistingOnly();
+
+    private readonly Option<bool> _fillOnly = new("--fill-only")
+    {
+        Description = "Only fill the store. A later trial of the same size can use it, or a restored snapshot of it.",
+    };
 
     public Command Build()
     {
-        var command = new Command("nodes-carried", "Finds the largest Kubernetes cluster whose load the store carries.")
+        var command = new Command("kubernetes", "Tests whether the store carries the load of a Kubernetes cluster.")
         {
-            _endpoints, _authority, _certificate, _key, _pods, _first, _once, _seconds, _warmup, _processes,
+            _endpoints, _authority, _certificate, _key, _pods, _nodes, _pages, _seconds, _fillOnly, _processes, _disk,
         };
         command.Validators.Add(given =>
         {
@@ -60,35 +72,34 @@ public sealed class NodesCarriedCommand
         (TextWriter output, TextWriter error) =
             (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
         using var store = new StoreClient(parsed.GetRequiredValue(_endpoints), () => ChannelOptions(parsed));
-        var plane = new ControlPlane(new Profile(parsed.GetValue(_pods)), store, parsed.GetValue(_warmup));
-        var duration = TimeSpan.FromSeconds(parsed.GetValue(_seconds));
-        int[] processes = parsed.GetValue(_processes) ?? [];
+        var plane = new ControlPlane(new Profile(parsed.GetValue(_pods)), parsed.GetValue(_nodes), store);
+        var options = new TrialOptions(
+            TimeSpan.FromSeconds(parsed.GetValue(_seconds)),
+            TriesStream: !parsed.GetValue(_pages),
+            parsed.GetValue(_processes) ?? [],
+            parsed.GetValue(_disk)?.FullName);
         try
         {
-            if (!await plane.IsStoreEmptyAsync(cancellationToken))
+            if (await plane.IsStoreEmptyAsync(cancellationToken))
+            {
+                await plane.FillAsync(cancellationToken);
+                if (parsed.GetValue(_fillOnly))
+                    return 0;
+            }
+
+            if (parsed.GetValue(_fillOnly) || await plane.OpenAsync(cancellationToken) is not { } revision)
             {
                 await error.WriteLineAsync("The store has keys. Use an empty one, because it will be compacted.");
                 return 1;
             }
 
-            await output.WriteLineAsync(TrialResult.Heading);
-            int first = parsed.GetValue(_first);
-            int carried = !parsed.GetValue(_once) ? await SizeSearch.RunAsync(first, NodesMax, IsCarriedAsync)
-                : await IsCarriedAsync(first) ? first : 0;
-            await output.WriteLineAsync($"\nnodes_carried {carried}");
+            await output.WriteAsync($"{await new Trial(plane, options).RunAsync(revision, cancellationToken)}");
             return 0;
         }
         catch (RpcException fault)
         {
             await error.WriteLineAsync($"The store failed while a trial was prepared: {fault.Status.Detail}");
             return 1;
-        }
-
-        async Task<bool> IsCarriedAsync(int nodes)
-        {
-            TrialResult result = await new Trial(plane, nodes, duration, processes).RunAsync(cancellationToken);
-            await output.WriteLineAsync(result.ToString());
-            return result.IsCarried;
         }
     }
 

@@ -1,0 +1,86 @@
+using Etcdserverpb;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Benchmarks.Lean;
+using Kv.Wire;
+
+namespace Kv.Benchmarks.Kubernetes;
+
+/// <summary>Reads all objects of one type at one revision, as an API server does to check its cache. It counts the
+/// objects without copying them.</summary>
+public sealed class ObjectList(ObjectType type, LeanConnection connection)
+{
+    private byte[] _lastKey = [];
+    private long _revision;
+    private long _announced;
+    private long _read;
+    private bool _hasMore;
+    private bool _isAnswered;
+
+    /// <summary>Whether the objects came by RangeStream.</summary>
+    public bool WasStreamed { get; private set; }
+
+    /// <param name="triesStream">True for Kubernetes 1.37, which falls back to pages. 1.34 always reads pages.</param>
+    /// <returns>The number of objects.</returns>
+    public async Task<long> ReadAsync(bool triesStream, int pageKeys = Profile.PageKeys)
+    {
+        var request = new RangeRequest { Key = type.Start, RangeEnd = type.End };
+        WasStreamed = triesStream && await CallAsync("/etcdserverpb.KV/RangeStream", request, TakeChunk);
+        for (_hasMore = !WasStreamed; _hasMore; request.Key = ByteString.CopyFrom([.. _lastKey, 0]))
+        {
+            (request.Limit, request.Revision, _hasMore) = (pageKeys, _revision, false);
+            if (!await CallAsync("/etcdserverpb.KV/Range", request, TakeResponse))
+                throw Failure("a page of a list was refused");
+        }
+
+        return _read == _announced ? _read : throw Failure($"a list had {_read} objects instead of {_announced}");
+    }
+
+    private static RpcException Failure(string why) => new(new Status(StatusCode.Unknown, why));
+
+    private Task<bool> CallAsync(string path, RangeRequest request, MessageHandler take)
+    {
+        var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _isAnswered = false;
+        connection.Begin(new LeanCall(take, End), path, request, isLast: true);
+        return done.Task;
+
+        void End(string? fault) =>
+            _ = fault is null ? done.TrySetResult(_isAnswered) : done.TrySetException(Failure(fault));
+    }
+
+    private void TakeChunk(ReadOnlySpan<byte> message)
+    {
+        for (var chunk = new ProtoReader(message); chunk.MoveNext();)
+            TakeResponse(chunk.Span());
+    }
+
+    // The first page and the last chunk have the whole count.
+    private void TakeResponse(ReadOnlySpan<byte> message)
+    {
+        ReadOnlySpan<byte> last = default;
+        _isAnswered = true;
+        for (var response = new ProtoReader(message); response.MoveNext();)
+        {
+            switch (response.Field)
+            {
+                case RangeResponse.HeaderFieldNumber when _revision == 0:
+                    _revision = ResponseHeader.Parser.ParseFrom(response.Span()).Revision;
+                    break;
+                case RangeResponse.KvsFieldNumber:
+                    last = response.Span();
+                    _read++;
+                    break;
+                case RangeResponse.MoreFieldNumber:
+                    _hasMore = response.Int64() != 0;
+                    break;
+                case RangeResponse.CountFieldNumber:
+                    _announced = Math.Max(_announced, response.Int64());
+                    break;
+            }
+        }
+
+        if (_hasMore)
+            _lastKey = Mvccpb.KeyValue.Parser.ParseFrom(last).Key.ToByteArray();
+    }
+}
