@@ -18,7 +18,7 @@ source "$(dirname "$0")/measure.sh"
 now() { date +%s%6N; }
 
 paced() { # method, frame, options of h2load
-    exec timeout 600 h2load -m 100 "${@:3}" "--data=$data/$2.frame" -H 'content-type: application/grpc' \
+    exec timeout 600 h2load -m 2000 "${@:3}" "--data=$data/$2.frame" -H 'content-type: application/grpc' \
         ${headers[@]+"${headers[@]}"} "$(url_of 1)/etcdserverpb.$1" > /dev/null
 }
 
@@ -66,7 +66,16 @@ run_snapshot() {
     rm -r "$folder"
 }
 
-log_in() { (paced Auth/Authenticate login -c 5 --rps 10 -D "$SECONDS_EACH"); }
+logins_granted() {
+    curl -s --max-time 60 "$(http_of 1)/metrics" | awk '/^grpc_server_handled_total.*"OK".*"Authenticate"/ { print $2 }'
+}
+
+log_in() {
+    local before
+    before=$(logins_granted)
+    (paced Auth/Authenticate login -c 5 --rps 10 -D "$SECONDS_EACH")
+    echo $(($(logins_granted) - before)) > "$data/granted"
+}
 
 run_logins() {
     local headers
@@ -78,6 +87,7 @@ run_logins() {
         --data-binary "@$data/login.frame" -o "$data/token" "$(url_of 1)/etcdserverpb.Auth/Authenticate"
     headers=(-H "token: $(grep -aoE '[A-Za-z]{16}\.[0-9]+' "$data/token")")
     measure_beside log_in
+    note granted_per_second "$(awk "BEGIN { print $(cat "$data/granted") / $SECONDS_EACH }")"
 }
 
 run_scenarios

@@ -15,7 +15,7 @@ export KV_NODE=${node[0]} KV_BENCH=${bench[-1]}
 
 here=$(dirname "$0")
 {
-    WARMUP=15000 REQUESTS=30000 "$here/compare-cluster.sh" put range failover
+    WARMUP=15000 REQUESTS=60000 "$here/compare-cluster.sh" put range failover
     "$here/compare-limits.sh" ranges values
     "$here/compare-background.sh" snapshot logins
     "$here/nodes-carried.sh" idle same pods9
@@ -24,8 +24,11 @@ here=$(dirname "$0")
 row() { # scenario, metric, divisor, label
     awk -F ' *\\| *' -v scenario="$1" -v metric="$2" -v by="$3" -v label="$4" '
         function shown(value) { return sprintf(value < 1 ? "%.2f" : value < 10 ? "%.1f" : "%.0f", value) }
-        $2 == scenario && $3 == metric { printf "| %s | %s | %s | %s |\n", label, shown($4 / by), shown($5 / by), $6; n++ }
-        END { if (n != 1) { print "no result for " scenario " " metric > "/dev/stderr"; exit 1 } }' "$data/all"
+        $2 == scenario && $3 == metric && $4 > 0 && $5 > 0 {
+            printf "| %s | %s | %s | %s |\n", label, shown($4 / by), shown($5 / by), $6
+            n++
+        }
+        END { if (n != 1) { print "| " label " | no result | | |"; exit 1 } }' "$data/all" || missing=1
 }
 
 echo "| Measure | kv-node | $(etcd_name) | Ratio |"
@@ -47,4 +50,6 @@ row snapshot p99_us 1000 "p99 of puts during a snapshot, ms"
 row snapshot p99_growth 1 "The same, as a multiple of the p99 without"
 row logins p99_us 1000 "p99 of puts beside 50 logins a second, ms"
 row logins p99_growth 1 "The same, as a multiple of the p99 without"
+row logins granted_per_second 1 "Logins granted a second meanwhile"
 echo "Measured in $((SECONDS / 60)) minutes." >&2
+exit "${missing:-0}"

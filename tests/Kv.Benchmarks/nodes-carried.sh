@@ -7,7 +7,7 @@
 # members, and takes one to two minutes. Each search starts where the last one of the same program ended.
 # "same" runs one trial of SAME (1000) nodes with 9 pods each, to compare CPU and memory. "idle" compares idle members.
 # Settings: FIRST (the size of the first trial; a second number is for etcd), TRIAL (more options of
-#           "kv-bench kubernetes", such as --pages), STORES (a directory that keeps the stores for later runs),
+#           "kv-bench kubernetes", such as --no-stream), STORES (a directory that keeps the stores for later runs),
 #           and those of measure.sh
 set -euo pipefail
 
@@ -77,14 +77,9 @@ trial() { # pods per node, nodes
 }
 
 # A trial that the machine spoiled is repeated once.
-is_carried() { # pods per node, nodes
-    for _ in 1 2; do
-
-        trial "$@"
-        [ "$(told verdict)" != carried ] || return 0
-        [ "$(told slowest_cause)" = Machine ] || break
-    done
-    return 1
+fair_trial() { # pods per node, nodes
+    trial "$@"
+    [ "$(told verdict)" = carried ] || [ "$(told slowest_cause)" != Machine ] || trial "$@"
 }
 
 search() { # pods per node, first sizes
@@ -92,7 +87,8 @@ search() { # pods per node, first sizes
     if [ "$side" = ours ]; then nodes=${nodes% *}; else nodes=${nodes#* }; fi
     nodes=${found[$scenario$side]:-$nodes}
     while [ $((carried * failed)) = 0 ] && [ "$nodes" -ge 100 ] && [ "$nodes" -le 2000000 ]; do
-        if is_carried "$1" "$nodes"; then
+        fair_trial "$1" "$nodes"
+        if [ "$(told verdict)" = carried ]; then
             carried=$nodes nodes=$(((nodes * 115 + 50) / 100))
         else
             failed=$nodes nodes=$(((nodes * 100 + 57) / 115))
@@ -108,8 +104,9 @@ run_pods30() { search 30 "4000 800"; }
 
 run_same() {
     local name
-    trial 9 "$SAME"
+    fair_trial 9 "$SAME"
     [ "$(told verdict)" = carried ] || echo "$side does not carry $SAME nodes. Lower SAME." >&2
+    [ -n "$(told heap_mb)" ] || return 0 # a call failed
     for name in write_p99_ms list_write_p99_ms members_millicores heap_mb; do note "$name" "$(told "$name")"; done
 }
 

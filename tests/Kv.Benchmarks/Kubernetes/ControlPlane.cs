@@ -37,11 +37,16 @@ public sealed class ControlPlane(Profile profile, int nodes, StoreClient store)
 
     private ByteString Size => ByteString.CopyFromUtf8($"{nodes} nodes with {profile.PodsPerNode} pods each");
 
-    public async Task<bool> IsStoreEmptyAsync(CancellationToken cancellationToken)
+    /// <summary>Whether nothing was ever written to the store.</summary>
+    public async Task<bool> IsStoreEmptyAsync(CancellationToken cancellationToken) =>
+        (await CountAsync("\0", "\0", cancellationToken)).Header.Revision <= 1;
+
+    public async Task<bool> IsOneClusterAsync()
     {
-        var zero = ByteString.CopyFrom(0);
-        var all = new RangeRequest { Key = zero, RangeEnd = zero, CountOnly = true };
-        return (await _kv.RangeAsync(all, cancellationToken: cancellationToken)).Count == 0;
+        var request = new RangeRequest { Key = FilledKey };
+        RangeResponse[] answers = await Task.WhenAll(Heartbeats.Connections.Select(
+            each => each.CallAsync("/etcdserverpb.KV/Range", request, RangeResponse.Parser)));
+        return answers.DistinctBy(each => each.Header.ClusterId).Count() == 1;
     }
 
     /// <summary>The types that API servers watch and list.</summary>
@@ -74,6 +79,9 @@ public sealed class ControlPlane(Profile profile, int nodes, StoreClient store)
         RangeResponse filled = await _kv.RangeAsync(new RangeRequest { Key = FilledKey }, cancellationToken: token);
         if (filled.Kvs is not [var mark] || mark.Value != Size)
             return null;
+        long own = (await CountAsync(ObjectType.Root, $"{ObjectType.Root}~", token)).Count;
+        if (mark.ModRevision != filled.Header.Revision || own != (await CountAsync("\0", "\0", token)).Count)
+            return null; // somebody else has written
         await _kv.DeleteRangeAsync(new DeleteRangeRequest { Key = FilledKey }, cancellationToken: token);
         await CompactAsync(mark.CreateRevision, token);
         foreach (ObjectType type in (ObjectType[])[Heartbeats, Nodes, Pods])
@@ -99,6 +107,11 @@ public sealed class ControlPlane(Profile profile, int nodes, StoreClient store)
         lock (_lock)
             _lease = default;
     }
+
+    private async Task<RangeResponse> CountAsync(string start, string end, CancellationToken token) =>
+        await _kv.RangeAsync(
+            new() { Key = ByteString.CopyFromUtf8(start), RangeEnd = ByteString.CopyFromUtf8(end), CountOnly = true },
+            cancellationToken: token);
 
     private async Task<long> PutAsync(CancellationToken token) =>
         (await _kv.PutAsync(new PutRequest { Key = CompactionKey }, cancellationToken: token)).Header.Revision;

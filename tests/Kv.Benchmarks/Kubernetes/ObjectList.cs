@@ -20,15 +20,19 @@ public sealed class ObjectList(ObjectType type, LeanConnection connection)
     /// <summary>Whether the objects came by RangeStream.</summary>
     public bool WasStreamed { get; private set; }
 
-    /// <param name="triesStream">True for Kubernetes 1.37, which falls back to pages. 1.34 always reads pages.</param>
+    /// <param name="triesStream">True for Kubernetes 1.37, which streams each page if it can. 1.34 uses Range.
+    /// </param>
     /// <returns>The number of objects.</returns>
     public async Task<long> ReadAsync(bool triesStream, int pageKeys = Profile.PageKeys)
     {
-        var request = new RangeRequest { Key = type.Start, RangeEnd = type.End };
-        WasStreamed = triesStream && await CallAsync("/etcdserverpb.KV/RangeStream", request, TakeChunk);
-        for (_hasMore = !WasStreamed; _hasMore; request.Key = ByteString.CopyFrom([.. _lastKey, 0]))
+        var request = new RangeRequest { Key = type.Start, RangeEnd = type.End, Limit = pageKeys };
+        WasStreamed = triesStream;
+        for (_hasMore = true; _hasMore; request.Key = ByteString.CopyFrom([.. _lastKey, 0]))
         {
-            (request.Limit, request.Revision, _hasMore) = (pageKeys, _revision, false);
+            (request.Revision, _hasMore) = (_revision, false);
+            if (WasStreamed && await CallAsync("/etcdserverpb.KV/RangeStream", request, TakeChunk))
+                continue;
+            WasStreamed = false;
             if (!await CallAsync("/etcdserverpb.KV/Range", request, TakeResponse))
                 throw Failure("a page of a list was refused");
         }
@@ -55,7 +59,7 @@ public sealed class ObjectList(ObjectType type, LeanConnection connection)
             TakeResponse(chunk.Span());
     }
 
-    // The first page and the last chunk have the whole count.
+    // The first page has the whole count. A stream sends it with its last chunk.
     private void TakeResponse(ReadOnlySpan<byte> message)
     {
         ReadOnlySpan<byte> last = default;
@@ -80,7 +84,10 @@ public sealed class ObjectList(ObjectType type, LeanConnection connection)
             }
         }
 
-        if (_hasMore)
-            _lastKey = Mvccpb.KeyValue.Parser.ParseFrom(last).Key.ToByteArray();
+        for (var pair = new ProtoReader(last); pair.MoveNext();)
+        {
+            if (pair.Field == Mvccpb.KeyValue.KeyFieldNumber)
+                _lastKey = pair.Span().ToArray();
+        }
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Kv.Benchmarks.Lean;
 using Kv.Benchmarks.Measurements;
@@ -28,7 +29,8 @@ public sealed class Trial
     private readonly List<TypeWatcher> _watchers = [];
     private string? _fault;
     private int _open;
-    private bool _wasStreamed;
+    private bool _wasStreamed = true;
+    private long _heapBytes;
 
     public Trial(ControlPlane plane, TrialOptions options) =>
         (_plane, _options, _writes, _delays) = (plane, options, new(_cycle), new(_cycle));
@@ -58,6 +60,7 @@ public sealed class Trial
                 UsageAtStart = _usage,
                 SlowestCause = stalls.CauseOf(_writes.Slowest.Due, _writes.Slowest.Ended),
                 WasStreamed = _wasStreamed,
+                HeapBytes = _heapBytes,
             };
         }
         finally
@@ -88,9 +91,9 @@ public sealed class Trial
         foreach (ObjectType type in _plane.Cached)
         {
             // A list shares its connection with the type's writes and its watch, as in an API server.
-            var list = new ObjectList(type, type.Connections[^1]);
+            var list = new ObjectList(type, type.Connections[0]);
             await list.ReadAsync(_options.TriesStream).WaitAsync(token);
-            _wasStreamed = list.WasStreamed;
+            _wasStreamed &= list.WasStreamed;
         }
 
         await PauseAsync(Aftermath, token);
@@ -135,6 +138,8 @@ public sealed class Trial
         arrivals.AddRandom(Nodes * profile.GetsPerSecond, (n, _) => Read(_plane.Pods.GetAsync(n % Pods)));
         arrivals.AddPeriodic(TimeSpan.FromSeconds(1), (n, _) => Read(ReadFromCacheAsync(n)));
         arrivals.AddPeriodic(Profile.CountPeriod, (_, _) => Read(_plane.Events.CountAsync(token)));
+        arrivals.AddPeriodic(TimeSpan.FromMilliseconds(200), (_, _) =>
+            _heapBytes = Math.Max(_heapBytes, TrialResult.Usage.Read(_options.Processes).HeapBytes));
         return arrivals;
     }
 
@@ -155,6 +160,7 @@ public sealed class Trial
     }
 
     /// <param name="due">Null for a call whose latency does not count.</param>
+    [SuppressMessage("Design", "CA1031", Justification = "The top of a call: any failure must fail the trial.")]
     private async Task TrackAsync(Task call, long? due)
     {
         Interlocked.Increment(ref _open);
@@ -164,7 +170,7 @@ public sealed class Trial
             if (due is not null)
                 _writes.Record(due.Value, Stopwatch.GetTimestamp());
         }
-        catch (Exception fault) when (fault is RpcException or OperationCanceledException or InvalidOperationException)
+        catch (Exception fault)
         {
             Fail($"a call failed: {(fault as RpcException)?.Status.Detail ?? fault.Message}");
         }

@@ -14,7 +14,7 @@ public sealed class TrialCommand
 
     private readonly Option<string[]> _endpoints = new("--endpoints")
     {
-        Description = "The members' client URLs. The store must be empty, because the benchmark compacts it.",
+        Description = "The members' client URLs, separated by spaces. The store must be new, because it is compacted.",
         Required = true,
         AllowMultipleArgumentsPerToken = true,
     };
@@ -32,9 +32,9 @@ public sealed class TrialCommand
     private readonly Option<int> _nodes = Number("--nodes", 1000, "The size of the cluster.", 1, NodesMax);
     private readonly Option<int> _seconds = Number("--seconds", 20, "The length of the quiet phase.", 1, 240);
 
-    private readonly Option<bool> _pages = new("--pages")
+    private readonly Option<bool> _noStream = new("--no-stream")
     {
-        Description = "List in pages, as Kubernetes 1.34 does. Otherwise lists try RangeStream first, as in 1.37.",
+        Description = "List with Range, as Kubernetes 1.34 does. Otherwise lists try RangeStream first, as in 1.37.",
     };
 
     private readonly Option<DirectoryInfo> _disk = new Option<DirectoryInfo>("--disk")
@@ -49,9 +49,9 @@ public sealed class TrialCommand
 
     public Command Build()
     {
-        var command = new Command("kubernetes", "Tests whether the store carries the load of a Kubernetes cluster.")
+        var command = new Command("kubernetes", "Prints whether the store carries the load of a Kubernetes cluster.")
         {
-            _endpoints, _authority, _certificate, _key, _pods, _nodes, _pages, _seconds, _fillOnly, _processes, _disk,
+            _endpoints, _authority, _certificate, _key, _pods, _nodes, _noStream, _seconds, _fillOnly, _processes, _disk,
         };
         command.Validators.Add(given =>
         {
@@ -75,11 +75,17 @@ public sealed class TrialCommand
         var plane = new ControlPlane(new Profile(parsed.GetValue(_pods)), parsed.GetValue(_nodes), store);
         var options = new TrialOptions(
             TimeSpan.FromSeconds(parsed.GetValue(_seconds)),
-            TriesStream: !parsed.GetValue(_pages),
+            TriesStream: !parsed.GetValue(_noStream),
             parsed.GetValue(_processes) ?? [],
             parsed.GetValue(_disk)?.FullName);
         try
         {
+            if (!await plane.IsOneClusterAsync().WaitAsync(cancellationToken))
+            {
+                await error.WriteLineAsync("The endpoints belong to different clusters.");
+                return 1;
+            }
+
             if (await plane.IsStoreEmptyAsync(cancellationToken))
             {
                 await plane.FillAsync(cancellationToken);
@@ -89,12 +95,19 @@ public sealed class TrialCommand
 
             if (parsed.GetValue(_fillOnly) || await plane.OpenAsync(cancellationToken) is not { } revision)
             {
-                await error.WriteLineAsync("The store has keys. Use an empty one, because it will be compacted.");
+                await error.WriteLineAsync("The store has been used. Use a new one, because it will be compacted.");
                 return 1;
             }
 
-            await output.WriteAsync($"{await new Trial(plane, options).RunAsync(revision, cancellationToken)}");
+            TrialResult result = await new Trial(plane, options).RunAsync(revision, cancellationToken);
+            cancellationToken.ThrowIfCancellationRequested();
+            await output.WriteAsync(result.ToString());
             return 0;
+        }
+        catch (Exception) when (cancellationToken.IsCancellationRequested)
+        {
+            await error.WriteLineAsync("The trial was interrupted.");
+            return 1;
         }
         catch (RpcException fault)
         {

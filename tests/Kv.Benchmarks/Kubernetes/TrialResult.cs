@@ -19,6 +19,9 @@ public sealed record TrialResult(Cycle Cycle, CycleLatencies Writes, CycleLatenc
 
     public bool WasStreamed { get; init; }
 
+    /// <summary>The peak of the largest member's anonymous memory.</summary>
+    public long HeapBytes { get; init; }
+
     private string Verdict => Fault
         ?? (Cycle.Weight(Phase.Quiet) < 0 ? "lists and compactions take more than the whole time"
             : Writes.P99() >= WriteLimit ? "writes are too slow"
@@ -51,12 +54,12 @@ public sealed record TrialResult(Cycle Cycle, CycleLatencies Writes, CycleLatenc
         ("list_write_p99_ms", Writes.P99(Phase.List).TotalMilliseconds),
         ("compaction_write_p99_ms", Writes.P99(Phase.Compaction).TotalMilliseconds),
         ("watch_p99_ms", Delays.P99().TotalMilliseconds),
-        ("list_method", WasStreamed ? "RangeStream" : "pages"),
+        ("list_method", WasStreamed ? "RangeStream" : "Range"),
         ("list_seconds", Cycle.Length(Phase.List).TotalSeconds),
         ("compaction_seconds", Cycle.Length(Phase.Compaction).TotalSeconds),
         ("members_millicores", Millicores(each => each.MembersCpu)),
         ("generator_millicores", Millicores(each => each.OwnCpu)),
-        ("heap_mb", Cycle.Measured.Max(phase => UsageAtStart[phase + 1].HeapBytes) / 1e6),
+        ("heap_mb", HeapBytes / 1e6),
     ];
 
     private double Millicores(Func<Usage, TimeSpan> cpu) => 1000 * Cycle.Measured.Sum(phase =>
@@ -67,7 +70,7 @@ public sealed record TrialResult(Cycle Cycle, CycleLatencies Writes, CycleLatenc
     {
         public static Usage Read(IEnumerable<int> processes)
         {
-            ServerUsage[] members = [.. processes.Select(ServerUsage.Read)];
+            ServerUsage[] members = [.. processes.Select(ServerUsage.TryRead).OfType<ServerUsage>()];
             return new(
                 TimeSpan.FromTicks(members.Sum(each => each.Cpu.Ticks)),
                 Environment.CpuUsage.TotalTime,

@@ -11,6 +11,19 @@ public sealed record ServerUsage(TimeSpan Cpu, long RssBytes, long PeakRssBytes,
     private const int TicksPerSecond = 100;
     private const int KiB = 1024;
 
+    /// <summary>Returns null if the process has ended.</summary>
+    public static ServerUsage? TryRead(int process)
+    {
+        try
+        {
+            return Read(process);
+        }
+        catch (Exception ended) when (ended is IOException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
     public static ServerUsage Read(int process)
     {
         string stat = File.ReadAllText($"/proc/{process}/stat");

@@ -31,7 +31,8 @@ public sealed class StallWatch : IDisposable
         _threads.Add(new Thread(WatchMachine));
         if (directory is not null)
         {
-            FileStream file = File.Create(Path.Combine(directory, "stall-probe"), 0, FileOptions.DeleteOnClose);
+            string path = Path.Combine(directory, $"stall-probe-{Environment.ProcessId}");
+            FileStream file = File.Create(path, bufferSize: 0, FileOptions.DeleteOnClose);
             _threads.Add(new Thread(() => WatchDisk(file)));
         }
 
@@ -84,7 +85,7 @@ public sealed class StallWatch : IDisposable
     private void WatchDisk(FileStream file)
     {
         using FileStream owned = file;
-        while (!_stop.Wait(Period))
+        while (!_stop.Wait(2.5 * Period))
         {
             (long before, long queued) = (Stopwatch.GetTimestamp(), QueuedTicks());
             RandomAccess.Write(file.SafeFileHandle, [0], fileOffset: 0);

@@ -16,13 +16,13 @@ namespace Kv.Interop.Tests.Benchmarks;
 [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
 public sealed class NodesCarriedTests
 {
-    private const string Refusal = "The store has keys. Use an empty one, because it will be compacted.\n";
+    private const string Refusal = "The store has been used. Use a new one, because it will be compacted.\n";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
     [InlineData(true, "RangeStream")]
-    [InlineData(false, "pages")]
+    [InlineData(false, "Range")]
     public async Task A_trial_loses_no_event_and_the_used_store_is_refused_afterwards(bool isOurs, string method)
     {
         NodeProgram program = isOurs ? NodeProgram.Ours : NodeProgram.Etcd35;
@@ -47,7 +47,23 @@ public sealed class NodesCarriedTests
 
         Assert.Equal((1, Refusal), await RunAsync([endpoints, "--nodes=21"]));
         Assert.Matches(
-            @"\nlist_method +pages\n", (await RunAsync([endpoints, "--nodes=20", "--seconds=1", "--pages"])).Output);
+            @"\nlist_method +Range\n",
+            (await RunAsync([endpoints, "--nodes=20", "--seconds=1", "--no-stream"])).Output);
+    }
+
+    [Fact]
+    public async Task A_store_that_others_have_written_and_a_second_cluster_are_left_alone()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Ours]);
+        await using TestCluster other = await TestCluster.StartAsync([NodeProgram.Ours]);
+        string[] trial = ["--nodes=20", "--endpoints", $"{cluster.Nodes["m1"].Url}"];
+        Assert.Equal(
+            (1, "The endpoints belong to different clusters.\n"), await RunAsync([.. trial, $"{other.Nodes["m1"].Url}"]));
+        await RunAsync([.. trial, "--fill-only"]);
+
+        await cluster.AskAsync<PutResponse>("m1", "KV/Put", new PutRequest { Key = ByteString.CopyFromUtf8("real") });
+
+        Assert.Equal((1, Refusal), await RunAsync(trial));
     }
 
     [Theory]
