@@ -81,7 +81,7 @@ public sealed class ControlPlane(Profile profile, int nodes, StoreClient store)
             return null;
         long own = (await CountAsync(ObjectType.Root, $"{ObjectType.Root}~", token)).Count;
         if (mark.ModRevision != filled.Header.Revision || own != (await CountAsync("\0", "\0", token)).Count)
-            return null; // somebody else has written
+            return null; // another client has written
         await _kv.DeleteRangeAsync(new DeleteRangeRequest { Key = FilledKey }, cancellationToken: token);
         await CompactAsync(mark.CreateRevision, token);
         foreach (ObjectType type in (ObjectType[])[Heartbeats, Nodes, Pods])

@@ -69,7 +69,7 @@ public sealed class ObjectType
     {
         RangeResponse all = await _store.Kv.RangeAsync(
             new RangeRequest { Key = Start, RangeEnd = End, KeysOnly = true }, cancellationToken: cancellationToken);
-        Dictionary<ByteString, long> revisions = all.Kvs.ToDictionary(each => each.Key, each => each.ModRevision);
+        var revisions = all.Kvs.ToDictionary(each => each.Key, each => each.ModRevision);
         _revisions = [.. Enumerable.Range(0, revisions.Count).Select(index => revisions[KeyOf(index)])];
     }
 

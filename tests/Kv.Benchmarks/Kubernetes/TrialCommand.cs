@@ -51,7 +51,8 @@ public sealed class TrialCommand
     {
         var command = new Command("kubernetes", "Prints whether the store carries the load of a Kubernetes cluster.")
         {
-            _endpoints, _authority, _certificate, _key, _pods, _nodes, _noStream, _seconds, _fillOnly, _processes, _disk,
+            _endpoints, _authority, _certificate, _key, _pods, _nodes, _noStream, _seconds, _fillOnly,
+            _processes, _disk,
         };
         command.Validators.Add(given =>
         {
@@ -104,7 +105,8 @@ public sealed class TrialCommand
             await output.WriteAsync(result.ToString());
             return 0;
         }
-        catch (Exception) when (cancellationToken.IsCancellationRequested)
+        catch (Exception fault) when (
+            fault is RpcException or OperationCanceledException && cancellationToken.IsCancellationRequested)
         {
             await error.WriteLineAsync("The trial was interrupted.");
             return 1;

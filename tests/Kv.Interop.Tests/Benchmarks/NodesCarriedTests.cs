@@ -58,7 +58,8 @@ public sealed class NodesCarriedTests
         await using TestCluster other = await TestCluster.StartAsync([NodeProgram.Ours]);
         string[] trial = ["--nodes=20", "--endpoints", $"{cluster.Nodes["m1"].Url}"];
         Assert.Equal(
-            (1, "The endpoints belong to different clusters.\n"), await RunAsync([.. trial, $"{other.Nodes["m1"].Url}"]));
+            (1, "The endpoints belong to different clusters.\n"),
+            await RunAsync([.. trial, $"{other.Nodes["m1"].Url}"]));
         await RunAsync([.. trial, "--fill-only"]);
 
         await cluster.AskAsync<PutResponse>("m1", "KV/Put", new PutRequest { Key = ByteString.CopyFromUtf8("real") });
