@@ -60,6 +60,8 @@ internal static class ApiMethods
         new("Election.Resign", Access.Write, Load.Counted),
         new("LogFeed.Hold", Access.Write, Load.Priority),
         new("LogFeed.Follow", Access.Read, Load.Priority),
+        new("StoreUsage.Prefixes", Access.Read, Load.Counted),
+        new("StoreUsage.SetQuotas", Access.Write, Load.Priority),
         new("Health.Check", Access.Read, Load.Priority),
         new("Health.List", Access.Read, Load.Counted),
         new("Health.Watch", Access.Read, Load.Priority),
@@ -99,6 +101,8 @@ internal static class ApiMethods
         string.Join(", ", Rows.Where(row => row.Load == Load.Priority).Select(row => row.Name));
 
     public static bool HasPriority(GrpcMethod method) => Find(method).Load == Load.Priority;
+
+    public static bool IsWrite(GrpcMethod method) => Find(method).Access == Access.Write;
 
     public static bool IsThrottledWrite(GrpcMethod method) =>
         Find(method) is { Access: Access.Write, Load: Load.Throttled };

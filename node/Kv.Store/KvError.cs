@@ -92,4 +92,7 @@ public enum KvError
 
     /// <summary>A compaction removed events of a large revision while they were being sent.</summary>
     WatchInterrupted,
+
+    /// <summary>A prefix is above its quota. Clients see <see cref="NoSpace"/>, but no alarm is raised.</summary>
+    PrefixFull,
 }

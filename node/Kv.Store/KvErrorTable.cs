@@ -131,5 +131,6 @@ public static class KvErrorTable
         (KvError.TooManyLeases, ResourceExhausted, "etcdserver: too many leases"),
         (KvError.TooManyLeaseKeys, ResourceExhausted, "etcdserver: too many keys on the lease"),
         (KvError.WatchInterrupted, Unavailable, "etcdserver: a compaction interrupted the watch"),
+        (KvError.PrefixFull, ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
     ];
 }

@@ -26,6 +26,7 @@ public sealed class CommandLine
     private readonly Option<int> _valueBytes = Number("--value-bytes", 256, "Size of a value.");
     private readonly Option<int> _keys = Number("--keys", 100_000, "How many different keys.");
     private readonly Option<bool> _sequential = new("--sequential") { Description = "Keys in order, not at random." };
+    private readonly Option<bool> _ownPrefixes = new("--own-prefixes") { Description = "Each key has its prefix." };
     private readonly Option<long> _total = new("--total")
     {
         Description = "Requests to send.",
@@ -77,7 +78,7 @@ public sealed class CommandLine
     private IEnumerable<Option> Options =>
     [
         _endpoints, _connections, _clients, _keyBytes, _valueBytes, _keys, _sequential, _total, _duration, _warmup,
-        _rate, _seed, _process, _span, _serializable, _readPercent, _watchers, _untilInputEnds,
+        _rate, _seed, _process, _span, _serializable, _readPercent, _watchers, _untilInputEnds, _ownPrefixes,
     ];
 
     private void Add(
@@ -143,6 +144,7 @@ public sealed class CommandLine
         ValueBytes = parsed.GetValue(_valueBytes),
         Keys = parsed.GetValue(_keys),
         Sequential = parsed.GetValue(_sequential),
+        HasOwnPrefixes = parsed.GetValue(_ownPrefixes),
         Total = parsed.GetValue(_total),
         Duration = TimeSpan.FromSeconds(parsed.GetValue(_duration)),
         Warmup = TimeSpan.FromSeconds(parsed.GetValue(_warmup)),

@@ -7,6 +7,7 @@
 #
 # Pass the same binary twice to see the machine's noise. The extra scenario `status` measures a cheap typed method,
 # `span` a range of 10,000 keys of 1 KiB, and `large_range` and `large_put` a value of 1 MB.
+# FLAGS_AFTER gives the second build more flags, to measure a feature.
 # Settings: PAIRS (3) of fresh members, TURNS (8) of each, REQUESTS (30000) per turn, and TLS, KV_BENCH and DATA of measure.sh
 set -euo pipefail
 
@@ -33,6 +34,7 @@ start_build() {
     node=("${builds[leader]}")
     initial="m$leader=$scheme://$(peer_of "$leader")"
     extra=(--log-level info --bcrypt-cost 4) # the lowest cost, so that hashing hides as little as possible
+    [ "$leader" = 1 ] || extra+=(${FLAGS_AFTER:-})
     start_member ours "$leader"
 }
 
@@ -114,6 +116,7 @@ for scenario in "$@"; do
             await_member "$leader"
             (send KV/Put put -n 1) > /dev/null
             ! declare -F "set_up_$scenario" > /dev/null || "set_up_$scenario"
+            curl -sS -f -o /dev/null "$(http_of "$leader")/metrics" # writes by prefix count from the first scrape
             column=warmup "run_$scenario"
         done
         for round in $(seq "$TURNS"); do

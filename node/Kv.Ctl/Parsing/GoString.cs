@@ -46,6 +46,9 @@ internal static class GoString
         }
     }
 
+    /// <summary>Makes any bytes printable, as in a string literal without its quotes.</summary>
+    public static string Escape(ReadOnlySpan<byte> bytes) => Quote(Decode(bytes))[1..^1];
+
     /// <summary>Formats a string literal, as Go's %q does.</summary>
     public static string Quote(ReadOnlySpan<char> text)
     {

@@ -24,6 +24,9 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
 
     public EndPoint? Remote => remote;
 
+    /// <summary>Set by the first call that needs it.</summary>
+    public ClientIdentity? Client { get; set; }
+
     /// <summary>Whether the connection arrived while its port was full, and has not been promoted since.</summary>
     public bool IsSpare
     {

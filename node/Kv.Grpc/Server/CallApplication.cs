@@ -46,12 +46,12 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
 
         Status admission = options.Admission?.Invoke(entry.Method) ?? Status.DefaultSuccess;
         if (admission.StatusCode != StatusCode.OK)
-            return Refuse(context.Transport, StatusCodes.Status200OK, admission);
+            return Refuse(context, entry.Method, admission);
 
         if (context.Transport.Slot is { } slot && (slot.IsSpare || slot.IsFull) && Check(slot, entry) is { } refusal)
-            return RefuseForLoad(context.Transport, entry.Method, refusal);
+            return RefuseForLoad(context, entry.Method, refusal);
         if (!context.Share.TryBegin(options.Budget, context.Transport, entry.Method))
-            return RefuseForLoad(context.Transport, entry.Method, options.Budget!.Refusal);
+            return RefuseForLoad(context, entry.Method, options.Budget!.Refusal);
 
         if (entry.IsStreaming)
             Detach(context);
@@ -115,11 +115,17 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         return Task.CompletedTask;
     }
 
-    private static Task RefuseForLoad(CallTransport transport, GrpcMethod method, in Status refusal)
+    private Task Refuse(GrpcCall call, GrpcMethod method, in Status refusal)
+    {
+        options.Observer?.OnRefused(call, method, refusal);
+        return Refuse(call.Transport, StatusCodes.Status200OK, refusal);
+    }
+
+    private Task RefuseForLoad(GrpcCall call, GrpcMethod method, in Status refusal)
     {
         method.Counts.CountStarted();
         method.Counts.CountHandled(refusal.StatusCode);
-        return Refuse(transport, StatusCodes.Status200OK, refusal);
+        return Refuse(call, method, refusal);
     }
 
     // Probes and scrapes do not need room on the port. A WebSocket also begins with GET.

@@ -29,6 +29,11 @@ internal static class CallPeer
         return $"{scheme}:{new IPEndPoint(address, connection.RemotePort)}";
     }
 
+    public static string? CommonNameOf(IFeatureCollection features) =>
+        features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate
+            ? CertificateNames.CommonName(certificate)
+            : null;
+
     public static AuthContext Authenticated(IFeatureCollection features)
     {
         X509Certificate2? certificate = features.Get<ITlsConnectionFeature>()?.ClientCertificate;

@@ -28,6 +28,10 @@ internal sealed class CallTransport
     /// </summary>
     public ConnectionSlot? Payer => Slot ?? Features!.Get<CallOrigin>()?.Slot;
 
+    public ClientIdentity Client => Payer is { } slot
+        ? slot.Client ??= ClientIdentity.Of(slot.Remote, CallPeer.CommonNameOf(Features!))
+        : ClientIdentity.Of(remote: null, certificate: null);
+
     public MemoryAccount Memory => Payer?.Memory ?? Unlimited;
 
     public IHttpRequestFeature Request { get; private set; } = null!;

@@ -67,6 +67,20 @@ public sealed class GrpcCall : ServerCallContext
     /// <summary>The object that a parked call waited for. Set when the handler runs again after the wait.</summary>
     public object? WaitedFor { get; internal set; }
 
+    public ClientIdentity Client => Transport.Client;
+
+    /// <summary>The user, once the handler has authenticated one.</summary>
+    public string? UserName { get; set; }
+
+    /// <summary>Whether the observer wants <see cref="Request"/> and <see cref="Response"/>.</summary>
+    public bool KeepsMessages { get; set; }
+
+    /// <summary>The only request of a typed method, or what a raw handler has noted of it.</summary>
+    public object? Request { get; set; }
+
+    /// <summary>The only response of a typed method.</summary>
+    public object? Response { get; internal set; }
+
     /// <summary>The total size of the messages received so far.</summary>
     public long ReceivedBytes { get; private set; }
 
@@ -299,6 +313,8 @@ public sealed class GrpcCall : ServerCallContext
         long bytes = Reply.Finish();
         SentBytes += bytes;
         Called.Counts.CountSent(bytes);
+        if (Entry!.IsStreaming)
+            _observer?.OnSent(this, bytes);
     }
 
     /// <summary>Ends the call and discards any unfinished reply.</summary>
@@ -311,7 +327,7 @@ public sealed class GrpcCall : ServerCallContext
         else
         {
             Transport.Reset();
-            Close(status.StatusCode);
+            Close(status);
         }
     }
 
@@ -352,7 +368,7 @@ public sealed class GrpcCall : ServerCallContext
         if (_responseTrailers is not null)
             CallHeaders.Write(_responseTrailers, target);
 
-        Close(status.StatusCode);
+        Close(status);
     }
 
     private OperationCanceledException Gone() => new("The client disconnected.", CancellationToken);
@@ -366,10 +382,11 @@ public sealed class GrpcCall : ServerCallContext
         stream.WakeConnection();
     }
 
-    private void Close(StatusCode code)
+    private void Close(in Status status)
     {
-        Called.Counts.CountHandled(code);
-        _observer?.OnEnded(this, code);
+        Called.Counts.CountHandled(status.StatusCode);
+        _observer?.OnEnded(this, status);
+        (UserName, Request, Response) = (null, null, null);
         _cancellation.End();
     }
 

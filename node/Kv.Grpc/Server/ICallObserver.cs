@@ -10,5 +10,12 @@ public interface ICallObserver
     Status OnBegun(GrpcCall call);
 
     /// <summary>Called when the call has ended. The response may not have reached the client yet.</summary>
-    void OnEnded(GrpcCall call, StatusCode code);
+    void OnEnded(GrpcCall call, Status status);
+
+    /// <summary>Called for each response of a streaming method.</summary>
+    void OnSent(GrpcCall call, long bytes);
+
+    /// <summary>Called instead of the others for a call that is not admitted. Only its headers and its client are
+    /// known.</summary>
+    void OnRefused(GrpcCall call, GrpcMethod method, Status status);
 }

@@ -30,7 +30,7 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
         Method<TRequest, TResponse> method,
         UnaryServerMethod<TRequest, TResponse>? handler) =>
         _typed.AddMethod(Register(method), (object request, ServerCallContext context) =>
-            AwaitAsync(handler!((TRequest)request, CallOf(context)), ResultOf<TResponse>, context));
+            AwaitAsync(handler!((TRequest)request, CallOf(context, request)), ResultOf<TResponse>, context));
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
@@ -42,7 +42,7 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
         Method<TRequest, TResponse> method,
         ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
         _typed.AddMethod(Register(method), new ServerStreamingServerMethod<object, object>(
-            (request, responses, context) => handler!((TRequest)request, responses, CallOf(context))));
+            (request, responses, context) => handler!((TRequest)request, responses, CallOf(context, request))));
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
@@ -64,12 +64,21 @@ internal sealed class MethodBinder(Action<string, Exception>? faulted) : Service
     private static GrpcCall CallOf(ServerCallContext context) =>
         ((TypedCallFeatures)context.GetHttpContext().Features).Call;
 
+    private static GrpcCall CallOf(ServerCallContext context, object request)
+    {
+        GrpcCall call = CallOf(context);
+        call.Request = call.KeepsMessages ? request : null;
+        return call;
+    }
+
     private static object ResultOf<T>(Task completed) => ((Task<T>)completed).GetAwaiter().GetResult()!;
 
     private static async Task<object> AwaitAsync(Task response, Func<Task, object> resultOf, ServerCallContext context)
     {
         await response;
         object result = resultOf(response);
+        if (CallOf(context) is { KeepsMessages: true } call)
+            call.Response = result;
 
         // Grpc.AspNetCore encodes the whole message at once.
         if (result is IMessage message && message.CalculateSize() is > MemoryBudget.SmallBytes and int bytes)

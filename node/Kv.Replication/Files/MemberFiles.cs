@@ -7,6 +7,7 @@ namespace Kv.Replication;
 /// <code>
 /// data-dir/member/wal/                     the write-ahead log, unless it has its own directory
 ///                /log-holds                the archivers for which log is kept; etcd ignores it
+///                /prefix-quotas            the quotas that the operator has sent; etcd ignores it
 ///                /damaged                  why the database file must be replaced; etcd ignores it
 ///                /unconfirmed-index        the database file is a copy of a peer's; etcd ignores it
 ///                /snap/db                  the database file
@@ -27,6 +28,8 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
     public string PageFile => Path.Combine(Snapshots, "db");
 
     public string Member => Path.Combine(dataDirectory, "member");
+
+    public string PrefixQuotas => Path.Combine(Member, "prefix-quotas");
 
     public string Holds => Path.Combine(Member, "log-holds");
 

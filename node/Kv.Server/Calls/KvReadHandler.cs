@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Memory;
+using Kv.Server.Audit;
 using Kv.Server.Consensus;
 using Kv.Server.Membership;
 using Kv.Server.Observers;
@@ -43,6 +44,8 @@ internal sealed class KvReadHandler(
         ReadOnlySpan<byte> body = request.FirstSpan;
         if (call.WaitedFor is ReadRound round)
             return AnswerAfter(round, body, call, reply);
+        if (call.KeepsMessages)
+            call.Request = new KvRequest(RequestOpKind.Range, body.ToArray());
         KvError error = RequestChecks.Range(body);
         if (error != KvError.None)
             return new ValueTask<Status>(GrpcErrors.ToStatus(error));
@@ -56,6 +59,7 @@ internal sealed class KvReadHandler(
     /// <summary>Serves a read-only transaction without going through the Raft log.</summary>
     public async ValueTask<Status> TxnAsync(ReadOnlyMemory<byte> request, GrpcCall call, MessageWriter reply)
     {
+        (call.Request as KvRequest)?.IsReadOnly = true;
         bool isSerializable = RequestChecks.IsSerializable(request.Span);
         using Activity? span = ReadTracing.Begin(ReadTracing.Txn, isSerializable);
         if (!isSerializable)
@@ -215,6 +219,8 @@ internal sealed class KvReadHandler(
 
     private async Task StreamAsync(byte[] request, ServerCallContext context)
     {
+        var call = (GrpcCall)context;
+        call.Request = call.KeepsMessages ? new KvRequest(RequestOpKind.Range, request) : null;
         GrpcErrors.ThrowIfRefused(RequestChecks.RangeStream(request));
         bool isSerializable = IsSerializable(request);
         using Activity? span = ReadTracing.Begin(ReadTracing.RangeStream, isSerializable);
@@ -223,7 +229,6 @@ internal sealed class KvReadHandler(
         GrpcErrors.ThrowIfRefused(CheckRange(context, request, out Caller caller));
 
         observer.OnRangeStream();
-        var call = (GrpcCall)context;
         RangeStream stream = store.OpenStream(request, messageBytes);
         long sortBytes = IsSorted(request) ? CostOf(request, RequestCost.AllKeys).SortBytes : 0;
         while (!stream.IsDone)

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Replication;
+using Kv.Server.Audit;
 using Kv.Server.Consensus;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
@@ -38,11 +39,12 @@ internal sealed class KvWriteHandler(
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(LoggedRequest.PutField, request, id, caller.UserName, caller.AuthRevision);
         ReadOnlySpan<byte> body = entry.AsSpan(LoggedRequest.BodyRangeOf(entry));
+        Note(call, RequestOpKind.Put, entry);
         KvError error = RequestChecks.Put(body);
         if (error == KvError.None)
             error = unknown;
         if (error == KvError.None)
-            error = quota.CheckPut(body);
+            error = HideFromStrangers(quota.CheckPut(body), entry);
         return error == KvError.None ? AdmitAsync(entry, _puts, call, reply) : RefuseAsync(error);
     }
 
@@ -55,6 +57,7 @@ internal sealed class KvWriteHandler(
         byte[] entry = LoggedRequest.Encode(
             LoggedRequest.DeleteRangeField, request, id, caller.UserName, caller.AuthRevision);
         ReadOnlySpan<byte> body = entry.AsSpan(LoggedRequest.BodyRangeOf(entry));
+        Note(call, RequestOpKind.DeleteRange, entry);
         KvError error = RequestChecks.DeleteRange(body);
         if (error == KvError.None)
             error = unknown;
@@ -69,13 +72,20 @@ internal sealed class KvWriteHandler(
         ulong id = proposer.NextId();
         byte[] entry = LoggedRequest.Encode(LoggedRequest.TxnField, request, id, caller.UserName, caller.AuthRevision);
         ReadOnlyMemory<byte> body = entry.AsMemory(LoggedRequest.BodyRangeOf(entry));
+        Note(call, RequestOpKind.Txn, entry);
         KvError error = RequestChecks.Txn(body, txnOpsMax);
         if (error != KvError.None)
             return RefuseAsync(error);
         if (RequestChecks.IsReadOnly(body.Span))
             return reads.TxnAsync(body, call, reply); // identifies the caller again, after the read index
-        error = unknown == KvError.None ? quota.CheckTxn(body.Span) : unknown;
+        error = unknown == KvError.None ? HideFromStrangers(quota.CheckTxn(body.Span), entry) : unknown;
         return error == KvError.None ? AdmitAsync(entry, _txns, call, reply) : RefuseAsync(error);
+    }
+
+    private static void Note(GrpcCall call, RequestOpKind kind, byte[] entry)
+    {
+        if (call.KeepsMessages)
+            call.Request = new KvRequest(kind, entry.AsMemory(LoggedRequest.BodyRangeOf(entry)));
     }
 
     private ValueTask<Status> AdmitAsync(byte[] entry, OutcomeHistogram times, GrpcCall call, MessageWriter reply) =>
@@ -104,6 +114,10 @@ internal sealed class KvWriteHandler(
 
     private RequestOpKind KindOf(OutcomeHistogram times) =>
         times == _puts ? RequestOpKind.Put : times == _txns ? RequestOpKind.Txn : RequestOpKind.DeleteRange;
+
+    // A quota's refusal tells whether a key exists, so only a caller that may write the key gets it.
+    private KvError HideFromStrangers(KvError error, byte[] entry) =>
+        error == KvError.PrefixFull && CheckPermissions(entry) is not KvError.None and var denied ? denied : error;
 
     private KvError CheckPermissions(byte[] entry) =>
         LoggedRequest.TryParse(entry, out LoggedRequest request)
@@ -145,6 +159,8 @@ internal sealed class KvWriteHandler(
     {
         call.DoneAt = proposal.AppliedAt;
         observer.OnEnded(times, call.BegunAt, proposal.AppliedAt, error);
+        if (call.Request is KvRequest noted && error is KvError.None or KvError.AnswerTooLarge)
+            (noted.Revision, noted.TxnPath) = (proposal.Reply.Revision, proposal.Reply.TxnPath);
         try
         {
             if (error != KvError.None || StoreResponses.TryCopy(proposal.Reply.Writer, reply))

@@ -5,6 +5,7 @@ using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Metrics;
+using Kv.Server.Usage;
 
 namespace Kv.Server.Calls;
 
@@ -17,8 +18,9 @@ namespace Kv.Server.Calls;
 /// kv-last-entry  3/1207                              the term and index of the last entry, committed or not
 /// kv-checked     1798761600                          since when all checks of the data have passed; 0 if not yet
 /// kv-hashes      at revision 12: 5b65=123, 73b0=456  the last comparison, by member ID; or "none"
+/// kv-quotas      9f86d081884c7d65                    see <see cref="QuotaFile.Fingerprint"/>
 /// </code></summary>
-internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, ReplicaView view)
+internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, ReplicaView view, QuotaFile quotas)
 {
     private const int UsersMax = 16;
 
@@ -34,6 +36,7 @@ internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, Replic
         Add("kv-last-entry", LastEntry);
         Add("kv-checked", () => metrics.DataChecks.AllPassedSince.ToString(CultureInfo.InvariantCulture));
         Add("kv-hashes", () => metrics.DataChecks.LastHashes is { Length: > 0 } hashes ? hashes : "none");
+        Add("kv-quotas", () => quotas.Fingerprint);
         return headers;
 
         void Add(string name, Func<string> read)

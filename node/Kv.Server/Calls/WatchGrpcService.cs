@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Grpc;
+using Kv.Server.Audit;
 using Kv.Server.Observers;
 using Kv.Server.Tokens;
 using Kv.Store.Watching;
@@ -11,11 +12,13 @@ namespace Kv.Server.Calls;
 /// <see cref="WatchSession"/> writes them directly to the call, which saves a tenth of the CPU of a fan-out.</summary>
 internal sealed class WatchGrpcService(WatchHub hub, Authorizer authorizer, WatchObserver observer) : Watch.WatchBase
 {
+    public AuditLog? Audit { get; init; }
+
     public ServerServiceDefinition Bind() => Etcdserverpb.Watch.BindService(this);
 
     public override Task Watch(
         IAsyncStreamReader<WatchRequest> requestStream,
         IServerStreamWriter<WatchResponse> responseStream,
         ServerCallContext context) =>
-        new WatchSession(hub, authorizer, observer, (GrpcCall)context).RunAsync(requestStream);
+        new WatchSession(hub, authorizer, observer, (GrpcCall)context) { Audit = Audit }.RunAsync(requestStream);
 }

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Grpc;
+using Kv.Server.Audit;
 using Kv.Server.Observers;
 using Kv.Server.Tokens;
 using Kv.Store;
@@ -33,6 +34,8 @@ internal sealed class WatchSession
         _context = context;
         _stream = hub.OpenStream(_ready.Set, context.Account, context.CancellationToken);
     }
+
+    public AuditLog? Audit { get; init; }
 
     /// <summary>Runs until the client cancels the call or sends a malformed request, or nothing can ever be sent
     /// again. Some clients close a watcher without resetting its stream. etcd keeps those streams forever.</summary>
@@ -159,7 +162,7 @@ internal sealed class WatchSession
         {
             case WatchRequest.RequestUnionOneofCase.CreateRequest:
                 var create = WatchCreate.From(request.CreateRequest);
-                _stream.Create(create, _authorizer.IsAuthDisabled ? null : ReasonToRefuse);
+                _stream.Create(create, _authorizer.IsAuthDisabled && Audit is null ? null : ReasonToRefuse);
                 break;
             case WatchRequest.RequestUnionOneofCase.CancelRequest:
                 _stream.Cancel(request.CancelRequest.WatchId);
@@ -186,6 +189,7 @@ internal sealed class WatchSession
             status = refused.Status;
         }
 
+        Audit?.OnWatch(_context, new KeyRange(range.Key, range.RangeEnd), status);
         return status.StatusCode == StatusCode.OK
             ? null
             : $"rpc error: code = {status.StatusCode} desc = {status.Detail}";

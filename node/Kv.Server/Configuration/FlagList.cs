@@ -38,6 +38,7 @@ internal static class FlagList
         .. Group("Compaction and checks", CompactionFlags()),
         .. Group("Logging", LogFlags()),
         .. Group("Metrics and tracing", MetricFlags()),
+        .. Group("Usage, quotas and audit", UsageFlags()),
         .. Group("Start", StartFlags()),
     ];
 
@@ -347,6 +348,21 @@ internal static class FlagList
         Count("proxy-dial-timeout", "1000", "Connect timeout of the v2 proxy, in milliseconds.").Gone(),
         Count("proxy-write-timeout", "5000", "Write timeout of the v2 proxy, in milliseconds.").Gone(),
         Count("proxy-read-timeout", "0", "Read timeout of the v2 proxy, in milliseconds.").Gone(),
+    ];
+
+    private static IEnumerable<Flag> UsageFlags() =>
+    [
+        Count("usage-prefix-depth", "2",
+            "Levels of a key prefix in the metrics and on the status page; 0 shows no prefixes. Not an etcd flag."),
+        Text("prefix-quotas-file", "",
+            "YAML file with quotas for key prefixes. It is read again every second. Not an etcd flag."),
+        Text("audit-log-output", "",
+            "Turns the audit log on: stdout, or the path of a file. Not an etcd flag."),
+        List("audit-log-read-prefixes", "",
+            "Key prefixes whose reads and watches are also written to the audit log. Not an etcd flag."),
+        Count("audit-log-max-size", "100", "Size in MiB at which the audit log's file is rotated. Not an etcd flag."),
+        Count("audit-log-max-backups", "10",
+            "Number of rotated files of the audit log to keep; 0 keeps all. Not an etcd flag."),
     ];
 
     private static IEnumerable<Flag> RemovedFlags() =>

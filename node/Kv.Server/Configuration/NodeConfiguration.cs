@@ -33,6 +33,8 @@ public sealed record NodeConfiguration
     /// <summary>Whether every call is timed, which adds a small cost per call.</summary>
     public required bool HasExtensiveMetrics { get; init; }
 
+    public UsageSettings Usage { get; init; } = new();
+
     /// <summary>Export settings for traces and metrics.</summary>
     public TelemetrySettings Telemetry { get; init; } = TelemetrySettings.Off;
 }

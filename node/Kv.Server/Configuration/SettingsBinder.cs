@@ -44,6 +44,7 @@ internal static class SettingsBinder
             Auth = Auth(settings),
             Tls = TlsBinder.Bind(settings),
             Features = gates,
+            Usage = UsageSettings.Bind(settings),
             HasExtensiveMetrics = settings.Text("metrics") == "extensive",
         };
     }

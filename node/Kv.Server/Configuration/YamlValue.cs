@@ -57,6 +57,11 @@ internal sealed class YamlValueReader
             // The scanner throws this for some brackets that are never closed.
             throw Fault("invalid YAML; check that every '[' and '{' is closed");
         }
+        catch (Exception fault) when (fault is ArgumentException or OverflowException or FormatException)
+        {
+            // The scanner passes on what converting an escape sequence or a number throws.
+            throw Fault($"invalid YAML: {fault.Message}");
+        }
     }
 
     private YamlValue ReadValue(int depth)

@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Kv.Grpc;
+using Kv.Server.Usage;
 using Kv.Store;
 
 namespace Kv.Server.Consensus;
@@ -8,8 +9,8 @@ namespace Kv.Server.Consensus;
 /// rejection raises the NOSPACE alarm through the Raft log, and all members then reject such requests until an
 /// administrator frees space and disarms the alarm. Each full member raises its own alarm, so the alarm list shows
 /// which members need space.
-/// <para>It also enforces the limits on memory, leases and keys on a lease. They raise no alarm, and only the member
-/// that receives a request checks them.</para></summary>
+/// <para>It also enforces the limits on memory, leases, keys on a lease and prefixes. They raise no alarm, and only the
+/// member that receives a request checks them.</para></summary>
 internal sealed class Quota(StoreParts store, RequestProposer log, ulong memberId, long quotaBytes)
 {
     private int _isRaising;
@@ -24,21 +25,27 @@ internal sealed class Quota(StoreParts store, RequestProposer log, ulong memberI
     /// <summary>If set, requests that add data are also rejected while the memory is full.</summary>
     public CallBudget? Memory { get; init; }
 
+    public PrefixQuotas? Prefixes { get; init; }
+
     public long LeasesMax { get; set; } = long.MaxValue;
 
     public long RefusedLeases => Interlocked.Read(ref _refusedLeases);
 
     public long RefusedLeaseKeys => Interlocked.Read(ref _refusedLeaseKeys);
 
-    public KvError CheckPut(ReadOnlySpan<byte> request) =>
-        store.Leases.IsAnyFull && !PutChecks.PutFitsLease(store.Leases, request)
-            ? Refuse(KvError.TooManyLeaseKeys, ref _refusedLeaseKeys)
-            : Check(QuotaCost.Put(request));
+    public KvError CheckPut(ReadOnlySpan<byte> request)
+    {
+        if (store.Leases.IsAnyFull && !PutChecks.PutFitsLease(store.Leases, request))
+            return Refuse(KvError.TooManyLeaseKeys, ref _refusedLeaseKeys);
+        return Prefixes?.AllowsPut(request) == false ? KvError.PrefixFull : Check(QuotaCost.Put(request));
+    }
 
     public KvError CheckTxn(ReadOnlySpan<byte> request)
     {
         if (store.Leases.IsAnyFull && !PutChecks.TxnFitsLeases(store.Leases, request))
             return Refuse(KvError.TooManyLeaseKeys, ref _refusedLeaseKeys);
+        if (Prefixes?.AllowsTxn(request) == false)
+            return KvError.PrefixFull;
         bool freesMemory = Memory is { IsMemoryFull: true } && PutChecks.ClaimsCompaction(store.Kv, request);
         return Check(QuotaCost.Txn(request), freesMemory);
     }

@@ -20,6 +20,10 @@ internal sealed class RequestProposer(Proposer proposer, ProposalObserver observ
     {
         ulong id = proposer.NextId();
         request.Header = new RequestHeader { ID = id, Username = caller.UserName, AuthRevision = caller.AuthRevision };
+
+        // The leader's own revocations repeat their ID here, which etcd allows. The archive's history can so tell the
+        // expiry of a lease from a client's revocation.
+        request.ID = request.LeaseRevoke is not null && onlyInTerm != 0 ? id : 0;
         byte[] entry = request.ToByteArray();
         int field = LoggedRequest.FieldOf(entry);
         long start = Stopwatch.GetTimestamp();

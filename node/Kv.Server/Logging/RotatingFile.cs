@@ -43,6 +43,15 @@ internal sealed class RotatingFile : ILogOutput
 
     public void Write(LogLine line)
     {
+        // If the file was deleted or moved away, its readers would miss further lines.
+        if (_file is { CanSeek: true } open && !IsAtPath(open))
+        {
+            open.Dispose();
+            _file = null;
+        }
+
+        if (_file is null)
+            Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
         _file ??= Open(_path, Permissions);
         long length = _file.CanSeek ? _file.Seek(0, SeekOrigin.End) : 0;
         if (length > 0 && length + line.Bytes.Length > _rotation.FileBytesMax)
@@ -70,6 +79,10 @@ internal sealed class RotatingFile : ILogOutput
         BufferSize = 0,
         UnixCreateMode = permissions,
     });
+
+    // .NET has no inode numbers. Another file almost never has the same length.
+    private bool IsAtPath(FileStream file) =>
+        new FileInfo(_path) is { Exists: true } named && (named.LinkTarget is not null || named.Length == file.Length);
 
     private void MoveToBackup()
     {

@@ -12,6 +12,9 @@ internal sealed class LearnerRule(ulong self, MembershipStore members)
     private const string SnapshotPath = "/etcdserverpb.Maintenance/Snapshot";
     private const string RangePath = "/etcdserverpb.KV/Range";
 
+    // A learner gets its quotas before it is promoted.
+    private const string QuotasPath = "/kvoperator.StoreUsage/SetQuotas";
+
     private volatile bool _isLearner;
 
     public bool IsLearner => _isLearner;
@@ -21,7 +24,8 @@ internal sealed class LearnerRule(ulong self, MembershipStore members)
 
     /// <summary>Decides whether a call may start. Range is always admitted; its handler checks whether the request is
     /// serializable.</summary>
-    public Status Admit(GrpcMethod method) => !_isLearner || method.Path is StatusPath or SnapshotPath or RangePath
-        ? Status.DefaultSuccess
-        : GrpcErrors.ToStatus(KvError.NotSupportedForLearner);
+    public Status Admit(GrpcMethod method) =>
+        !_isLearner || method.Path is StatusPath or SnapshotPath or RangePath or QuotasPath
+            ? Status.DefaultSuccess
+            : GrpcErrors.ToStatus(KvError.NotSupportedForLearner);
 }

@@ -24,6 +24,7 @@ public sealed class NodeMetrics : IDisposable
         Tokens = Registry.Gauge("kv_node_auth_tokens", "Simple auth tokens that this member stores.");
         StoreLimits = new StoreLimitMetrics(Registry);
         DataChecks = new DataCheckMetrics(Registry);
+        Usage = new UsageMetrics(Registry);
         Peers = new PeerMetrics(Registry);
         GrpcMetrics.AddTo(Registry, methods);
         Handling = isExtensive ? new GrpcLatencyMetrics(Registry) : null;
@@ -61,6 +62,8 @@ public sealed class NodeMetrics : IDisposable
 
     /// <summary>Null unless <c>--metrics=extensive</c> is set.</summary>
     public GrpcLatencyMetrics? Handling { get; }
+
+    internal UsageMetrics Usage { get; }
 
     public void Dispose() => _bridge.Dispose();
 }

@@ -4,9 +4,11 @@ using System.Text.Unicode;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Replication;
+using Kv.Server.Audit;
 using Kv.Server.Leaders;
 using Kv.Server.Metrics;
 using Kv.Server.Tracing;
+using Kv.Server.Usage;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
@@ -14,7 +16,8 @@ using Microsoft.Extensions.Primitives;
 namespace Kv.Server.Observers;
 
 /// <summary>The equivalent of etcd's gRPC interceptors. It counts calls by client version, rejects require-leader calls
-/// while there is no leader, and logs slow unary calls. Thread-safe.</summary>
+/// while there is no leader, and logs slow unary calls. It also feeds the usage by caller and the audit log.
+/// Thread-safe.</summary>
 internal sealed class CallObserver(
     RequestMetrics metrics,
     ReplicaView view,
@@ -27,8 +30,13 @@ internal sealed class CallObserver(
     private const string VersionHeader = "client-api-version";
     private const string LeaderHeader = "hasleader";
 
+    public CallerUsage Callers { get; init; } = new();
+
+    public AuditLog? Audit { get; init; }
+
     public Status OnBegun(GrpcCall call)
     {
+        call.KeepsMessages = Audit is not null;
         if (Spans.IsEnabled)
             call.Span = CallSpans.Begin(call);
         string? version = null;
@@ -45,11 +53,29 @@ internal sealed class CallObserver(
         return Status.DefaultSuccess;
     }
 
-    public void OnEnded(GrpcCall call, StatusCode code)
+    public void OnSent(GrpcCall call, long bytes)
     {
+        Callers.Of(call).CountResponse(bytes);
+        if (call.SentBytes == bytes)
+            Audit?.OnStreamStarted(call);
+    }
+
+    public void OnRefused(GrpcCall call, GrpcMethod method, Status status)
+    {
+        Callers.Of(call).CountRequest();
+        Audit?.OnRefused(call, method, status);
+    }
+
+    public void OnEnded(GrpcCall call, Status status)
+    {
+        Audit?.OnEnded(call, status);
         if (call.Span is { } span)
-            CallSpans.End(span, code);
+            CallSpans.End(span, status.StatusCode);
         bool isUnary = call.Called.Type == MethodType.Unary;
+        CallerUsage.Row caller = Callers.Of(call);
+        caller.CountRequest();
+        if (isUnary)
+            caller.CountResponse(call.SentBytes);
         if (!isUnary && WantsLeader(call))
             streams.Remove(call);
         if (!isUnary && times is null)

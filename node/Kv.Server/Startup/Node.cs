@@ -140,12 +140,11 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             member, inbox, peerSide.Transport, peerSide.Snapshots, configuration, OnRemoved, OnFault, diagnostics);
         // Declared here so that the servers always stop before the components they use.
         await using PlainHttpServers plainServers = _plainServers;
-        WatchHub hub = OpenHub(member, replicated);
-        NodeGauges.ConnectWatch(metrics.Watch, hub.Counters);
+        WatchHub hub = OpenHub(member, replicated, metrics);
         var leaseClock = new LeaseClock(TimeProvider.System);
         var expiryTracker = new LeaseExpiryTracker(
             store.Leases, leaseClock, new LeaseExpiryOptions { Renewed = metrics.Leases.Renewed.Increment });
-        var services = new NodeServices(
+        using var services = new NodeServices(
             configuration, member, replicated, peerSide.Transport, opened.Peers, hub, expiryTracker,
             opened.Logins, _quotas.Clients.Memory, diagnostics);
         var leaderLogger = new LeaderChangeLogger(replicated.View, member.MemberId, TimeProvider.System, log);
@@ -174,6 +173,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             leaderLogger.RunAsync(_stop.Token),
             services.RequireLeaderStreams.RunAsync(_stop.Token),
             services.Feed.MarkTimeAsync(_stop.Token),
+            services.Usage.RunAsync(_stop.Token),
             WatchVersions(member, replicated, services, opened.Peers),
             opened.Checks.RunAsync(opened.Disk, replicated.Wal, OnFault, _stop.Token),
             new WatchTicker(hub, TimeProvider.System).RunAsync(_stop.Token));
@@ -262,7 +262,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
     // them refused, because it would otherwise wait for a timeout whenever it polls a starting member.
     private static bool ListensWhenReady => Environment.GetEnvironmentVariable("KV_LISTEN_WHEN_READY") == "true";
 
-    private WatchHub OpenHub(OpenedMember member, ReplicatedMember replicated)
+    private WatchHub OpenHub(OpenedMember member, ReplicatedMember replicated, NodeMetrics metrics)
     {
         var identity = new WatchIdentity(member.ClusterId, member.MemberId, () => replicated.View.Term);
         var limits = new WatchLimits
@@ -277,6 +277,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             Trace = WatchDebugLog.IfEnabled(log),
         };
         member.Store.Kv.Changes = hub;
+        NodeGauges.ConnectWatch(metrics.Watch, hub.Counters);
         return hub;
     }
 
@@ -377,7 +378,11 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
                 configuration.Timing.SlowRequest,
                 metrics.Handling,
                 TimeProvider.System,
-                log),
+                log)
+            {
+                Callers = services.Usage.Callers,
+                Audit = services.Audit,
+            },
         });
         services.AddTo(server);
         return server;

@@ -3,6 +3,7 @@ using Kv.Grpc;
 using Kv.Memory;
 using Kv.Peers.Outbound;
 using Kv.Replication;
+using Kv.Server.Audit;
 using Kv.Server.Boot;
 using Kv.Server.Calls;
 using Kv.Server.Configuration;
@@ -15,6 +16,7 @@ using Kv.Server.Leases;
 using Kv.Server.Membership;
 using Kv.Server.Observers;
 using Kv.Server.Tokens;
+using Kv.Server.Usage;
 using Kv.Server.Versions;
 using Kv.Store;
 using Kv.Store.Leases;
@@ -23,7 +25,7 @@ using Kv.Store.Watching;
 namespace Kv.Server.Startup;
 
 /// <summary>Builds the node's gRPC services and passes each one its dependencies.</summary>
-internal sealed class NodeServices
+internal sealed class NodeServices : IDisposable
 {
     private readonly NodeConfiguration _configuration;
     private readonly OpenedMember _member;
@@ -66,6 +68,8 @@ internal sealed class NodeServices
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, diagnostics);
         StoreMaintenance = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, diagnostics);
+        Usage = new MemberUsage(store.Kv, configuration, TimeProvider.System, diagnostics.Log);
+        Usage.ReportTo(diagnostics.Metrics.Usage);
         Quota = CreateQuota();
         _authorizer = new Authorizer(store.Auth, store, logins.Tokens, configuration.Tls.Client.RequiresCertificates);
         _headers = new ResponseHeaders(member.ClusterId, member.MemberId, replicated.View, store.Kv);
@@ -97,9 +101,16 @@ internal sealed class NodeServices
         Leadership = new Leadership(
             replicated.Inbox, replicated.View, TimeProvider.System, configuration.Timing.Election);
         Feed = new LogFeedGrpcService(member, replicated.View, Reads, _authorizer, TimeProvider.System);
+        Audit = AuditLog.Open(
+            configuration.Usage, _authorizer, diagnostics.Metrics.Usage.AuditLinesDropped, diagnostics.Log);
     }
 
     public LogFeedGrpcService Feed { get; }
+
+    public MemberUsage Usage { get; }
+
+    /// <summary>Null if the audit log is off.</summary>
+    public AuditLog? Audit { get; }
 
     public Reconfiguration Reconfiguration { get; }
 
@@ -142,7 +153,7 @@ internal sealed class NodeServices
         StoreParts store = _member.Store;
         AddKv(server);
         var watching = new WatchObserver(_diagnostics.Metrics.Watch, _diagnostics.Metrics.Requests);
-        server.Add(new WatchGrpcService(_hub, _authorizer, watching).Bind());
+        server.Add(new WatchGrpcService(_hub, _authorizer, watching) { Audit = Audit }.Bind());
         new LeaseGrpcService(store.Leases, ExpiryTracker, _leases, Log, Quota, Reads, _authorizer, _headers)
             .AddTo(server);
         server.Add(Cluster.BindService(new ClusterGrpcService(
@@ -156,15 +167,18 @@ internal sealed class NodeServices
             Quota,
             _authorizer,
             _headers,
-            new StatusHeaders(Clients, _diagnostics.Metrics, Leadership.View),
+            new StatusHeaders(Clients, _diagnostics.Metrics, Leadership.View, Usage.File),
             _configuration.Member.AnnouncedVersion)));
         server.Add(Auth.BindService(new AuthGrpcService(
             Log, Reads, store.Auth, _authorizer, _headers, _logins)));
         server.Add(V3lockpb.Lock.BindService(new LockGrpcService(server.Local)));
         server.Add(V3electionpb.Election.BindService(new ElectionGrpcService(server.Local)));
         server.Add(Kvoperator.LogFeed.BindService(Feed));
+        server.Add(Kvoperator.StoreUsage.BindService(new StoreUsageGrpcService(store.Kv, Usage, _authorizer)));
         server.Add(global::Grpc.Health.V1.Health.BindService(new HealthGrpcService()));
     }
+
+    public void Dispose() => Audit?.Dispose();
 
     // A leadership confirmation is safe for one election timeout. Use half of that to allow for clock drift.
     private LeadershipVerifier CreateVerifier(ReplicatedMember replicated) => new(
@@ -176,6 +190,7 @@ internal sealed class NodeServices
         var quota = new Quota(_member.Store, Log, _member.MemberId, _configuration.Storage.QuotaBytes ?? 0)
         {
             Memory = Budget,
+            Prefixes = Usage.Quotas,
         };
         HeapLimit.Follow(bytes => quota.LeasesMax = MemoryLimits.LeasesMax(bytes));
         NodeGauges.ConnectLimits(_diagnostics.Metrics.StoreLimits, _member.Store, quota, _hub);

@@ -38,11 +38,19 @@ internal sealed class Authorizer(AuthStore auth, StoreParts store, IUserTokens t
         caller = default;
         if (IsAuthDisabled)
             return KvError.None;
-        if (TokenOf(context) is { } token)
-            return tokens.TryFind(token, auth, out caller) ? KvError.None : KvError.InvalidAuthToken;
-        caller = IdentifyByCertificate(context);
+        if (TokenOf(context) is not { } token)
+            caller = IdentifyByCertificate(context);
+        else if (!tokens.TryFind(token, auth, out caller))
+            return KvError.InvalidAuthToken;
+        (context as GrpcCall)?.UserName = caller.UserName;
         return KvError.None;
     }
+
+    /// <summary>Names the user of a call whose handler did not need one; null if there is none.</summary>
+    public string? PeekUserName(GrpcCall call) => IsAuthDisabled ? null
+        : TokenOf(call) is not { } token ? IdentifyByCertificate(call).UserName
+        : tokens.TryFind(token, auth, out Caller caller) ? caller.UserName
+        : null;
 
     /// <summary>Throws unless the caller has the root role or auth is disabled.</summary>
     public Caller RequireRoot(ServerCallContext context)

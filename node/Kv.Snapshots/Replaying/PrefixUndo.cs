@@ -165,7 +165,11 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
         }
         catch (RpcException fault) when (!token.IsCancellationRequested)
         {
-            throw new CommandFailedException($"cannot write '{key.ToStringUtf8()}': {cluster.Describe(fault)}");
+            string advice = fault.Status.Detail == KvErrorTable.Text(KvError.NoSpace)
+                ? "; the store or the key's prefix is above its quota, so make room and run the undo again"
+                : "";
+            throw new CommandFailedException(
+                $"cannot write '{key.ToStringUtf8()}': {cluster.Describe(fault)}{advice}");
         }
     }
 

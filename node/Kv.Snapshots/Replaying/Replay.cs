@@ -5,6 +5,9 @@ using Kv.Storage;
 
 namespace Kv.Snapshots;
 
+/// <param name="time">The entry had been applied by this time, in Unix milliseconds.</param>
+public delegate void EntryObserver(ReadOnlySpan<byte> entry, long time);
+
 /// <summary>Fetches a base into a page file, and applies the log after it. Wherever the archive has a mark, the store
 /// must have that mark's revision.</summary>
 public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDisk disk, string pageFile) : IDisposable
@@ -15,6 +18,9 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
 
     /// <summary>Gets the size of a base before it is fetched, and may throw.</summary>
     public Action<long>? Fetching { get; init; }
+
+    /// <summary>Is called before each entry is applied.</summary>
+    public EntryObserver? Applying { get; set; }
 
     public ReplayStore Store => _store ?? throw new InvalidOperationException("Nothing has been replayed.");
 
@@ -132,6 +138,7 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
                 if (++index <= store.Index)
                     continue;
                 PassMarks(segment, ref mark);
+                Applying?.Invoke(entry.Data, marks[Math.Min(mark, marks.Count - 1)].Time);
                 store.Apply(entry);
                 if (!isReached(store))
                     continue;

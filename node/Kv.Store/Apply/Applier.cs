@@ -30,13 +30,17 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
         if (error != KvError.None)
             return error;
         var header = new ReplyHeader(clusterId, memberId, term);
-        return request.Field switch
+        error = request.Field switch
         {
             LoggedRequest.PutField => parts.Kv.Put(request.Body, header, reply?.Writer),
             LoggedRequest.TxnField => parts.Kv.Txn(request.Body, header, reply?.Writer),
             LoggedRequest.DeleteRangeField => parts.Kv.DeleteRange(request.Body, header, reply?.Writer),
             _ => ApplyDecoded(index, Decode(index, entry), reply),
         };
+        reply?.Revision = parts.Kv.CurrentRevision;
+        if (request.Field == LoggedRequest.TxnField)
+            reply?.TxnPath = parts.Kv.CopyTxnPath();
+        return error;
     }
 
     private static InternalRaftRequest Decode(ulong index, ReadOnlySpan<byte> entry)
@@ -69,7 +73,6 @@ public sealed class Applier(StoreParts parts, ulong clusterId, ulong memberId)
             error = ApplyAuth(new GlobalEntryId(clusterId, index), request, out answer);
 
         reply?.Message = answer;
-        reply?.Revision = parts.Kv.CurrentRevision;
         return error;
     }
 

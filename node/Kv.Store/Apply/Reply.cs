@@ -10,15 +10,18 @@ public sealed class Reply
     /// <summary>The response of a request that is not on the hot path; null if it has none.</summary>
     public IMessage? Message { get; set; }
 
-    /// <summary>The store's revision right after a request that is not on the hot path was applied.</summary>
+    /// <summary>The store's revision right after the request was applied; 0 if it was not.</summary>
     public long Revision { get; set; }
+
+    /// <summary>The branches that a transaction took; see <see cref="TxnEvaluator.CopyPath"/>.</summary>
+    public IReadOnlyList<bool>? TxnPath { get; set; }
 
     /// <summary>The encoded response of a hot-path request.</summary>
     public ResponseBuffer Writer { get; } = new();
 
     public void Clear()
     {
-        Message = null;
+        (Message, Revision, TxnPath) = (null, 0, null);
         Writer.Dispose();
     }
 }

@@ -11,7 +11,7 @@ public static class PutChecks
     // The marker's history also takes memory until a compaction.
     private const int MarkerRevisionsMax = 50_000;
 
-    private delegate bool PutTest(in PutRequestView put);
+    public delegate bool PutTest(in PutRequestView put);
 
     private static ReadOnlySpan<byte> MarkerKey => "compact_rev_key"u8;
 
@@ -31,7 +31,8 @@ public static class PutChecks
     public static bool TxnFitsLeases(LeaseStore leases, ReadOnlySpan<byte> txn) =>
         All(txn, (in put) => leases.HasRoomFor(put.Lease, put.Key));
 
-    private static bool All(ReadOnlySpan<byte> request, PutTest test)
+    /// <summary>Tests the puts of all branches of a transaction.</summary>
+    public static bool All(ReadOnlySpan<byte> request, PutTest test)
     {
         var txn = new TxnRequestView(request);
         return All(txn.Success, test) && All(txn.Failure, test);

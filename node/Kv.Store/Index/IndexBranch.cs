@@ -65,11 +65,11 @@ internal sealed class IndexBranch : IndexNode
 
     private void Summarize()
     {
-        Live = 0;
+        Usage = default;
         NewestMain = 0;
         foreach (IndexNode child in Children)
         {
-            Live += child.Live;
+            Usage = Usage.Plus(child.Usage);
             NewestMain = Math.Max(NewestMain, child.NewestMain);
         }
     }

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Kv.Store;
 
 /// <summary>A leaf of the key index: sorted keys, each with a slot. Slots contain no references, so the GC does not
@@ -23,7 +25,7 @@ internal sealed class IndexLeaf : IndexNode
     /// <summary>The number of slots with old revisions or tombstones, which a compaction might drop.</summary>
     public int PastCount { get; set; }
 
-    public int AllocatedBytes => Keys.AllocatedBytes + (_slots.Length * 32);
+    public int AllocatedBytes => Keys.AllocatedBytes + (_slots.Length * Unsafe.SizeOf<KeySlot>());
 
     /// <summary>Whether the leaf has too many keys, or so many bytes that inserts are expensive. A few keys always fit,
     /// however large they are.</summary>
@@ -50,7 +52,7 @@ internal sealed class IndexLeaf : IndexNode
 
     /// <summary>Splits the leaf and returns the right part. If inserts are ascending, it splits after the last insert
     /// so that leaves stay full. Otherwise it splits in the middle.</summary>
-    public IndexLeaf Split(out byte[] separator)
+    public IndexLeaf Split(IndexUsage usage, out byte[] separator)
     {
         int cut = _isAscending && _lastInsert > 0 ? Math.Min(_lastInsert + 1, Count - 1) : Count / 2;
         separator = Keys.ShortestBetween(cut);
@@ -71,6 +73,8 @@ internal sealed class IndexLeaf : IndexNode
         _lastInsert = cut - 1;
         Summarize();
         right.Summarize();
+        right.Usage = usage.Of(right, 0, right.Count);
+        Usage = Usage.Minus(right.Usage);
         return right;
     }
 
@@ -84,17 +88,16 @@ internal sealed class IndexLeaf : IndexNode
             Insert(Count, right.Keys.ToArray(index), right._slots[index]);
         Keys = Keys.Slice(0, Count);
         _lastInsert = -1;
+        Usage = Usage.Plus(right.Usage);
         Summarize();
     }
 
-    public void Summarize()
+    private void Summarize()
     {
-        Live = 0;
         NewestMain = 0;
         PastCount = 0;
         foreach (ref readonly KeySlot slot in Slots)
         {
-            Live += slot.IsLive ? 1 : 0;
             PastCount += slot.HasPast ? 1 : 0;
             NewestMain = Math.Max(NewestMain, slot.Main);
         }

@@ -10,6 +10,9 @@ internal abstract class IndexNode
     /// slots, not the history.</summary>
     public long NewestMain;
 
+    /// <summary>What the subtree's keys take in the store.</summary>
+    public KeyUsage Usage;
+
     /// <summary>The number of keys in the subtree that are not deleted.</summary>
-    public long Live;
+    public long Live => Usage.Keys;
 }

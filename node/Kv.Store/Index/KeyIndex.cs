@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Kv.Store;
 
 /// <summary>Maps keys to their revisions. It is a B+tree whose leaves hold prefix-compressed keys and each key's latest
-/// revision. Most keys have no older revisions, so those are kept in a separate table. The overhead is about 45 bytes
+/// revision. Most keys have no older revisions, so those are kept in a separate table. The overhead is about 50 bytes
 /// per key.
 /// <para>Not thread-safe: the store's index lock guards it. Scans run in short steps (<see cref="IndexScan"/>), so that
 /// the lock is never held for long.</para></summary>
@@ -19,6 +19,14 @@ internal sealed class KeyIndex
 
     /// <summary>Keys that exist now.</summary>
     public long LiveCount => _root.Live;
+
+    private IndexUsage Usage => new(_past);
+
+    /// <param name="end">Exclusive. Empty for no end.</param>
+    public KeyUsage Measure(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) => Usage.Of(_root, start, end);
+
+    /// <inheritdoc cref="IndexUsage.KeyAt"/>
+    public byte[]? KeyAt(long offset) => Usage.KeyAt(_root, offset);
 
     public bool TryGet(ReadOnlySpan<byte> key, long atRevision, out KeyState state)
     {
@@ -63,7 +71,7 @@ internal sealed class KeyIndex
     }
 
     /// <summary>Records a put and returns the key's new state.</summary>
-    public KeyState Put(ReadOnlySpan<byte> key, Revision revision)
+    public KeyState Put(ReadOnlySpan<byte> key, Revision revision, int valueBytes = 0)
     {
         IndexLeaf leaf = Descend(key);
         bool isLive = leaf.Keys.Find(key, out int position) && leaf.Slots[position].IsLive;
@@ -73,6 +81,7 @@ internal sealed class KeyIndex
             Sub = (int)revision.Sub,
             Created = isLive ? leaf.Slots[position].Created : revision.Main,
             Version = isLive ? leaf.Slots[position].Version + 1 : 1,
+            ValueBytes = valueBytes,
         };
         Set(leaf, key, slot);
         return slot.State;
@@ -95,11 +104,11 @@ internal sealed class KeyIndex
     {
         ref KeySlot slot = ref leaf.Slots[position];
         Invariant.Require(slot.IsLive);
-        Replace(leaf, ref slot, Deletion(revision));
+        Replace(leaf, ref slot, leaf.Keys.LengthOf(position), Deletion(revision));
     }
 
     /// <summary>Adds a row from the database file. A key's rows must be added in revision order.</summary>
-    public void RestorePut(ReadOnlySpan<byte> key, KeyState state)
+    public void RestorePut(ReadOnlySpan<byte> key, KeyState state, int valueBytes = 0)
     {
         var slot = new KeySlot
         {
@@ -107,6 +116,7 @@ internal sealed class KeyIndex
             Sub = (int)state.Modified.Sub,
             Created = state.Created,
             Version = state.Version,
+            ValueBytes = valueBytes,
         };
         Set(Descend(key), key, slot);
     }
@@ -191,6 +201,8 @@ internal sealed class KeyIndex
                         NoteUpTo(leaf.Slots[position], revision, dropped);
                     CompactAt(leaf, position, revision);
                 }
+
+                Summarize(leaf, main: 0, Usage.Of(leaf, 0, leaf.Count).Minus(leaf.Usage));
             }
 
             isAnyKept = isAnyKept || IsAnyUpTo(leaf, revision);
@@ -285,22 +297,27 @@ internal sealed class KeyIndex
     {
         if (leaf.Keys.Find(key, out int position))
         {
-            Replace(leaf, ref leaf.Slots[position], slot);
+            Replace(leaf, ref leaf.Slots[position], key.Length, slot);
             return;
         }
 
         slot.Past = KeySlot.NoPast;
         leaf.Insert(position, key, slot);
         leaf.PastCount += slot.HasPast ? 1 : 0;
-        Summarize(leaf, slot.Main, slot.IsLive ? 1 : 0);
+        Summarize(leaf, slot.Main, UsageOfNew(slot, key.Length));
         if (leaf.IsOverfull)
             Split(leaf);
     }
 
-    private void Replace(IndexLeaf leaf, ref KeySlot slot, in KeySlot next)
+    private static KeyUsage UsageOfNew(in KeySlot slot, int keyBytes) =>
+        slot.IsLive ? new(Keys: 1, keyBytes + slot.ValueBytes, 0, 0) : new(0, 0, OldRevisions: 1, keyBytes);
+
+    private void Replace(IndexLeaf leaf, ref KeySlot slot, int keyBytes, in KeySlot next)
     {
         Invariant.Require(next.Main > slot.Main || (next.Main == slot.Main && next.Sub > slot.Sub));
-        int born = (next.IsLive ? 1 : 0) - (slot.IsLive ? 1 : 0);
+        KeyUsage change = UsageOfNew(next, keyBytes);
+        if (slot.IsLive)
+            change = change.Plus(new(Keys: -1, -keyBytes - slot.ValueBytes, 1, keyBytes + slot.ValueBytes));
         leaf.PastCount += slot.HasPast ? 0 : 1;
         if (next.IsLive || !slot.TryDelete(next.Main, next.Sub))
         {
@@ -312,24 +329,24 @@ internal sealed class KeyIndex
             slot.Past = past;
         }
 
-        Summarize(leaf, slot.Main, born);
+        Summarize(leaf, slot.Main, change);
     }
 
-    private void Summarize(IndexLeaf leaf, long main, int born)
+    private void Summarize(IndexLeaf leaf, long main, in KeyUsage change)
     {
         leaf.NewestMain = Math.Max(leaf.NewestMain, main);
-        leaf.Live += born;
+        leaf.Usage = leaf.Usage.Plus(change);
         for (int level = 0; level < _depth; level++)
         {
             _path[level].NewestMain = Math.Max(_path[level].NewestMain, main);
-            _path[level].Live += born;
+            _path[level].Usage = _path[level].Usage.Plus(change);
         }
     }
 
     private void Split(IndexLeaf leaf)
     {
         IndexNode left = leaf;
-        IndexNode right = leaf.Split(out byte[] separator);
+        IndexNode right = leaf.Split(Usage, out byte[] separator);
         for (int level = _depth - 1; level >= 0; level--)
         {
             IndexBranch branch = _path[level];

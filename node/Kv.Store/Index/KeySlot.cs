@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Kv.Store;
 
 /// <summary>A key's latest revision, and the location of its older revisions if it has any.
@@ -7,6 +9,7 @@ namespace Kv.Store;
 /// Created   | 0 | tombstone's main - put's main: 41 bits | put's sub: 22 bits     |
 /// ~Version  | 0 | put's main - create revision: 35 bits  | put's version: 28 bits |
 /// </code></para></summary>
+[StructLayout(LayoutKind.Sequential, Pack = 4)]
 internal struct KeySlot
 {
     public const int NoPast = -1;
@@ -26,6 +29,9 @@ internal struct KeySlot
 
     /// <summary>Index in the <see cref="PastTable"/>, or <see cref="NoPast"/>.</summary>
     public int Past;
+
+    /// <summary>The length of the value. A tombstone has that of the put that it holds, or 0.</summary>
+    public int ValueBytes;
 
     public readonly bool IsLive => Version >= 0;
 
@@ -50,6 +56,7 @@ internal struct KeySlot
                 Created = main - (~Version >> VersionBits),
                 Version = ~Version & ((1 << VersionBits) - 1),
                 Past = Past,
+                ValueBytes = ValueBytes,
             };
         }
     }
@@ -69,7 +76,7 @@ internal struct KeySlot
         return true;
     }
 
-    public void DropHeldPut() => (Created, Version) = (0, DeletedVersion);
+    public void DropHeldPut() => (Created, Version, ValueBytes) = (0, DeletedVersion, 0);
 
     private static bool Fits(long number, int bits) => number >> bits == 0;
 }

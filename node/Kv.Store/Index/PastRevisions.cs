@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Kv.Store;
 
 /// <summary>A key's revisions before its latest one, oldest first. As in etcd, a generation lasts from the key's
@@ -20,6 +22,9 @@ internal sealed class PastRevisions
 
     public int Count => _count;
 
+    /// <summary>The total length of the values.</summary>
+    public long ValueBytes { get; private set; }
+
     public void Append(in KeySlot slot)
     {
         if (_count == _entries.Length)
@@ -32,7 +37,9 @@ internal sealed class PastRevisions
             _firstVersion = slot.Version;
         }
 
-        _entries[_count++] = new Entry(slot.Main, slot.Sub, place, !slot.IsLive);
+        int valueBytes = slot.IsLive ? slot.ValueBytes : 0;
+        _entries[_count++] = new Entry(slot.Main, slot.Sub, place, !slot.IsLive, valueBytes);
+        ValueBytes += valueBytes;
     }
 
     /// <summary>The state as of <paramref name="atRevision"/>; false if the key did not exist then.</summary>
@@ -104,6 +111,8 @@ internal sealed class PastRevisions
         if (dropped == 0)
             return;
 
+        for (int index = 0; index < dropped; index++)
+            ValueBytes -= _entries[index].ValueBytes;
         int left = _count - dropped;
         if (left > 0)
         {
@@ -151,11 +160,13 @@ internal sealed class PastRevisions
         return high;
     }
 
-    // Packed into 16 bytes. A negative position marks a tombstone.
-    private struct Entry(long main, int sub, int place, bool isDelete)
+    // Packed into 20 bytes. A negative position marks a tombstone.
+    [StructLayout(LayoutKind.Sequential, Pack = 4)]
+    private struct Entry(long main, int sub, int place, bool isDelete, int valueBytes)
     {
         public readonly long Main = main;
         public readonly int Sub = sub;
+        public readonly int ValueBytes = valueBytes;
         private int _place = isDelete ? ~place : place;
 
         public readonly bool IsDelete => _place < 0;

@@ -51,6 +51,14 @@ public sealed class MvccStore : IHistory
 
     public StoreCounts Counts => _writer.Counts;
 
+    /// <summary>Measures keys without reading their values. Thread-safe.</summary>
+    public UsageReader Usage => new(_space);
+
+    public PrefixWrites Writes => _writer.Writes;
+
+    /// <inheritdoc cref="TxnEvaluator.CopyPath"/>
+    internal IReadOnlyList<bool> CopyTxnPath() => _txn.CopyPath();
+
     /// <summary>The latest applied revision. Thread-safe.</summary>
     public long CurrentRevision => _space.Current;
 

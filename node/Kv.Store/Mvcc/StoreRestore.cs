@@ -33,7 +33,7 @@ internal static class StoreRestore
             if (cursor.IsDelete)
                 index.RestoreDelete(row.Key, cursor.Revision);
             else
-                index.RestorePut(row.Key, new KeyState(cursor.Revision, row.Created, row.Version));
+                index.RestorePut(row.Key, new KeyState(cursor.Revision, row.Created, row.Version), row.Value.Length);
 
             // Revoking a lease deletes its keys in the same commit, so a row whose lease is missing is an old revision.
             if (row.Lease != 0 && !cursor.IsDelete && leases.Exists(row.Lease))

@@ -27,6 +27,8 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
 
     public StoreCounts Counts { get; } = new();
 
+    public PrefixWrites Writes { get; } = new();
+
     public bool HasChanged => _sub > 0;
 
     /// <summary>The revision that reads within the request see.</summary>
@@ -50,7 +52,8 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         var revision = new Revision(_main, _sub++);
         KeyState state;
         lock (space.IndexLock)
-            state = space.Index.Put(key, revision);
+            state = space.Index.Put(key, revision, value.Length);
+        Writes.Count(key);
 
         int length = KeyValueCodec.SizeOf(key.Length, state, value.Length, lease);
         KeyValueCodec.Write(space.Backend.Arena.Take(length, out PendingBytes place), key, state, value, lease);
@@ -152,6 +155,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         if (Sink is not null)
             AddChange(revision, isDelete: true, key.Length, place);
         leases.Detach(key);
+        Writes.Count(key);
     }
 
     private void AddChange(Revision revision, bool isDelete, int keyLength, PendingBytes place)

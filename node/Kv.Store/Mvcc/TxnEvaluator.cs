@@ -5,6 +5,9 @@ namespace Kv.Store;
 /// branches. The third runs them in order; each sees the effects of the earlier ones.</summary>
 internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
 {
+    private static readonly bool[] Succeeded = [true];
+    private static readonly bool[] Failed = [false];
+
     private readonly List<bool> _path = [];
 
     private ReadPoint _point;
@@ -25,6 +28,10 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
     private long Revision => _writer?.Revision ?? _point.Current;
 
     private StoreView View => _point.View;
+
+    /// <summary>The branches that the last transaction and its nested ones took, in the order of their evaluation.
+    /// </summary>
+    public bool[] CopyPath() => _path is [var only] ? only ? Succeeded : Failed : [.. _path];
 
     /// <summary>Runs a write transaction on the apply thread. If <paramref name="reply"/> is null, its range operations
     /// are skipped.</summary>

@@ -28,6 +28,7 @@ public readonly ref struct LoggedRequest
     private LoggedRequest(Header header, int field, ReadOnlySpan<byte> body)
     {
         Id = header.Id;
+        RepeatsId = header.RepeatsId;
         UserName = header.UserName;
         AuthRevision = header.AuthRevision;
         Field = field;
@@ -35,6 +36,10 @@ public readonly ref struct LoggedRequest
     }
 
     public ulong Id { get; }
+
+    /// <summary>Whether the ID also stands outside the header. A kv-node leader marks the expiry of a lease so.
+    /// </summary>
+    public bool RepeatsId { get; }
 
     /// <summary>The user name in UTF-8; empty for an unauthenticated request.</summary>
     public ReadOnlySpan<byte> UserName { get; }
@@ -111,7 +116,7 @@ public readonly ref struct LoggedRequest
             switch (reader.Field)
             {
                 case IdField:
-                    header.Id = unchecked((ulong)reader.Int64());
+                    (header.Id, header.RepeatsId) = (unchecked((ulong)reader.Int64()), true);
                     break;
                 case HeaderField:
                     isHeaderSound = TryParseHeader(reader.Span(), ref header);
@@ -155,6 +160,7 @@ public readonly ref struct LoggedRequest
     private ref struct Header
     {
         public ulong Id;
+        public bool RepeatsId;
         public ReadOnlySpan<byte> UserName;
         public ulong AuthRevision;
     }

@@ -18,10 +18,6 @@ public delegate IEnumerable<Command> ArchiveCommandFactory(
 /// <summary>The commands that list, restore and verify an archive.</summary>
 public sealed class ArchiveCommands
 {
-    /// <summary>The operator's way to name the cluster's revision. It is not a flag, because earlier releases must
-    /// ignore it.</summary>
-    private const string RevisionVariable = "KV_CLUSTER_REVISION";
-
     private readonly MemberOptions _member = new(Environment.GetEnvironmentVariable);
     private readonly JobCommand _job;
     private readonly IDisk _disk;
@@ -30,7 +26,7 @@ public sealed class ArchiveCommands
     private ArchiveCommands(JobCommand job, IDisk disk, IBackupFormats? formats) =>
         (_job, _disk, _source) = (job, disk, new ArchiveSource(disk, formats));
 
-    /// <summary>These commands, with <c>run</c> and <c>undo</c>.</summary>
+    /// <summary>These commands, with <c>run</c>, <c>undo</c> and <c>history</c>.</summary>
     public static ArchiveCommandFactory All => (disk, formats, output, error, print) =>
     {
         var job = new JobCommand(output, error);
@@ -39,6 +35,7 @@ public sealed class ArchiveCommands
         [
             new ArchiveRunCommand(job, formats, error).Build(), reading.List(print), reading.Restore(),
             reading.Verify(), new UndoCommand(job, new ArchiveSource(disk, formats), output).Build(),
+            new HistoryCommand(job, new ArchiveSource(disk, formats), error, print).Build(),
         ];
     };
 
@@ -71,29 +68,13 @@ public sealed class ArchiveCommands
         return _job.Define(command, async (parsed, token) =>
         {
             ClusterAccess access = cluster.Read(parsed);
-            RestoreTarget target = await AskAsync(access, targets.Read(parsed, access.ClusterId), token);
+            RestoreTarget target = await ArchiveSource.AskAsync(access, targets.Read(parsed, access.ClusterId), token);
             if (!parsed.GetValue(dry))
                 return await RestoreAsync(parsed, target, access, token);
             return SnapshotJson.Of(await _source.TryOutAsync(parsed, async (folder, replay) =>
                 await (await _source.OpenAsync(parsed, folder, target, access, token))
                     .ReplayAsync(target, replay, token)));
         });
-    }
-
-    /// <summary>Adds what the cluster says of itself.</summary>
-    private static async Task<RestoreTarget> AskAsync(
-        ClusterAccess access, RestoreTarget target, CancellationToken token)
-    {
-        if (access.Endpoints.Count == 0)
-        {
-            return long.TryParse(Environment.GetEnvironmentVariable(RevisionVariable), out long revision)
-                ? target with { ClusterRevision = revision }
-                : target;
-        }
-
-        (MemberSession session, Etcdserverpb.ResponseHeader header) = await MemberSession.OpenAsync(access, token);
-        session.Dispose();
-        return target with { ClusterId = $"{header.ClusterId:x}", ClusterRevision = header.Revision };
     }
 
     private Command Verify()

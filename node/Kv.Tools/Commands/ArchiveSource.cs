@@ -9,6 +9,10 @@ namespace Kv.Tools.Commands;
 /// <summary>The flags that name an archive to read, and what the commands that read one have in common.</summary>
 internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
 {
+    /// <summary>The operator's way to name the cluster's revision. It is not a flag, because earlier releases must
+    /// ignore it.</summary>
+    private const string RevisionVariable = "KV_CLUSTER_REVISION";
+
     private readonly StoreOptions _store = new();
 
     private readonly Option<string> _from = new("--from")
@@ -41,6 +45,22 @@ internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
 
     public TimeSpan ReadWait(ParseResult parsed) => TimeText.ParseSpan(parsed.GetRequiredValue(_wait))
         ?? throw new CommandFailedException("--wait must be a duration, such as 2m");
+
+    /// <summary>Adds what the cluster says of itself.</summary>
+    public static async Task<RestoreTarget> AskAsync(
+        ClusterAccess access, RestoreTarget target, CancellationToken token)
+    {
+        if (access.Endpoints.Count == 0)
+        {
+            return long.TryParse(Environment.GetEnvironmentVariable(RevisionVariable), out long revision)
+                ? target with { ClusterRevision = revision }
+                : target;
+        }
+
+        (MemberSession session, Etcdserverpb.ResponseHeader header) = await MemberSession.OpenAsync(access, token);
+        session.Dispose();
+        return target with { ClusterId = $"{header.ClusterId:x}", ClusterRevision = header.Revision };
+    }
 
     /// <summary>Reads the archive once it has the target, or once waiting for that is over.</summary>
     /// <param name="cluster">If it has endpoints, the cluster must still have the archive's history.</param>

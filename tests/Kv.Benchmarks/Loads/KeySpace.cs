@@ -12,6 +12,7 @@ public sealed class KeySpace(LoadOptions options)
 
     private readonly ByteString _value = Letters(options.ValueBytes, options.Seed);
     private readonly string _format = "d" + Math.Max(1, options.KeyBytes - Prefix.Length);
+    private readonly string _suffix = options.HasOwnPrefixes ? "/k" : "";
     private long _next;
 
     public ByteString Value => _value;
@@ -21,7 +22,7 @@ public sealed class KeySpace(LoadOptions options)
         (ByteString.CopyFromUtf8(Prefix), ByteString.CopyFromUtf8("bench0"));
 
     public ByteString Key(long number) =>
-        ByteString.CopyFrom(Prefix + number.ToString(_format, CultureInfo.InvariantCulture), Encoding.ASCII);
+        ByteString.CopyFrom(Prefix + number.ToString(_format, CultureInfo.InvariantCulture) + _suffix, Encoding.ASCII);
 
     /// <summary>The next key number, sequential or random.</summary>
     public long Next(Random random) =>

@@ -19,6 +19,8 @@ public sealed record LoadOptions
 
     public required bool Sequential { get; init; }
 
+    public bool HasOwnPrefixes { get; init; }
+
     public required long Total { get; init; }
 
     public required TimeSpan Duration { get; init; }

@@ -20,7 +20,8 @@ public sealed class EveryMethodTests
     private static readonly MethodDescriptor[] Methods =
     [
         .. KV.Descriptor.File.Services
-            .Concat([V3lockpb.Lock.Descriptor, Election.Descriptor, Health.Descriptor, Kvoperator.LogFeed.Descriptor])
+            .Concat([V3lockpb.Lock.Descriptor, Election.Descriptor, Health.Descriptor])
+            .Concat([Kvoperator.LogFeed.Descriptor, Kvoperator.StoreUsage.Descriptor])
             .SelectMany(service => service.Methods),
     ];
 
@@ -43,6 +44,7 @@ public sealed class EveryMethodTests
         "Maintenance/Alarm", "Maintenance/Status", "Maintenance/Defragment", "Maintenance/Hash", "Maintenance/HashKV",
         "Maintenance/Snapshot", "Maintenance/Downgrade 'action': 'VALIDATE', 'version': '3.4'",
         "Cluster/MemberList", "Health/Check", "Health/List", "Health/Watch",
+        "StoreUsage/Prefixes", "StoreUsage/SetQuotas",
         "Auth/RoleAdd 'name': 'r'", "Auth/RoleGet 'role': 'r'", "Auth/RoleList",
         "Auth/RoleGrantPermission 'name': 'r', 'perm': { 'key': 'YQ==' }",
         "Auth/RoleRevokePermission 'role': 'r', 'key': 'YQ=='",

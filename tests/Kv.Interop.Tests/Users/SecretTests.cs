@@ -7,14 +7,15 @@ using Kv.Testing;
 
 namespace Kv.Interop.Tests.Users;
 
-/// <summary>Passwords and tokens must not appear in the debug log, in responses or on HTTP pages (CVE-2021-28235; etcd
-/// 3.5.32 also logged tokens).</summary>
+/// <summary>Passwords and tokens must not appear in the debug log, in the audit log, in responses or on HTTP pages
+/// (CVE-2021-28235; etcd 3.5.32 also logged tokens). Neither must values.</summary>
 public sealed class SecretTests
 {
     private const string RootSecret = "Root-Secret-b54c1";
     private const string UserSecret = "User-Secret-77e0d";
     private const string NewSecret = "Other-Secret-1d2ff";
     private const string WrongSecret = "Wrong-Secret-9aa31";
+    private const string Value = "Planted-Value-60ab2";
     private const string BadToken = "Bad-Token-4cc90";
 
     [Theory]
@@ -31,12 +32,12 @@ public sealed class SecretTests
             Extra =
             [
                 "--log-level", "debug", "--log-outputs", $"stderr,{log}", "--auth-token", kind,
-                "--metrics", "extensive",
+                "--metrics", "extensive", "--audit-log-output", "stdout", "--audit-log-read-prefixes", "a",
                 "--warning-apply-duration", "1us", "--warning-unary-request-duration", "1us",
             ],
         };
         var output = new StringBuilder();
-        HashSet<string> secrets = [RootSecret, UserSecret, NewSecret, WrongSecret, BadToken];
+        HashSet<string> secrets = [RootSecret, UserSecret, NewSecret, WrongSecret, BadToken, Value];
         await using (NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings))
         {
             using var client = new ApiClient(node.Url);
@@ -51,6 +52,8 @@ public sealed class SecretTests
         output.AppendLine(await File.ReadAllTextAsync(log));
         string all = output.ToString();
         Assert.Contains("apply request took too long", all, StringComparison.Ordinal);
+        Assert.Contains("\"method\":\"Auth.UserChangePassword\"", all, StringComparison.Ordinal);
+        Assert.Contains("kv_node_caller_requests_total{caller=\"root\"", all, StringComparison.Ordinal);
         foreach (string secret in secrets)
         {
             Assert.DoesNotContain(secret, all, StringComparison.Ordinal);
@@ -101,7 +104,11 @@ public sealed class SecretTests
         client.Token = (await client.CallAsync<AuthenticateResponse>("Auth/Authenticate", request)).Token;
         secrets.Add(client.Token);
         secrets.Add(client.Token[..16]);
-        await DoAsync("KV/Put", new PutRequest { Key = ByteString.CopyFromUtf8("a") });
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFromUtf8(Value) };
+        await DoAsync("KV/Put", put);
+        await DoAsync("KV/Range", new RangeRequest { Key = put.Key });
+        await DoAsync("KV/Txn", new TxnRequest { Success = { new RequestOp { RequestPut = put } } });
+        await DoAsync("KV/Put", new PutRequest(put) { Lease = 404 });
         var change = new AuthUserChangePasswordRequest { Name = "u", Password = NewSecret };
         await DoAsync("Auth/UserChangePassword", change);
         change.Name = "gone";

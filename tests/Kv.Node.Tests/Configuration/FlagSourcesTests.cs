@@ -33,6 +33,7 @@ public sealed class FlagSourcesTests
     // Flags that take effect only together with another flag.
     private static readonly Dictionary<string, (string Name, string Value)> Companions = new(StringComparer.Ordinal)
     {
+        ["audit-log-read-prefixes"] = ("audit-log-output", "stdout"),
         ["auto-compaction-mode"] = ("auto-compaction-retention", "5"),
         ["distributed-tracing-address"] = ("enable-distributed-tracing", "true"),
         ["distributed-tracing-instance-id"] = ("enable-distributed-tracing", "true"),

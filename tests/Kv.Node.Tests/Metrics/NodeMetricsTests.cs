@@ -167,6 +167,11 @@ public sealed class NodeMetricsTests
         metrics.Health.CountCheck("readyz", "non_learner", isGood: true);
         metrics.Health.CountScrape(200);
         metrics.StoreLimits.Refused.With("leases");
+        metrics.Usage.Sources = new UsageMetrics.Readers(
+            () => [new("/a/", default, 1)],
+            () => [new("/a/", default, 1, 1, OnlyWarns: false, 1)],
+            () => [new("user", "a", 1, 1)],
+            () => false);
         MakeEverySeries(new PeerObserver(new NodeId(1), metrics.Peers), new NodeId(2));
     }
 

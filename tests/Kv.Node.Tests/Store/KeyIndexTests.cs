@@ -115,7 +115,7 @@ public sealed class KeyIndexTests
         for (int main = 3; main < 10_003; main++)
             index.Put("k"u8, new Revision(main, 0));
 
-        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / 10_000, 0, 64);
+        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / 10_000, 0, 80);
     }
 
     private static string KnownAfterCompaction(long revision)

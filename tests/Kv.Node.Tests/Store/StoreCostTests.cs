@@ -32,7 +32,7 @@ public sealed class StoreCostTests
         byte[] request = Some.Put("key", new string('x', 100)).ToByteArray();
         var reply = new ResponseBuffer();
         long stored = PerPut(harness, request, reply);
-        Assert.InRange(stored, 100, 128 + 24 + (16 * 5));
+        Assert.InRange(stored, 100, 128 + 24 + (20 * 5));
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class StoreCostTests
             reply.Dispose();
         }
 
-        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / Count, 100, 128 + 24 + (16 * 5));
+        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / Count, 100, 128 + 24 + (20 * 5));
     }
 
     private static long PerGet(StoreHarness harness, byte[] request)

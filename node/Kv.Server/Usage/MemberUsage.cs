@@ -1,0 +1,67 @@
+using Kv.Ctl.Parsing;
+using Kv.Server.Configuration;
+using Kv.Server.Metrics;
+using Kv.Store;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Usage;
+
+/// <summary>A member's usage by prefix and by caller, and its quotas for prefixes.</summary>
+internal sealed class MemberUsage
+{
+    public const int PrefixesMax = 200;
+
+    private const int SecondsBetweenSweeps = 300;
+
+    private readonly MvccStore _store;
+    private readonly TimeProvider _time;
+
+    /// <exception cref="IOException">The file of --prefix-quotas-file cannot be used.</exception>
+    public MemberUsage(MvccStore store, NodeConfiguration configuration, TimeProvider time, ILogger log)
+    {
+        (_store, _time, Rule) = (store, time, new PrefixRule(configuration.Usage.PrefixDepth));
+        Quotas = new PrefixQuotas(store.Usage, time, log);
+        File = new QuotaFile(Quotas, configuration.Usage.QuotaFile, configuration.Storage.Files.PrefixQuotas, log);
+        File.Open();
+    }
+
+    public PrefixRule Rule { get; }
+
+    public PrefixQuotas Quotas { get; }
+
+    public QuotaFile File { get; }
+
+    public CallerUsage Callers { get; } = new();
+
+    public static string NameOf(ReadOnlySpan<byte> prefix) => prefix.IsEmpty ? "(other)" : GoString.Escape(prefix);
+
+    public void ReportTo(UsageMetrics metrics) => metrics.Sources = new UsageMetrics.Readers(
+        ReadPrefixes,
+        () => Quotas.Read().Select(each => new UsageMetrics.Quota(
+            each.Quota.Prefix, each.Usage, each.Quota.Bytes, each.Quota.HistoryBytes, each.Quota.OnlyWarns,
+            each.Refused)),
+        () => Callers.Rows.Select(
+            each => new UsageMetrics.Caller(each.Kind, each.Name, each.Requests, each.ResponseBytes)),
+        () => File.HasFailed);
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), _time);
+        await using CancellationTokenRegistration stopping = stop.Register(timer.Dispose);
+        for (long second = 1; await timer.WaitForNextTickAsync(CancellationToken.None); second++)
+        {
+            File.Refresh();
+            if (second % SecondsBetweenSweeps == 0)
+                Callers.ForgetIdle();
+        }
+    }
+
+    private UsageMetrics.Prefix[] ReadPrefixes()
+    {
+        if (Rule.Depth == 0)
+            return [];
+        IReadOnlyList<PrefixUsage> rows = _store.Usage.Divide([], Rule, PrefixesMax);
+        long[] writes = _store.Writes.Follow(Rule, [.. rows.Select(each => each.Prefix.ToArray())]);
+        return [.. rows.Zip(writes, (row, sum) => new UsageMetrics.Prefix(NameOf(row.Prefix.Span), row.Usage, sum))];
+    }
+}

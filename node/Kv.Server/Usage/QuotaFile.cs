@@ -1,0 +1,105 @@
+using System.Security.Cryptography;
+using System.Text;
+using Microsoft.Extensions.Logging;
+
+namespace Kv.Server.Usage;
+
+/// <summary>Where a member's quotas come from. It is either the user's file, which is read again every second, or a
+/// file in the data directory.
+/// <para>The operator sets the second kind. With each status it gets the <see cref="Fingerprint"/>, and if that is not
+/// the one of its spec, it sends the text. So no pod changes, and a new member has its quotas before it votes. The
+/// member stores the text, so that they also hold after a restart while the operator is away.</para></summary>
+internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ownPath, ILogger log)
+{
+    private readonly Lock _lock = new();
+    private string _loaded = "";
+    private string? _seen;
+    private string? _reported;
+
+    public bool IsUsers => userPath is not null;
+
+    /// <summary>"file" for the user's file, "none" without quotas, or else the start of the text's SHA-256.</summary>
+    public string Fingerprint => IsUsers ? "file"
+        : Volatile.Read(ref _loaded) is { Length: > 0 } text
+            ? Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..16]
+            : "none";
+
+    /// <summary>Whether the user's file has a change that is not in force.</summary>
+    public bool HasFailed => Volatile.Read(ref _reported) is not null;
+
+    private string Path => userPath ?? ownPath;
+
+    /// <exception cref="IOException">The user's file cannot be used. The operator replaces the other kind.</exception>
+    public void Open()
+    {
+        if ((IsUsers || File.Exists(ownPath)) && TryLoad() is { } fault)
+        {
+            if (IsUsers)
+                throw new IOException($"--prefix-quotas-file {Path}: {fault}");
+            UsageLog.FailedToLoad(log, Path, fault);
+        }
+    }
+
+    /// <summary>Takes a change once two reads in a row agree, because an editor may be halfway through writing.
+    /// </summary>
+    public void Refresh()
+    {
+        if (!IsUsers)
+            return;
+        string? fault = TryLoad(waitsForSecondRead: true);
+        if (fault is not null && fault != _reported)
+            UsageLog.FailedToLoad(log, Path, fault);
+        Volatile.Write(ref _reported, fault);
+    }
+
+    /// <exception cref="FormatException">The text is invalid.</exception>
+    /// <exception cref="IOException">The quotas are in force, but would not be after a restart.</exception>
+    public void Store(string text)
+    {
+        PrefixQuota[] parsed = QuotaText.Parse(text);
+        lock (_lock)
+        {
+            quotas.Replace(parsed);
+            using (FileStream file = File.Create($"{ownPath}.tmp"))
+            {
+                file.Write(Encoding.UTF8.GetBytes(text));
+                file.Flush(flushToDisk: true);
+            }
+
+            File.Move($"{ownPath}.tmp", ownPath, overwrite: true);
+            Volatile.Write(ref _loaded, text);
+            UsageLog.Loaded(log, Path, parsed.Length);
+        }
+    }
+
+    private string? TryLoad(bool waitsForSecondRead = false)
+    {
+        try
+        {
+            string text = ReadText();
+            (bool isSettled, _seen) = (!waitsForSecondRead || text == _seen, text);
+            if (text == _loaded || !isSettled)
+                return text == _loaded ? null : _reported;
+            PrefixQuota[] parsed = QuotaText.Parse(text);
+            quotas.Replace(parsed);
+            Volatile.Write(ref _loaded, text);
+            UsageLog.Loaded(log, Path, parsed.Length);
+            return null;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or FormatException)
+        {
+            return fault.Message;
+        }
+    }
+
+    // Stops just above the limit, which the parser reports.
+    private string ReadText()
+    {
+        using StreamReader reader = File.OpenText(Path);
+        var text = new StringBuilder();
+        Span<char> piece = stackalloc char[1024];
+        for (int read; text.Length <= QuotaText.LengthMax && (read = reader.Read(piece)) > 0;)
+            text.Append(piece[..read]);
+        return text.ToString();
+    }
+}
