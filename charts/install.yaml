@@ -1568,6 +1568,46 @@ spec:
                     maxProperties: 32
                     additionalProperties:
                       type: string
+              prefixQuotas:
+                description: Limits on the size of key prefixes, such as one for each tenant. Changing them restarts no member.
+                type: array
+                maxItems: 256
+                items:
+                  type: object
+                  required:
+                  - prefix
+                  - size
+                  properties:
+                    historySize:
+                      description: The same for the revisions that wait for a compaction. Defaults to twice the size.
+                      type: string
+                      minLength: 2
+                      maxLength: 11
+                      pattern: "^[1-9][0-9]{0,8}(k|Ki|[MGT]i?)$"
+                    mode:
+                      description: Enforce refuses writes. Warn only logs and counts them.
+                      type: string
+                      default: Enforce
+                      enum:
+                      - Enforce
+                      - Warn
+                    prefix:
+                      description: Prefix of the keys, such as /tenant-a/.
+                      type: string
+                      minLength: 1
+                      maxLength: 200
+                    size:
+                      description: Size of the present keys and values from which the prefix gets no new keys. A whole number with a unit, such as 500Mi.
+                      type: string
+                      minLength: 2
+                      maxLength: 11
+                      pattern: "^[1-9][0-9]{0,8}(k|Ki|[MGT]i?)$"
+                  x-kubernetes-validations:
+                  - message: "a prefix in spec.prefixQuotas must end with one of / : . _ - and be printable ASCII, without spaces or wildcards"
+                    rule: "self.prefix.matches('^[!-)+-~]*[/:._-]$')"
+                x-kubernetes-list-map-keys:
+                - prefix
+                x-kubernetes-list-type: map
               repair:
                 description: Settings of the automatic replacement of members.
                 type: object
@@ -2558,6 +2598,8 @@ spec:
               rule: "!has(oldSelf.tlsProtection) || !oldSelf.tlsProtection || !has(oldSelf.tls) || !has(oldSelf.tls.client) || (has(self.tls) && has(self.tls.client) && (self.tls.client.requireClientCertificate || !oldSelf.tls.client.requireClientCertificate) && (!has(self.tls.client.allowPlainText) || !self.tls.client.allowPlainText || (has(oldSelf.tls.client.allowPlainText) && oldSelf.tls.client.allowPlainText)))"
             - message: spec.archive needs a destination, unless spec.snapshots has one
               rule: "!has(self.archive) || has(self.archive.destination) || has(self.snapshots)"
+            - message: "spec.prefixQuotas cannot be nested: no prefix may begin with another"
+              rule: "!has(self.prefixQuotas) || self.prefixQuotas.all(a, self.prefixQuotas.exists_one(b, b.prefix.startsWith(a.prefix)))"
           status:
             type: object
             default:

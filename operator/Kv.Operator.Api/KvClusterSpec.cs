@@ -26,6 +26,10 @@ namespace Kv.Operator.Api;
 [ValidationRule(
     "!has(self.archive) || has(self.archive.destination) || has(self.snapshots)",
     "spec.archive needs a destination, unless spec.snapshots has one")]
+[ValidationRule(
+    "!has(self.prefixQuotas) || " +
+    "self.prefixQuotas.all(a, self.prefixQuotas.exists_one(b, b.prefix.startsWith(a.prefix)))",
+    "spec.prefixQuotas cannot be nested: no prefix may begin with another")]
 public sealed class KvClusterSpec : ApiModel
 {
     [Default]
@@ -79,6 +83,11 @@ public sealed class KvClusterSpec : ApiModel
         "Automatic compaction of key history. Set either keepMinutes or keepRevisions. If unset, history is kept " +
         "until a client compacts it or the database reaches its quota.")]
     public CompactionSpec? Compaction { get; set; }
+
+    [ItemsMaximum(256)]
+    [XListMapKeys("prefix")]
+    [Description("Limits on the size of key prefixes, such as one for each tenant. Changing them restarts no member.")]
+    public IList<PrefixQuotaSpec>? PrefixQuotas { get; set; }
 
     [Description("Automatic defragmentation, which shrinks the members' database files. Enabled by default.")]
     public DefragmentationSpec? Defragmentation { get; set; }

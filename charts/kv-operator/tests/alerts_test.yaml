@@ -525,3 +525,32 @@ tests:
     alertname: KvClusterArchiveUnverified
     exp_alerts:
     - exp_labels: { namespace: data, kvcluster: bad, severity: warning }
+- interval: 1m
+  input_series:
+  - { series: 'kv_node_quota_bytes{namespace="data",job="demo",instance="demo-0",prefix="/a/",mode="Enforce"}', values: '100x30' }
+  - { series: 'kv_node_quota_bytes_max{namespace="data",job="demo",instance="demo-0",prefix="/a/",mode="Enforce"}', values: '100x30' }
+  - { series: 'kv_node_quota_bytes{namespace="data",job="demo",instance="demo-0",prefix="/b/",mode="Warn"}', values: '99x30' }
+  - { series: 'kv_node_quota_bytes_max{namespace="data",job="demo",instance="demo-0",prefix="/b/",mode="Warn"}', values: '100x30' }
+  - { series: 'kv_node_quota_history_bytes{namespace="data",job="demo",instance="demo-0",prefix="/c/",mode="Warn"}', values: '9x30' }
+  - { series: 'kv_node_quota_history_bytes_max{namespace="data",job="demo",instance="demo-0",prefix="/c/",mode="Warn"}', values: '8x30' }
+  alert_rule_test:
+  - eval_time: 4m
+    alertname: KvMemberPrefixOverQuota
+  - eval_time: 5m
+    alertname: KvMemberPrefixOverQuota
+    exp_alerts:
+    - exp_labels: { namespace: data, job: demo, prefix: /a/, mode: Enforce, severity: warning }
+    - exp_labels: { namespace: data, job: demo, prefix: /c/, mode: Warn, severity: warning }
+- interval: 1m
+  input_series:
+  - { series: 'kv_node_audit_dropped_total{namespace="data",job="demo",instance="demo-0"}', values: '0x5 7x40' }
+  - { series: 'kv_node_audit_dropped_total{namespace="data",job="demo",instance="demo-1"}', values: '3x45' }
+  alert_rule_test:
+  - eval_time: 5m
+    alertname: KvMemberAuditGap
+  - eval_time: 7m
+    alertname: KvMemberAuditGap
+    exp_alerts:
+    - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: warning }
+  - eval_time: 30m
+    alertname: KvMemberAuditGap

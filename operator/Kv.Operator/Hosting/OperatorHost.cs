@@ -189,6 +189,7 @@ internal static class OperatorHost
                 Snapshots = snapshots.List(),
                 Events = events.List(),
                 History = services.Get<ClusterReconciler>().HistoryOf,
+                Prefixes = services.Get<ClusterReconciler>().PrefixesOf,
                 Namespaces = options.Namespaces,
                 DefaultVersion = options.Defaults.DefaultVersion,
                 Leads = runtime.Working.IsCompleted,

@@ -15,8 +15,9 @@ internal static class StatusHeaders
     private const string LastEntry = "kv-last-entry";
     private const string Checked = "kv-checked";
     private const string Hashes = "kv-hashes";
+    private const string Quotas = "kv-quotas";
 
-    private static readonly string[] Names = [Release, Clients, Writes, LastEntry, Checked, Hashes];
+    private static readonly string[] Names = [Release, Clients, Writes, LastEntry, Checked, Hashes, Quotas];
 
     public static Metadata Request(Metadata? others) =>
         [.. others ?? [], .. Names.Select(name => new Metadata.Entry(name, "?"))];
@@ -39,6 +40,7 @@ internal static class StatusHeaders
             ? DateTimeOffset.FromUnixTimeSeconds(time)
             : null,
         Hashes = headers.GetValue(Hashes) is { Length: <= 1000 } hashes and not "none" ? hashes : "",
+        Quotas = headers.GetValue(Quotas),
     };
 
     private static PortUser? ReadUser(string text) =>

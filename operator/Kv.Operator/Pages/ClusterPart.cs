@@ -4,6 +4,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
+using Kvoperator;
 
 namespace Kv.Operator.Pages;
 
@@ -21,7 +22,7 @@ internal sealed class ClusterPart(
     /// <summary>The HTML ID of this section. It is unambiguous because a namespace cannot contain a dot.</summary>
     private string Id => $"c-{Cluster.Namespace()}.{Cluster.Name()}";
 
-    public Markup Write()
+    public Markup Write(IReadOnlyList<PrefixRow> prefixes)
     {
         Markup open = isAlone ? Markup.Of($" open data-attention") : Markup.Empty;
         IEnumerable<Markup> warnings = row.Warnings.Select(each =>
@@ -30,12 +31,26 @@ internal sealed class ClusterPart(
             $"""
             <article class="cluster {ClusterStates.LookOf(row.State)}" aria-labelledby="{Id}">
             <details id="{Id}-body"{open}>{row.Write(Id)}
-            {Doing()}{warnings}{HistoryCharts.Write(history)}{Facts()}{Members()}{Foreign()}
+            {Doing()}{warnings}{HistoryCharts.Write(history)}{Facts()}{Members()}{Foreign()}{Largest(prefixes)}
             {new SnapshotTable(Id, Name, row.Snapshots).Write()}{Events()}{Conditions()}</details>
             </article>
 
             """);
     }
+
+    private Markup Largest(IReadOnlyList<PrefixRow> prefixes) => prefixes.Count == 0
+        ? Markup.Empty
+        : Tables.Of(
+            $"{Id}-prefixes",
+            $"Largest prefixes of {Name}",
+            ["Prefix", "Keys", "Size", "History"],
+            prefixes.Select(each => new[]
+            {
+                DisplayFormat.Code(each.Prefix),
+                Markup.Of($"{each.Keys}"),
+                Markup.Of($"{DisplayFormat.Bytes(each.Bytes)}"),
+                Markup.Of($"{DisplayFormat.Bytes(each.HistoryBytes)}"),
+            }));
 
     private Markup Events() => events.Count == 0
         ? Markup.Empty

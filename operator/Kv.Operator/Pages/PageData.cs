@@ -1,6 +1,7 @@
 using Kv.Kubernetes.Events;
 using Kv.Operator.Api;
 using Kv.Operator.Observing;
+using Kvoperator;
 
 namespace Kv.Operator.Pages;
 
@@ -17,6 +18,9 @@ public sealed record PageData
 
     /// <summary>A cluster's last hour. Only the leader has it.</summary>
     public Func<V1KvCluster, IReadOnlyList<ClusterSample>> History { get; init; } = _ => [];
+
+    /// <summary>A cluster's largest prefixes. Only the leader has them.</summary>
+    public Func<V1KvCluster, IReadOnlyList<PrefixRow>> Prefixes { get; init; } = _ => [];
 
     /// <summary>The watched namespaces; empty for all.</summary>
     public IReadOnlyList<string> Namespaces { get; init; } = [];

@@ -39,7 +39,7 @@ internal sealed class PageView
                 $"{row.Cluster.Namespace()}/{row.Cluster.Name()}",
                 ClusterStates.TextOf(row.State),
                 new ClusterPart(row, [.. events[row.Cluster.Uid()]], data.History(row.Cluster), rows.Length == 1)
-                    .Write())),
+                    .Write(data.Prefixes(row.Cluster)))),
         ]);
     }
 

@@ -177,6 +177,9 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
     /// <summary>The hashes of its last comparison, as text with <c>ID=HASH</c> for each member; or empty.</summary>
     public string Hashes { get; init; } = "";
 
+    /// <summary>The fingerprint of its quotas for prefixes; null if its release has none.</summary>
+    public string? Quotas { get; init; }
+
     /// <summary>The recent clients of a port that accepts TLS and plain text; null if the member cannot have one,
     /// or if the operator's user lacks the role root.</summary>
     public IReadOnlyList<PortUser>? PortUsers { get; init; }

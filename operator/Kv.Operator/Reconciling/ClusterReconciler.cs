@@ -90,6 +90,9 @@ public sealed class ClusterReconciler(
 
     public IReadOnlyList<ClusterSample> HistoryOf(V1KvCluster cluster) => FindState(cluster)?.History.Samples ?? [];
 
+    public IReadOnlyList<Kvoperator.PrefixRow> PrefixesOf(V1KvCluster cluster) =>
+        FindState(cluster)?.Usage.Largest ?? [];
+
     private ReconcileState? FindState(V1KvCluster cluster) =>
         _states.GetValueOrDefault($"{cluster.Namespace()}/{cluster.Name()}") is { } state && state.Uid == cluster.Uid()
             ? state
@@ -143,6 +146,8 @@ public sealed class ClusterReconciler(
             layout, desired, state, certificates ?? ClusterCertificates.None, cancellationToken);
         state.Voter = observation.PreferredEndpoint(isOwn: true);
         state.History.Add(observation.Observed.Now, observation.Observed.Answers);
+        if (calls is IMemberCalls anyCalls)
+            await state.Usage.KeepAsync(cluster, observation, anyCalls, events, cancellationToken);
 
         // Members that deny the operator access are not down, so this time must not count towards their replacement.
         bool isLockedOut = AccessReport.IsLockedOut(desired, observation);

@@ -45,6 +45,8 @@ public sealed class ReconcileState
 
     public ClusterHistory History { get; } = new();
 
+    public UsageKeeper Usage { get; } = new();
+
     public AdoptionProgress Adoption { get; } = new();
 
     /// <summary>One of the operator's members that reached a quorum in the last observation.</summary>

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
-using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
 using static Kv.Plugin.Commands.Invocation;
@@ -27,27 +25,22 @@ internal static class UndoCommand
     {
         if (ArchiveMoment.Read(run) is not { } moment || moment is { Time: null, Revision: null, DeletedKey: null })
             throw new PluginException("name a time or a revision with --to, or a key with --before-deletion-of");
-        ClusterView cluster = await run.Change.ReadAsync();
-        JsonNode archiver = (await run.Kubectl.GetAsync("pods", $"-lkvoperator.io/archiver={run.Name}")).Items("items")
-            .MaxBy(each => each.Time("metadata.creationTimestamp")) ??
-            throw new PluginException($"{run.Name} has no archiver. An undo needs spec.archive, and a running cluster");
+        ArchiveJob job = await ArchiveJob.PrepareAsync(run, "undo");
         string[] flags =
         [
             $"--prefix={run.Of(Prefix)}", $"--match={run.Of(Match) ?? "^"}", $"--delete-new={run.Of(Deletes)}",
             .. moment.Flags,
         ];
-        var job = new UndoJob(run, cluster, archiver);
-        await job.ChooseMemoryAsync();
         if (!run.Of(Prints))
             return await UndoAsync(run, job, flags);
         run.Screen.Raw(job.Build(flags).ToString());
         return 0;
     }
 
-    private static async Task<int> UndoAsync(Invocation run, UndoJob job, string[] flags)
+    private static async Task<int> UndoAsync(Invocation run, ArchiveJob job, string[] flags)
     {
         run.Screen.Line("Replaying the archive in a Job. The cluster does not change yet.");
-        (UndoOutput listing, string? failure) = await job.RunAsync(flags);
+        (UndoOutput listing, string? failure) = await RunJobAsync(job, flags);
         if (failure is not null)
             throw new PluginException($"the Job has failed, and has written nothing: {failure}");
         if (listing.Point is { } point)
@@ -68,7 +61,7 @@ internal static class UndoCommand
             run.Screen.Line("The present values of the keys marked update or delete will be lost.", Tone.Bad);
         await run.Change.ConfirmAsync();
 
-        (UndoOutput result, failure) = await job.RunAsync([.. flags, $"--apply={listing.ComparedRevision}"]);
+        (UndoOutput result, failure) = await RunJobAsync(job, [.. flags, $"--apply={listing.ComparedRevision}"]);
         if (failure is not null)
         {
             throw new PluginException(
@@ -78,6 +71,12 @@ internal static class UndoCommand
         Show(run.Screen, result.Keys.Except(listing.Keys));
         run.Screen.Line($"The undo is done: {result.Counts}");
         return result.Has("conflict", "too-large") ? ExitConflicts : 0;
+    }
+
+    private static async Task<(UndoOutput Output, string? Failure)> RunJobAsync(ArchiveJob job, string[] flags)
+    {
+        (string log, string? failure) = await job.RunAsync(flags, each => new UndoOutput(each).IsComplete);
+        return (new UndoOutput(log), failure);
     }
 
     private static void Show(Screen screen, IEnumerable<(string Action, string Key)> keys)

@@ -68,7 +68,8 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
         if (pod.At("metadata.labels")?["kvoperator.io/member"] is not null && state.At("state.running") is not null)
         {
             string path = $"/api/v1/namespaces/{cluster.Namespace}/pods/{name}:2381/proxy/metrics";
-            await AddAsync($"metrics/{name}.txt", () => kubectl.RunAsync("get", "--request-timeout=5s", "--raw", path));
+            await AddAsync($"metrics/{name}.txt", async () =>
+                Redaction.OfMetrics(await kubectl.RunAsync("get", "--request-timeout=5s", "--raw", path)));
         }
 
         async Task<string> ReadLogAsync(string which) =>

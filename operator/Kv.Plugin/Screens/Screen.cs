@@ -48,13 +48,13 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
     }
 
     /// <summary>Leaves out columns from the right if the terminal is too narrow.</summary>
-    public void Table(string[] heads, IEnumerable<(string[] Cells, Tone Tone)> rows)
+    public void Table(string[] heads, IEnumerable<(string[] Cells, Tone Tone)> rows, bool keepsAllColumns = false)
     {
         (string[] Cells, Tone Tone)[] all =
             [(heads, Tone.Strong), .. rows.Select(row => (Array.ConvertAll(row.Cells, Clean), row.Tone))];
         int[] widths = [.. heads.Select((_, column) => all.Max(row => row.Cells[column].Length) + 2)];
         int count = heads.Length;
-        while (count > 2 && widths[..count].Sum() - 2 > width)
+        while (!keepsAllColumns && count > 2 && widths[..count].Sum() - 2 > width)
             count--;
         foreach ((string[] cells, Tone tone) in all)
         {

@@ -25,6 +25,10 @@ public sealed class AdmissionTests(ApiServerFixture fixture) : IClassFixture<Api
     /// <summary>Invalid specs, with the text that each error must contain.</summary>
     public static TheoryData<string, string[]> Wrong => new()
     {
+        { "{ prefixQuotas: [{ prefix: /a/, size: 1Gi }, { prefix: /a/b/, size: 1Gi }] }", ["cannot be nested"] },
+        { "{ prefixQuotas: [{ prefix: /a, size: 1Gi }] }", ["spec.prefixQuotas[0]", "must end with one of"] },
+        { "{ prefixQuotas: [{ prefix: /*/, size: 1Gi }] }", ["spec.prefixQuotas[0]", "without spaces or wildcards"] },
+        { "{ prefixQuotas: [{ prefix: /a/, size: '10' }] }", ["spec.prefixQuotas[0].size", "should match"] },
         { "{ replicas: 0 }", ["spec.replicas", "greater than or equal to 1"] },
         { "{ replicas: 10 }", ["spec.replicas", "less than or equal to 9"] },
         { "{ replicas: three }", ["spec.replicas", "must be of type integer"] },

@@ -26,6 +26,10 @@ internal static class CommandTable
             "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
             "A_cluster_is_restarted_hibernated_and_recovered",
             "docs/plugin.md")),
+        ("docs/usage.md", Verification.Test(
+            "Kv.Operator.Tests/RealNodes/PluginBackupTests.cs",
+            "Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data",
+            "top", "history")),
         ("docs/undo.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/NamespaceUndoTests.cs",
             "A_deleted_namespace_comes_back_with_its_contents",
@@ -92,8 +96,7 @@ internal static class CommandTable
         ("source tests/quick-start.sh", Verification.Followed),
         ("tests/run.sh", Verification.Not("it runs this very test")),
         ("tests/Kv.Simulation.Tests/mutations.sh", Verification.Not("it takes hours")),
-        ("tests/Kv.Benchmarks", Verification.Not(Benchmark)),
-        ("PAIRS", Verification.Not(Benchmark)),
+        ("KV_ETCD", Verification.Not(Benchmark)),
         ("kv-node --name", Verification.Not("it runs until it is stopped; ClusterTests starts three members")),
         ("kv-node archive", Verification.Test(
             "Kv.Interop.Tests/Archives/ArchiveCommandTests.cs",

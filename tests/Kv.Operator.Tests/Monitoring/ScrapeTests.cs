@@ -30,11 +30,15 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     /// </summary>
     private static readonly string[] EmptyForEtcd =
     [
+        "Size by prefix", "History by prefix", "Writes by prefix", "Keys by prefix", "Requests by caller",
+        "Responses by caller",
         .. EmptyWhileWell, "Clusters", "Peer round-trip time, p99", "Peer traffic", "Range latency",
     ];
 
     private static readonly string[] NotWhileWell =
     [
+        "kv_node_quota_bytes", "kv_node_quota_bytes_max", "kv_node_quota_history_bytes",
+        "kv_node_quota_history_bytes_max",
         "kvcluster_degraded", "kvcluster_unavailable", "kvcluster_quorum_at_risk", "etcd_debugging_server_alarms",
         "kvcluster_archive_gap_timestamp_seconds", "kvcluster_archive_unverified", .. AlertTests.OfOthers,
     ];

@@ -32,6 +32,7 @@ public sealed class PluginBackupTests : RealNodeTest
             spec.Tls = new TlsSpec { Client = new() { RequireClientCertificate = true } };
             spec.Snapshots = new SnapshotScheduleSpec { Schedule = "0 0 1 1 *", Destination = backups };
             spec.Archive = new ArchiveSpec { Destination = backups, IntervalSeconds = 1, VerifyEvery = "never" };
+            spec.PrefixQuotas = [new PrefixQuotaSpec { Prefix = "/shop/", Size = "1Mi" }];
             spec.Storage.Log = new() { Size = "2Gi" };
             spec.Options = new NodeOptions { LogLevel = LogLevelOption.Debug };
             spec.Env = [new EnvVariable { Name = "OTEL_EXPORTER_OTLP_HEADERS", Value = "token=planted" }];
@@ -46,9 +47,13 @@ public sealed class PluginBackupTests : RealNodeTest
         Assert.Contains("is verified", await Kv.RunAsync("snapshot", "demo", "--name", "monday"), Ordinal);
         await Kv.RunAsync("ctl", "demo", "del", "--prefix", "/shop/");
         await Kv.RunAsync("ctl", "demo", "put", "/later", "x");
-        Assert.Matches(@"/shop/ +0 +0 B +2 ", await Kv.RunAsync("top", "demo"));
+        Assert.Matches(@"(?s)/shop/ +0 +0 B +2 .*/shop/ +0 B of ", await Kv.RunAsync("top", "demo"));
         await cluster.UntilAsync("archive it", current => current.Status.Archive?.UntilRevision >= 4);
         Assert.Matches("(?s)Restorable +20.*monday +Done", await Kv.RunAsync("backups", "demo"));
+
+        Assert.Matches(
+            $"create +{Key} +--timeline=1 --to=1\n.* delete +{Key} +--timeline=1 --to=2\n",
+            await Kv.RunAsync("history", "demo", "--prefix", "/shop/"));
 
         string[] undo = ["undo", "demo", "--prefix", "/shop/", "--before-deletion-of", Key];
         Assert.Contains($"create \"{Key}\"", await Kv.ExpectAsync(0, "demo\n", undo), Ordinal);
@@ -93,6 +98,7 @@ public sealed class PluginBackupTests : RealNodeTest
             ["raft: role changed", "BeginRecovery", "\"name\": \"monday\"", "demo-2  Leader", "log-demo-2"],
             (string shown) => Assert.Contains(shown, viewer, Ordinal));
         Assert.Contains("etcd_server_has_leader 1", admin, Ordinal);
+        Assert.DoesNotContain("kv_node_prefix_keys{", admin, Ordinal);
     }
 
     private static string Unpack(string path)

@@ -88,6 +88,11 @@
     summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is using {{ $value | humanizePercentage }} of its storage quota."
     description: >-
       When the database reaches the quota, writes are rejected. Free up space or increase spec.storage.quota.
+      {{- $of := printf "{namespace=%q,job=%q,instance=%q}" $labels.namespace $labels.job $labels.instance }}
+      {{- $now := printf "(kv_node_prefix_bytes%s + kv_node_prefix_history_bytes%s)" $of $of }}
+      {{- $then := printf "(kv_node_prefix_bytes%s offset 1h + kv_node_prefix_history_bytes%s offset 1h)" $of $of }}
+      {{- range printf "topk(1, %s - %s or %s) > 0" $now $then $now | query }}
+      The prefix {{ .Labels.prefix }} grew most in the last hour, by {{ .Value | humanize1024 }}B.{{ end }}
 - alert: KvMemberStoreNearQuota
   expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.9
   for: 10m
@@ -96,6 +101,28 @@
     summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} is using {{ $value | humanizePercentage }} of its storage quota."
     description: >-
       When the database reaches the quota, writes are rejected. Free up space or increase spec.storage.quota.
+      {{- $of := printf "{namespace=%q,job=%q,instance=%q}" $labels.namespace $labels.job $labels.instance }}
+      {{- $now := printf "(kv_node_prefix_bytes%s + kv_node_prefix_history_bytes%s)" $of $of }}
+      {{- $then := printf "(kv_node_prefix_bytes%s offset 1h + kv_node_prefix_history_bytes%s offset 1h)" $of $of }}
+      {{- range printf "topk(1, %s - %s or %s) > 0" $now $then $now | query }}
+      The prefix {{ .Labels.prefix }} grew most in the last hour, by {{ .Value | humanize1024 }}B.{{ end }}
+- alert: KvMemberPrefixOverQuota
+  expr: >-
+    max by (namespace, job, prefix, mode) (
+      kv_node_quota_bytes >= kv_node_quota_bytes_max or kv_node_quota_history_bytes >= kv_node_quota_history_bytes_max)
+  for: 5m
+  labels: { severity: warning }
+  annotations:
+    summary: "The prefix {{ $labels.prefix }} of {{ $labels.namespace }}/{{ $labels.job }} is above its quota."
+    description: >-
+      In the mode Enforce, it gets no new keys. Delete keys, compact, or raise its entry in spec.prefixQuotas.
+- alert: KvMemberAuditGap
+  expr: increase(kv_node_audit_dropped_total[15m]) > 0
+  labels: { severity: warning }
+  annotations:
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has dropped lines of its audit log."
+    description: >-
+      The output of the audit log fails, or is too slow. Requests are not affected.
 - alert: KvMemberFragmented
   expr: >-
     etcd_mvcc_db_total_size_in_use_in_bytes / etcd_mvcc_db_total_size_in_bytes < 0.5

@@ -12,6 +12,7 @@ spec:
     storageClassName: fast
     quota: 8Gi
     retention: { whenScaled: Retain, whenDeleted: Delete }
+  prefixQuotas: [{ prefix: /a/, size: 1Gi, historySize: 4Gi, mode: Warn }]
   options:
     heartbeatIntervalMilliseconds: 200
     electionTimeoutMilliseconds: 2000

@@ -7,9 +7,9 @@ using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Builds and runs a Job with <c>archive undo</c>. It has the settings of the archiver's pod, so it can reach
-/// both the archive and the cluster.</summary>
-internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonNode archiver)
+/// <summary>Builds and runs a Job with <c>archive undo</c> or <c>archive history</c>. It has the settings of the
+/// archiver's pod, so it can reach both the archive and the cluster.</summary>
+internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, JsonNode archiver, string command)
 {
     private const long WantedBytes = 1L << 30;
 
@@ -30,9 +30,20 @@ internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonN
     // Null keeps the archiver's limit.
     private long? _memoryBytes;
 
+    public static async Task<ArchiveJob> PrepareAsync(Invocation run, string command)
+    {
+        ClusterView cluster = await run.Change.ReadAsync();
+        JsonNode archiver = (await run.Kubectl.GetAsync("pods", $"-lkvoperator.io/archiver={run.Name}")).Items("items")
+            .MaxBy(each => each.Time("metadata.creationTimestamp")) ??
+            throw new PluginException($"{run.Name} has no archiver. This needs spec.archive, and a running cluster");
+        var job = new ArchiveJob(run, cluster, archiver, command);
+        await job.ChooseMemoryAsync();
+        return job;
+    }
+
     /// <summary>A replay needs more memory than the archiver's default limit, so this raises the limit as far as the
     /// namespace's LimitRanges allow.</summary>
-    public async Task ChooseMemoryAsync()
+    private async Task ChooseMemoryAsync()
     {
         JsonNode container = ArchiverIn(archiver.At("spec"));
         if (cluster.Spec.At("archive.resources") is not null || container.At("resources.limits") is null)
@@ -67,7 +78,7 @@ internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonN
             ["apiVersion"] = "batch/v1",
             ["kind"] = "Job",
             ["metadata"] =
-                new JsonObject { ["generateName"] = $"{cluster.Name}-undo-", ["namespace"] = cluster.Namespace },
+                new JsonObject { ["generateName"] = $"{cluster.Name}-{command}-", ["namespace"] = cluster.Namespace },
             ["spec"] = new JsonObject
             {
                 ["backoffLimit"] = 0,
@@ -78,8 +89,9 @@ internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonN
     }
 
     /// <summary>The Job is deleted afterwards, because its output names keys.</summary>
-    /// <returns>The output, and why it is not complete.</returns>
-    public async Task<(UndoOutput Output, string? Failure)> RunAsync(string[] flags)
+    /// <param name="isComplete">Whether a log has the whole result.</param>
+    /// <returns>The log, and why it is not complete.</returns>
+    public async Task<(string Log, string? Failure)> RunAsync(string[] flags, Func<string, bool> isComplete)
     {
         string name = (await run.Kubectl.CreateAsync(Build(flags))).Name();
         string? refusal;
@@ -87,7 +99,7 @@ internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonN
         {
             refusal = await WaitForPodAsync(name);
             if (refusal is null)
-                return await FinishAsync(name);
+                return await FinishAsync(name, isComplete);
         }
         finally
         {
@@ -100,7 +112,7 @@ internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonN
         // The namespace has admitted the archiver's own limit.
         run.Screen.Line($"The pod was refused: {refusal}. Trying again with the archiver's memory limit.");
         _memoryBytes = null;
-        return await RunAsync(flags);
+        return await RunAsync(flags, isComplete);
     }
 
     /// <returns>Why the Job cannot create its pod; null once the pod has started.</returns>
@@ -130,18 +142,19 @@ internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonN
         throw new PluginException($"the pod of job/{name} has not started within --wait-minutes");
     }
 
-    private async Task<(UndoOutput Output, string? Failure)> FinishAsync(string name)
+    private async Task<(string Log, string? Failure)> FinishAsync(string name, Func<string, bool> isComplete)
     {
         await run.Change.FollowAsync(
             $"job/{name}",
             each => each.Number("status.succeeded") > 0 || each.Number("status.failed") > 0,
             "status.message");
-        var output = new UndoOutput(await run.Kubectl.RunAsync("logs", $"job/{name}"));
-        if (output.IsComplete)
+        string output = await run.Kubectl.RunAsync("logs", $"job/{name}");
+        if (isComplete(output))
             return (output, null);
         JsonNode? ended = (await FindPodAsync(name)).Items("status.containerStatuses")
             .FirstOrDefault(each => each.Text("name") == "archiver").At("state.terminated");
-        string error = UndoOutput.TryParse(ended.Text("message")).At("error")?.Text() ?? output.OtherText;
+        string error = UndoOutput.TryParse(ended.Text("message")).At("error")?.Text()
+            ?? new UndoOutput(output).OtherText;
         if (ended.Text("reason") == "OOMKilled")
             return (output, "it ran out of memory. Set a higher limit in spec.archive.resources");
 
@@ -176,7 +189,7 @@ internal sealed partial class UndoJob(Invocation run, ClusterView cluster, JsonN
 
         // Kubernetes expands $(NAME) in arguments.
         string[] arguments =
-            ["archive", "undo", .. kept, .. flags.Select(flag => flag.Replace("$", "$$", StringComparison.Ordinal))];
+            ["archive", command, .. kept, .. flags.Select(flag => flag.Replace("$", "$$", StringComparison.Ordinal))];
         container["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
         container.Remove("ports");
         if (_memoryBytes is { } bytes)

@@ -1,0 +1,161 @@
+using System.CommandLine;
+using System.Diagnostics;
+using Google.Protobuf;
+using Grpc.Core;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+using Kv.Plugin.Store;
+using Kvoperator;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>Shows what fills the store, as a member has counted it. etcd and earlier releases do not count, so their
+/// values are read instead.</summary>
+internal static class TopCommand
+{
+    private const int RowsMax = 1000;
+
+    private static readonly Option<string?> Prefix = Invocation.Text("--prefix", "show only the keys below it");
+    private static readonly Option<string?> Separator = Invocation.Text("--separator", "ends a level; default: /");
+    private static readonly Option<int> Depth = Number("--depth", "the levels in a prefix", 2);
+    private static readonly Option<int> Limit = Number("--limit", "the rows to show", 20);
+    private static readonly Option<bool> Callers = new("--callers") { Description = "show the member's callers" };
+
+    private static readonly Option<int> History =
+        Number("--history", "the most revisions to read from a member of an earlier release", 1_000_000);
+
+    private static readonly Option<string> Order = new Option<string>("--sort")
+    {
+        Description = "the column to sort by; by default the sum of the two sizes",
+    }.AcceptOnlyFromAmong("keys", "bytes", "writes");
+
+    public static Subcommand It { get; } = Subcommand.Of(
+        "top",
+        "Shows the prefixes with the most keys, bytes and writes, or the busiest callers",
+        [
+            Invocation.Cluster, Prefix, Depth, Separator, Order, Limit, Callers, History, Invocation.Member,
+            Invocation.Secret,
+        ],
+        RunAsync);
+
+    private static Option<int> Number(string name, string description, int usual) =>
+        new(name) { Description = description, DefaultValueFactory = _ => usual };
+
+    private static async Task<int> RunAsync(Invocation run)
+    {
+        if ((run.Of(Separator) ?? "/") is not [< '\x80' and var separator] || run.Of(Depth) < 1)
+            throw new PluginException("--separator must be one ASCII character, and --depth at least 1");
+        using StoreSession session = await StoreCommands.OpenAsync(run);
+        CallInvoker calls = await session.ConnectAsync(run.Interrupted);
+        var request = new PrefixesRequest
+        {
+            Prefix = ByteString.CopyFromUtf8(run.Of(Prefix) ?? ""),
+            Depth = Math.Min(run.Of(Depth), 16),
+            Separator = $"{separator}",
+            Limit = RowsMax,
+        };
+        try
+        {
+            PrefixesResponse usage =
+                await new StoreUsage.StoreUsageClient(calls).PrefixesAsync(request, cancellationToken: run.Interrupted);
+            if (run.Of(Callers))
+                ShowCallers(run, usage.Callers);
+            else
+                ShowUsage(run, usage);
+        }
+        catch (RpcException refused) when (refused.StatusCode == StatusCode.Unimplemented)
+        {
+            await ScanAsync(run, calls, (byte)separator);
+        }
+
+        return 0;
+    }
+
+    private static void ShowUsage(Invocation run, PrefixesResponse usage)
+    {
+        ShowPrefixes(run, usage.Prefixes, "HISTORY");
+        run.Screen.Line("Writes and history are replaced revisions and deletions, which wait for a compaction.");
+        if (usage.Quotas.Count == 0)
+            return;
+        var fullest = usage.Quotas.OrderByDescending(each => each.IsExceeded).ThenByDescending(ShareOf);
+        run.Screen.Line();
+        run.Screen.Table(
+            ["QUOTA", "BYTES", "HISTORY", "STATE"],
+            fullest.Take(run.Of(Limit)).Select(each => (
+                new[]
+                {
+                    each.Usage.Prefix, $"{Screen.Bytes(each.Usage.Bytes)} of {Screen.Bytes(each.BytesMax)}",
+                    $"{Screen.Bytes(each.Usage.HistoryBytes)} of {Screen.Bytes(each.HistoryBytesMax)}",
+                    !each.IsExceeded ? "ok" : each.OnlyWarns ? "exceeded, only warns" : "exceeded, refuses new keys",
+                },
+                each.IsExceeded ? Tone.Bad : Tone.Plain)));
+
+        static double ShareOf(QuotaRow row) => (double)row.Usage.Bytes / row.BytesMax;
+    }
+
+    private static void ShowCallers(Invocation run, IReadOnlyList<CallerRow> callers)
+    {
+        run.Screen.Table(
+            ["CALLER", "KIND", "REQUESTS", "RESPONSES"],
+            callers.OrderByDescending(each => run.Of(Order) == "bytes" ? each.ResponseBytes : each.Requests)
+                .Take(run.Of(Limit)).Select(each => (
+                    new[] { each.Name, each.Kind, Screen.Count(each.Requests), Screen.Bytes(each.ResponseBytes) },
+                    Tone.Plain)));
+        run.Screen.Line("These are one member's calls since its start. Only a user with the root role sees them.");
+    }
+
+    private static void ShowPrefixes(Invocation run, IReadOnlyList<PrefixRow> rows, string lastColumn)
+    {
+        var sorted = rows.OrderByDescending(each => run.Of(Order) switch
+        {
+            "keys" => each.Keys,
+            "bytes" => each.Bytes,
+            "writes" => each.OldRevisions,
+            _ => each.Bytes + each.HistoryBytes,
+        });
+        run.Screen.Table(
+            ["PREFIX", "KEYS", "BYTES", "WRITES", lastColumn],
+            sorted.Take(run.Of(Limit)).Select(each => Row(each.Prefix, [each], Tone.Plain))
+                .Append(Row($"all {Screen.Count(rows.Count)}", rows, Tone.Strong)));
+    }
+
+    private static (string[], Tone) Row(string prefix, IReadOnlyList<PrefixRow> parts, Tone tone) =>
+    (
+        [
+            prefix, Screen.Count(parts.Sum(each => each.Keys)), Screen.Bytes(parts.Sum(each => each.Bytes)),
+            Screen.Count(parts.Sum(each => each.OldRevisions)), Screen.Bytes(parts.Sum(each => each.HistoryBytes)),
+        ],
+        tone);
+
+    private static async Task ScanAsync(Invocation run, CallInvoker calls, byte separator)
+    {
+        if (run.Of(Callers))
+            throw new PluginException("this member does not count callers. Upgrade the cluster");
+        var usage = new PrefixUsage(run.Of(Depth), separator);
+        var quiet = Stopwatch.StartNew();
+        await usage.MeasureAsync(calls, run.Of(Prefix) ?? "", run.Of(History), Show, run.Interrupted);
+        PrefixRow[] rows =
+        [
+            .. usage.Prefixes.Select(each => new PrefixRow
+            {
+                Prefix = each.Key,
+                Keys = each.Value.Keys,
+                Bytes = each.Value.Bytes,
+                OldRevisions = each.Value.Writes,
+                HistoryBytes = each.Value.WrittenBytes,
+            }),
+        ];
+        ShowPrefixes(run, rows, "WRITTEN");
+        run.Screen.Line(usage.Revisions is (var first and > 0, var last)
+            ? $"Writes are those of the revisions {first} to {last}. They take up space until they are compacted."
+            : "The history has no writes since the last compaction.");
+
+        void Show(long keys)
+        {
+            if (quiet.Elapsed.TotalSeconds < 2)
+                return;
+            Console.Error.WriteLine($"Read {Screen.Count(keys)} keys.");
+            quiet.Restart();
+        }
+    }
+}
