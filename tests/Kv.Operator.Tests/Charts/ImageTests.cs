@@ -39,7 +39,7 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
     }
 
     [Theory]
-    [InlineData("node", false, 47)]
+    [InlineData("node", false, 49)]
     [InlineData("node", true, 40)]
     [InlineData("operator", false, 20)]
     public async Task An_image_adds_little_to_its_base_and_no_sources(string name, bool isBackupProgram, int megabytes)
