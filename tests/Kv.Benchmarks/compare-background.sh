@@ -60,7 +60,9 @@ take_snapshot() {
 run_snapshot() {
     local mib=${SNAPSHOT_MIB:-256} folder
     kv_bench put --sequential --total "$mib" --keys "$mib" --value-bytes $((1 << 20)) --clients 4
+    stop_servers # or the aftermath of the fill would count as the time without a snapshot
     sync -f "$data"
+    start_servers "$side"
     folder=$(mktemp -d "${SNAPSHOT_TO:-$data}/snapshot.XXXXXX")
     measure_beside take_snapshot "$folder"
     rm -r "$folder"

@@ -25,7 +25,7 @@ row() { # scenario, metric, divisor, label
     awk -F ' *\\| *' -v scenario="$1" -v metric="$2" -v by="$3" -v label="$4" '
         function shown(value) { return sprintf(value < 1 ? "%.2f" : value < 10 ? "%.1f" : "%.0f", value) }
         $2 == scenario && $3 == metric && $4 > 0 && $5 > 0 {
-            printf "| %s | %s | %s | %s |\n", label, shown($4 / by), shown($5 / by), $6
+            printf "| %s | %s | %s | %s |\n", label, shown($4 / by), shown($5 / by), $6 < 0.01 ? "under 0.01" : $6
             n++
         }
         END { if (n != 1) { print "| " label " | no result | | |"; exit 1 } }' "$data/all" || missing=1
@@ -46,10 +46,9 @@ row idle resident_kib 1024 "Resident memory when idle, MiB"
 row ranges cpu_us 1000 "CPU for a range of 10,000 keys of 1 KiB, ms"
 row values-range cpu_us 1000 "CPU for a range of 1 MB, ms"
 row values-put cpu_us 1000 "CPU for a put of 1 MB, ms"
-row snapshot p99_us 1000 "p99 of puts during a snapshot, ms"
-row snapshot p99_growth 1 "The same, as a multiple of the p99 without"
-row logins p99_us 1000 "p99 of puts beside 50 logins a second, ms"
-row logins p99_growth 1 "The same, as a multiple of the p99 without"
+row logins p99_alone_us 1000 "p99 of 500 puts a second, ms"
+row snapshot p99_us 1000 "The same during a snapshot, ms"
+row logins p99_us 1000 "The same beside 50 logins a second, ms"
 row logins granted_per_second 1 "Logins granted a second meanwhile"
 echo "Measured in $((SECONDS / 60)) minutes." >&2
 exit "${missing:-0}"

@@ -13,7 +13,7 @@ namespace Kv.Operator.Reconciling;
 /// <summary>Gives a cluster's members the quotas of its spec, and reads its largest prefixes for the status page.
 /// <para>Each member reports a fingerprint of its quotas with its status. If that differs from the spec's, the member
 /// gets the text, and stores it in its data directory. No pod changes, and a learner has its quotas before the same
-/// pass can promote it. A failure is reported as an event, and never holds up the plan.</para></summary>
+/// pass can promote it. A failure is reported as an event, and does not stop the plan.</para></summary>
 public sealed class UsageKeeper
 {
     public const string NotEnforced = "QuotasNotEnforced";
