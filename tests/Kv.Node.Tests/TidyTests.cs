@@ -20,7 +20,7 @@ public sealed partial class TidyTests
     /// <summary>async is banned in these folders, because their code must be deterministic or is owned by a single
     /// thread.</summary>
     private static readonly string[] Pure =
-        ["node/Kv.Raft/", "node/Kv.Storage/", "node/Kv.Store/", "node/Kv.Replication/"];
+        ["node/Kv.Raft/", "node/Kv.Files/", "node/Kv.Store/", "node/Kv.Replication/"];
 
     /// <summary>Banned syntax and text. Banned APIs are listed in tests/banned and fail the build.</summary>
     private static readonly (string Folder, string Banned, string Instead)[] Bans =

@@ -1,10 +1,10 @@
 using Etcdserverpb;
+using Kv.Files.Log;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Simulation.Tests.Clients;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
-using Kv.Storage.Log;
 using Kv.Store;
 using Cluster = Kv.Simulation.Tests.Hosts.Cluster;
 

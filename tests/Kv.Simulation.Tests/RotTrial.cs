@@ -1,11 +1,11 @@
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Simulation.Tests.Clients;
 using Kv.Simulation.Tests.Faults;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
 using Kv.Store;
 using Kv.Testing;
 using Kv.Testing.Linearizability;

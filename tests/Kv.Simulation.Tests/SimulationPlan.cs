@@ -1,8 +1,8 @@
+using Kv.Files.Log;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Simulation.Tests.Faults;
 using Kv.Simulation.Tests.Hosts;
-using Kv.Storage.Log;
 
 namespace Kv.Simulation.Tests;
 

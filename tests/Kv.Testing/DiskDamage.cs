@@ -1,5 +1,5 @@
 using System.Text;
-using Kv.Storage;
+using Kv.Files;
 
 namespace Kv.Testing;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Kv.Storage;
+using Kv.Files;
 using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Testing;

@@ -1,4 +1,4 @@
-using Kv.Storage;
+using Kv.Files;
 
 namespace Kv.Testing;
 

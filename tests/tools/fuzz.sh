@@ -13,7 +13,7 @@ trap 'rm -rf "$copy"' EXIT
 [ -x "$tools/sharpfuzz" ] || dotnet tool install --tool-path "$tools" SharpFuzz.CommandLine --version 2.3.0 > /dev/null
 [ -n "${KV_NO_BUILD:-}" ] || dotnet build tests/Kv.Node.Tests -c Release -v q --nologo
 cp -a artifacts/bin/Kv.Node.Tests/release "$copy"
-for assembly in Kv.Wire Kv.Store Kv.Storage Kv.Peers Kv.Raft; do
+for assembly in Kv.Wire Kv.Store Kv.Files Kv.Peers Kv.Raft; do
     "$tools/sharpfuzz" "$copy/$assembly.dll"
 done
 "$tools/sharpfuzz" "$copy/kv-node.dll" Kv.Server.Gateway

@@ -53,7 +53,8 @@ if [ ! -d "$target" ]; then
     git -C "$root" archive "$commit" -- . ':!tests/fixtures' | tar -x -C "$source"
     cd "$source"
     build node/Kv.Server "$draft/node"
-    [ ! -d node/Kv.Backup ] || build node/Kv.Backup "$draft/node/backup"
+    backup=$(grep -l '<AssemblyName>kv-backup<' node/*/*.csproj || true) # its project differs between releases
+    [ -z "$backup" ] || build "${backup%/*}" "$draft/node/backup"
     build operator/Kv.Operator "$draft/operator"
     dotnet build-server shutdown --vbcscompiler > /dev/null
     cp -r crds charts/kv-operator/files/rules.yaml "$draft"

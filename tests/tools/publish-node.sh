@@ -12,4 +12,4 @@ case $(uname -m) in
     *) echo "no .NET for $(uname -m)" >&2; exit 1 ;;
 esac
 dotnet publish "$root/node/Kv.Server" -c Release -r "linux-$machine" -o "$folder" -v q --nologo "$@"
-dotnet publish "$root/node/Kv.Backup" -c Release -r "linux-$machine" -o "$folder/backup" -v q --nologo "$@"
+dotnet publish "$root/node/Kv.Backup.Cli" -c Release -r "linux-$machine" -o "$folder/backup" -v q --nologo "$@"

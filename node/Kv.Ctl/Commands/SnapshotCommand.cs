@@ -5,7 +5,7 @@ using Kv.Ctl.Connections;
 using Kv.Ctl.Options;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
-using Kv.Storage;
+using Kv.Files;
 
 namespace Kv.Ctl.Commands;
 

@@ -1,7 +1,7 @@
 using System.Net;
+using Kv.Files;
 using Kv.Grpc;
 using Kv.Peers.Outbound;
-using Kv.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Peers.Inbound;

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Diagnostics;
 using System.Globalization;
+using Kv.Files;
 using Kv.Replication;
-using Kv.Storage;
 
 namespace Kv.Peers.Inbound;
 

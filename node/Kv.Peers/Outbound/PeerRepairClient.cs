@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Net;
-using Kv.Storage.Log;
+using Kv.Files.Log;
 
 namespace Kv.Peers.Outbound;
 

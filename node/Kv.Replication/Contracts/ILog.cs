@@ -1,4 +1,4 @@
-using Kv.Storage.Log;
+using Kv.Files.Log;
 
 namespace Kv.Replication;
 

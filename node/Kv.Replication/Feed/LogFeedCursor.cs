@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using Google.Protobuf;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Raft;
-using Kv.Storage;
-using Kv.Storage.Log;
 using Kvoperator;
 
 namespace Kv.Replication;

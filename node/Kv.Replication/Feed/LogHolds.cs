@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
-using Kv.Storage;
-using Kv.Storage.Log;
+using Kv.Files;
+using Kv.Files.Log;
 
 namespace Kv.Replication;
 

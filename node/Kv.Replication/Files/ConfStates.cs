@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Kv.Files.Log;
 using Kv.Raft;
-using Kv.Storage.Log;
 using Kv.Store;
 
 namespace Kv.Replication;
@@ -15,7 +15,7 @@ public static class ConfStates
     /// <summary>Returns the membership at the database file's applied index. The file's own ConfState is used unless it
     /// is missing (etcd 3.4) or left over from before a snapshot restore. The fallback is the WAL or, if that is also
     /// from etcd 3.4, the member list.</summary>
-    /// <exception cref="Kv.Storage.CorruptDataException">The stored membership is corrupt.</exception>
+    /// <exception cref="Kv.Files.CorruptDataException">The stored membership is corrupt.</exception>
     public static ConfState AtApplied(
         LogContents contents, IReadOnlyList<Entry> entries, Backend backend, ulong applied)
     {
@@ -42,12 +42,12 @@ public static class ConfStates
     }
 
     /// <summary>Returns the membership of a store that will be sent to another member.</summary>
-    /// <exception cref="Kv.Storage.CorruptDataException">The stored membership is corrupt.</exception>
+    /// <exception cref="Kv.Files.CorruptDataException">The stored membership is corrupt.</exception>
     public static ConfState Of(StoreSnapshot store) => FindStored(store) ?? Listed(store);
 
     /// <summary>Returns the database file's ConfState, or null if it has none. It may be left over from a former
     /// cluster.</summary>
-    /// <exception cref="Kv.Storage.CorruptDataException">The row is corrupt.</exception>
+    /// <exception cref="Kv.Files.CorruptDataException">The row is corrupt.</exception>
     public static ConfState? Stored(StoreSnapshot store) =>
         store.TryGet(StoreBucket.Meta, Key, out byte[] json) ? Parse(store.Path, json) : null;
 

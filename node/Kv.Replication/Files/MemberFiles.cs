@@ -1,5 +1,5 @@
 using System.Globalization;
-using Kv.Storage;
+using Kv.Files;
 
 namespace Kv.Replication;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Kv.Storage;
+using Kv.Files;
 
 namespace Kv.Replication;
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Snap;
 using Kv.Raft;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Snap;
 using Kv.Store;
 
 namespace Kv.Replication;

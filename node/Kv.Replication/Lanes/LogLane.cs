@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Kv.Storage.Log;
+using Kv.Files.Log;
 
 namespace Kv.Replication;
 

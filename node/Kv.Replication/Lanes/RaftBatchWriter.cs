@@ -1,5 +1,5 @@
+using Kv.Files.Log;
 using Kv.Raft;
-using Kv.Storage.Log;
 
 namespace Kv.Replication;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Kv.Storage;
+using Kv.Files;
 
 namespace Kv.Replication;
 

@@ -1,9 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
+using Kv.Files.Snap;
 using Kv.Raft;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
-using Kv.Storage.Snap;
 using Kv.Store;
 
 namespace Kv.Replication;

@@ -1,4 +1,4 @@
-using Kv.Storage.Snap;
+using Kv.Files.Snap;
 
 namespace Kv.Replication;
 

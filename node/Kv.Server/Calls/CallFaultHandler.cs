@@ -1,4 +1,4 @@
-using Kv.Storage;
+using Kv.Files;
 using Microsoft.Extensions.Logging;
 using Log = Kv.Server.Logging.Log;
 

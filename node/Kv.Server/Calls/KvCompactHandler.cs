@@ -2,7 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Server.Consensus;
-using Kv.Server.Housekeeping;
+using Kv.Server.Maintenance;
 using Kv.Server.Tokens;
 using Kv.Store;
 

@@ -1,8 +1,8 @@
 using Grpc.Core;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Boot;
 using Kv.Server.Consensus;
+using Kv.Server.Opening;
 using Kv.Server.Tokens;
 using Kv.Store;
 using Kvoperator;

@@ -1,6 +1,6 @@
+using Kv.Backup;
 using Kv.Grpc.Discovery;
 using Kv.Primitives;
-using Kv.Snapshots;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Configuration;

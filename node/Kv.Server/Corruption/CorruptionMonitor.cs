@@ -1,8 +1,8 @@
 using Kv.Replication;
-using Kv.Server.Boot;
 using Kv.Server.Configuration;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
+using Kv.Server.Opening;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 

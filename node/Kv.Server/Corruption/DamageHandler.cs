@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
+using Kv.Files;
 using Kv.Replication;
-using Kv.Storage;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 

@@ -1,12 +1,12 @@
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Files;
 using Kv.Peers;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Boot;
 using Kv.Server.Consensus;
-using Kv.Server.Housekeeping;
-using Kv.Storage;
+using Kv.Server.Maintenance;
+using Kv.Server.Opening;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 

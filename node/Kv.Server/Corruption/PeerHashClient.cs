@@ -1,8 +1,8 @@
+using Kv.Files.Log;
 using Kv.Peers;
 using Kv.Peers.Outbound;
 using Kv.Replication;
-using Kv.Server.Boot;
-using Kv.Storage.Log;
+using Kv.Server.Opening;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 

@@ -1,12 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Replication;
-using Kv.Server.Boot;
-using Kv.Server.Housekeeping;
+using Kv.Server.Maintenance;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
+using Kv.Server.Opening;
 using Kv.Store;
 
 namespace Kv.Server.Corruption;

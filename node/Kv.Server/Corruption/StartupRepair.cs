@@ -1,3 +1,6 @@
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Peers;
 using Kv.Peers.Inbound;
 using Kv.Peers.Outbound;
@@ -5,9 +8,6 @@ using Kv.Replication;
 using Kv.Server.Configuration;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
 using Kv.Store;
 
 namespace Kv.Server.Corruption;

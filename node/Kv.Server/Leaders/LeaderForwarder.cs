@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Grpc.Core;
+using Kv.Files;
 using Kv.Grpc;
 using Kv.Peers;
 using Kv.Peers.Outbound;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage;
 using Kv.Store;
 
 namespace Kv.Server.Leaders;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Kv.Files.Pages;
 using Kv.Server.Metrics;
-using Kv.Storage.Pages;
 
 namespace Kv.Server.Observers;
 

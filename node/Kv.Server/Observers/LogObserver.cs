@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Kv.Files.Log;
 using Kv.Server.Logging;
 using Kv.Server.Metrics;
-using Kv.Storage.Log;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Observers;

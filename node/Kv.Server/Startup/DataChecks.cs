@@ -1,11 +1,11 @@
+using Kv.Files;
 using Kv.Peers;
 using Kv.Peers.Outbound;
 using Kv.Replication;
-using Kv.Server.Boot;
 using Kv.Server.Configuration;
 using Kv.Server.Corruption;
 using Kv.Server.Observers;
-using Kv.Storage;
+using Kv.Server.Opening;
 
 namespace Kv.Server.Startup;
 
@@ -50,8 +50,8 @@ internal sealed class DataChecks(
         Action<string, Exception> onFault,
         CancellationToken stop)
     {
-        var resolver =
-            new DifferenceResolver(member, services.StoreMaintenance, services.Log, _hashes, damage, diagnostics.Log);
+        var resolver = new DifferenceResolver(
+            member, services.StoreMaintenance, services.Proposals, _hashes, damage, diagnostics.Log);
         _monitor = new CorruptionMonitor(
             member,
             new CorruptionMonitor.NodeParts(replicated.View, network.Snapshots),
@@ -72,6 +72,6 @@ internal sealed class DataChecks(
         List<Task> loops = [.. _monitor!.Start(_initial, stop)];
         if (configuration.Corruption.DataCheckTime is { } time)
             loops.Add(new Scrubber(member, disk, wal, time, TimeProvider.System, diagnostics).RunAsync(onFault, stop));
-        return Housekeeping.BackgroundLoops.RunAsync(onFault, [.. loops]);
+        return Maintenance.BackgroundLoops.RunAsync(onFault, [.. loops]);
     }
 }

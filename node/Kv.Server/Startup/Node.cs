@@ -1,29 +1,29 @@
 using System.Runtime.InteropServices;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Grpc;
 using Kv.Peers;
 using Kv.Peers.Outbound;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Server.Boot;
 using Kv.Server.Calls;
 using Kv.Server.Configuration;
 using Kv.Server.Corruption;
 using Kv.Server.Gateway;
 using Kv.Server.Heap;
-using Kv.Server.Housekeeping;
 using Kv.Server.Http;
 using Kv.Server.Leaders;
 using Kv.Server.Leases;
 using Kv.Server.Logging;
+using Kv.Server.Maintenance;
 using Kv.Server.Membership;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
+using Kv.Server.Opening;
 using Kv.Server.Tls;
 using Kv.Server.Tokens;
 using Kv.Server.Tracing;
 using Kv.Server.Versions;
-using Kv.Storage;
-using Kv.Storage.Log;
 using Kv.Store;
 using Kv.Store.Leases;
 using Kv.Store.Watching;
@@ -199,14 +199,14 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             expiryTracker,
             store.Auth,
             services.LeadershipVerifier,
-            services.Log,
+            services.Proposals,
             TimeProvider.System,
             configuration.Timing.Election,
             diagnostics);
 
     private AutoCompactor CreateCompactor(
         StoreParts store, ReplicatedMember replicated, NodeServices services) => new(
-            configuration.Compaction.Auto, store.Kv, replicated.View, services.Log, TimeProvider.System, log);
+            configuration.Compaction.Auto, store.Kv, replicated.View, services.Proposals, TimeProvider.System, log);
 
     private Task WatchVersions(
         OpenedMember member, ReplicatedMember replicated, NodeServices services, PeerClient peers)
@@ -215,12 +215,12 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         var versions = new MemberVersions(member.MemberId, configuration.Member.AnnouncedVersion, members, peers);
         string highest = configuration.Member.ClusterVersionMax;
         var monitor = new VersionMonitor(
-            versions, highest, members, replicated.View, services.Log, TimeProvider.System);
+            versions, highest, members, replicated.View, services.Proposals, TimeProvider.System);
         var downgrades = new DowngradeMonitor(
             versions,
             members,
             replicated.View,
-            services.Log,
+            services.Proposals,
             configuration.Timing.DowngradeCheck,
             TimeProvider.System,
             log);
@@ -297,7 +297,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         if (!ListensWhenReady)
             await BindClientPortsAsync(server, site, member, services, ready.Task);
         var publisher = new MemberPublisher(
-            services.Log, replicated.View, member.Store.Members, member.MemberId, configuration.Member);
+            services.Proposals, replicated.View, member.Store.Members, member.MemberId, configuration.Member);
         await publisher.PublishAsync(_stop.Token);
         leaseExpiry.SyncLeadership();
         leaderLogger.Look();

@@ -1,8 +1,8 @@
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Boot;
 using Kv.Server.Consensus;
 using Kv.Server.Metrics;
+using Kv.Server.Opening;
 using Kv.Store;
 using Kv.Store.Watching;
 

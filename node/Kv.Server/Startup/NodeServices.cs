@@ -4,17 +4,17 @@ using Kv.Memory;
 using Kv.Peers.Outbound;
 using Kv.Replication;
 using Kv.Server.Audit;
-using Kv.Server.Boot;
 using Kv.Server.Calls;
 using Kv.Server.Configuration;
 using Kv.Server.Consensus;
 using Kv.Server.Coordination;
 using Kv.Server.Heap;
-using Kv.Server.Housekeeping;
 using Kv.Server.Leaders;
 using Kv.Server.Leases;
+using Kv.Server.Maintenance;
 using Kv.Server.Membership;
 using Kv.Server.Observers;
+using Kv.Server.Opening;
 using Kv.Server.Tokens;
 using Kv.Server.Usage;
 using Kv.Server.Versions;
@@ -64,7 +64,7 @@ internal sealed class NodeServices : IDisposable
         diagnostics.Metrics.Load.ReadFrom(Budget, _proposer);
         _diagnostics = diagnostics;
         _proposals = new ProposalObserver(diagnostics.Metrics.Server.Proposals, diagnostics.Metrics.Requests);
-        Log = new RequestProposer(_proposer, _proposals);
+        Proposals = new RequestProposer(_proposer, _proposals);
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, diagnostics);
         StoreMaintenance = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, diagnostics);
@@ -76,7 +76,7 @@ internal sealed class NodeServices : IDisposable
         var leader = new LeaderForwarder(
             replicated.View, store.Members, peers, TimeProvider.System, configuration.Timing.RequestTimeout);
         LeadershipVerifier = CreateVerifier(replicated);
-        _leases = new LeaseTtlHandler(expiryTracker, Log, LeadershipVerifier, Reads, leader);
+        _leases = new LeaseTtlHandler(expiryTracker, Proposals, LeadershipVerifier, Reads, leader);
         Reconfiguration = new Reconfiguration(
             member.MemberId,
             store.Members,
@@ -116,7 +116,7 @@ internal sealed class NodeServices : IDisposable
 
     public Backpressure Backpressure { get; }
 
-    public RequestProposer Log { get; }
+    public RequestProposer Proposals { get; }
 
     public LinearizableReads Reads { get; }
 
@@ -154,15 +154,15 @@ internal sealed class NodeServices : IDisposable
         AddKv(server);
         var watching = new WatchObserver(_diagnostics.Metrics.Watch, _diagnostics.Metrics.Requests);
         server.Add(new WatchGrpcService(_hub, _authorizer, watching) { Audit = Audit }.Bind());
-        new LeaseGrpcService(store.Leases, ExpiryTracker, _leases, Log, Quota, Reads, _authorizer, _headers)
+        new LeaseGrpcService(store.Leases, ExpiryTracker, _leases, Proposals, Quota, Reads, _authorizer, _headers)
             .AddTo(server);
         server.Add(Cluster.BindService(new ClusterGrpcService(
             store.Members, Reconfiguration, Reads, _authorizer, _headers, TimeProvider.System)));
         server.Add(Maintenance.BindService(new MaintenanceGrpcService(
             store,
             StoreMaintenance,
-            Log,
-            new DowngradeHandler(store.Members, Log, Reads),
+            Proposals,
+            new DowngradeHandler(store.Members, Proposals, Reads),
             Leadership,
             Quota,
             _authorizer,
@@ -170,7 +170,7 @@ internal sealed class NodeServices : IDisposable
             new StatusHeaders(Clients, _diagnostics.Metrics, Leadership.View, Usage.File),
             _configuration.Member.AnnouncedVersion)));
         server.Add(Auth.BindService(new AuthGrpcService(
-            Log, Reads, store.Auth, _authorizer, _headers, _logins)));
+            Proposals, Reads, store.Auth, _authorizer, _headers, _logins)));
         server.Add(V3lockpb.Lock.BindService(new LockGrpcService(server.Local)));
         server.Add(V3electionpb.Election.BindService(new ElectionGrpcService(server.Local)));
         server.Add(Kvoperator.LogFeed.BindService(Feed));
@@ -187,7 +187,7 @@ internal sealed class NodeServices : IDisposable
 
     private Quota CreateQuota()
     {
-        var quota = new Quota(_member.Store, Log, _member.MemberId, _configuration.Storage.QuotaBytes ?? 0)
+        var quota = new Quota(_member.Store, Proposals, _member.MemberId, _configuration.Storage.QuotaBytes ?? 0)
         {
             Memory = Budget,
             Prefixes = Usage.Quotas,
@@ -217,7 +217,7 @@ internal sealed class NodeServices : IDisposable
         server.AddUnary("/etcdserverpb.KV/Put", writes.PutAsync);
         server.AddUnary("/etcdserverpb.KV/DeleteRange", writes.DeleteRangeAsync);
         server.AddUnary("/etcdserverpb.KV/Txn", writes.TxnAsync);
-        server.Add(new KvCompactHandler(Log, StoreMaintenance, _authorizer, _headers).Bind());
+        server.Add(new KvCompactHandler(Proposals, StoreMaintenance, _authorizer, _headers).Bind());
         server.Add(reads.BindRangeStream());
     }
 }

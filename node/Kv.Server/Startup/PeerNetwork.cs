@@ -1,17 +1,17 @@
+using Kv.Files;
 using Kv.Grpc;
 using Kv.Peers;
 using Kv.Peers.Inbound;
 using Kv.Peers.Outbound;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Boot;
 using Kv.Server.Calls;
 using Kv.Server.Configuration;
 using Kv.Server.Leaders;
 using Kv.Server.Membership;
 using Kv.Server.Observers;
+using Kv.Server.Opening;
 using Kv.Server.Tls;
-using Kv.Storage;
 using Kv.Store;
 
 namespace Kv.Server.Startup;

@@ -1,15 +1,15 @@
+using Kv.Files.Log;
 using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Server.Boot;
 using Kv.Server.Configuration;
 using Kv.Server.Consensus;
 using Kv.Server.Heap;
 using Kv.Server.Leaders;
 using Kv.Server.Logging;
 using Kv.Server.Observers;
+using Kv.Server.Opening;
 using Kv.Server.Tracing;
-using Kv.Storage.Log;
 using Kv.Store;
 
 namespace Kv.Server.Startup;

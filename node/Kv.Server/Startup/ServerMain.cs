@@ -1,9 +1,9 @@
 using System.Collections;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
-using Kv.Storage;
-using Kv.Storage.Log;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Startup;

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Files;
 using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Crypto;
-using Kv.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Tls;

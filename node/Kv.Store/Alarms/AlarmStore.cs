@@ -11,7 +11,7 @@ public sealed class AlarmStore
     private readonly Backend _backend;
     private volatile AlarmMember[] _raised;
 
-    /// <exception cref="Kv.Storage.CorruptDataException">A row is not a valid alarm.</exception>
+    /// <exception cref="Kv.Files.CorruptDataException">A row is not a valid alarm.</exception>
     public AlarmStore(Backend backend)
     {
         _backend = backend;

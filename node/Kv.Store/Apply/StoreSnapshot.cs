@@ -1,5 +1,5 @@
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 
 namespace Kv.Store;
 

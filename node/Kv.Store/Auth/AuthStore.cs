@@ -22,7 +22,7 @@ public sealed class AuthStore
     private readonly Backend _backend;
     private volatile AuthView _view;
 
-    /// <exception cref="Kv.Storage.CorruptDataException">A row of the auth buckets is damaged.</exception>
+    /// <exception cref="Kv.Files.CorruptDataException">A row of the auth buckets is damaged.</exception>
     public AuthStore(Backend backend)
     {
         _backend = backend;

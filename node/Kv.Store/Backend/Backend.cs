@@ -1,5 +1,5 @@
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 
 namespace Kv.Store;
 
@@ -177,10 +177,10 @@ public sealed class Backend : IBucketReader, IDisposable
     }
 
     /// <summary>Runs one defragmentation step and then <paramref name="done"/>, both on the commit thread.</summary>
-    public void ShrinkFile(int pagesMax, Action<CompactionStep> done) => _options.CommitLane.Post(() =>
+    public void ShrinkFile(int pagesMax, Action<DefragmentationStep> done) => _options.CommitLane.Post(() =>
     {
         StoreFile file = File;
-        CompactionStep step = file.Pages.CompactSome(pagesMax);
+        DefragmentationStep step = file.Pages.DefragmentSome(pagesMax);
         Replace(file, committed: 0); // otherwise the current view would pin the freed pages
         done(step);
     });

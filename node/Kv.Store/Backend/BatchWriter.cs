@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Kv.Storage.Pages;
+using Kv.Files.Pages;
 
 namespace Kv.Store;
 

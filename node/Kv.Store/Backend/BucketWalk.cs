@@ -1,4 +1,4 @@
-using Kv.Storage.Pages;
+using Kv.Files.Pages;
 
 namespace Kv.Store;
 

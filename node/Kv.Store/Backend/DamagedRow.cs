@@ -1,6 +1,6 @@
 using System.Text;
 using Google.Protobuf;
-using Kv.Storage;
+using Kv.Files;
 
 namespace Kv.Store;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Kv.Storage.Pages;
+using Kv.Files.Pages;
 
 namespace Kv.Store;
 
@@ -33,7 +33,7 @@ internal sealed class PagesReader(ReadTransaction read) : IBucketReader
 
     /// <summary>Reads a number from the "meta" bucket. Returns 0 if it is missing, as in a new file or for the term in
     /// an etcd 3.4 file.</summary>
-    /// <exception cref="Kv.Storage.CorruptDataException">The value is not an 8-byte number.</exception>
+    /// <exception cref="Kv.Files.CorruptDataException">The value is not an 8-byte number.</exception>
     public ulong ReadNumber(ReadOnlySpan<byte> key)
     {
         if (!TryGet(StoreBucket.Meta, key, out byte[] value))

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 
 namespace Kv.Store;
 

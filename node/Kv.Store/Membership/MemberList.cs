@@ -13,7 +13,7 @@ public sealed record MemberList(
     public IReadOnlyList<ClusterMember> Surplus { get; init; } = [];
 
     /// <summary>Reads the buckets <c>members</c>, <c>members_removed</c> and <c>cluster</c>.</summary>
-    /// <exception cref="Kv.Storage.CorruptDataException">A row of the buckets is damaged.</exception>
+    /// <exception cref="Kv.Files.CorruptDataException">A row of the buckets is damaged.</exception>
     internal static MemberList Load(IBucketReader from) => new(
         MemberRows.ReadMembers(from),
         MemberRows.ReadRemoved(from),

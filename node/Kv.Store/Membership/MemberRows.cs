@@ -11,7 +11,7 @@ namespace Kv.Store;
 /// cluster          clusterVersion      3.5.0
 ///                  downgrade           {"target-version":"3.5.0","enabled":true}
 /// </code>
-/// An invalid row causes a <see cref="Kv.Storage.CorruptDataException"/>.</summary>
+/// An invalid row causes a <see cref="Kv.Files.CorruptDataException"/>.</summary>
 internal static class MemberRows
 {
     public static ReadOnlySpan<byte> VersionKey => "clusterVersion"u8;

@@ -14,7 +14,7 @@ public sealed class MembershipStore
     private volatile MemberList _list;
     private volatile Action? _changed;
 
-    /// <exception cref="Kv.Storage.CorruptDataException">A row of the buckets is damaged.</exception>
+    /// <exception cref="Kv.Files.CorruptDataException">A row of the buckets is damaged.</exception>
     public MembershipStore(Backend backend)
     {
         _backend = backend;

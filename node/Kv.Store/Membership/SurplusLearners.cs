@@ -29,7 +29,7 @@ internal static class SurplusLearners
 
     public static ClusterMember[] Except(MemberList list, ulong id) => [.. list.Surplus.Where(each => each.Id != id)];
 
-    /// <exception cref="Kv.Storage.CorruptDataException">The row is damaged.</exception>
+    /// <exception cref="Kv.Files.CorruptDataException">The row is damaged.</exception>
     public static ClusterMember[] Read(IBucketReader from)
     {
         if (!from.TryGet(StoreBucket.Cluster, Key, out byte[] stored))

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Kv.Storage;
+using Kv.Files;
 using Kv.Store.Watching;
 
 namespace Kv.Store;

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Kv.Storage;
+using Kv.Files;
 using Kv.Wire;
 
 namespace Kv.Store;

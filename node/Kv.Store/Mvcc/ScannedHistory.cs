@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections;
-using Kv.Storage;
-using Kv.Storage.Scan;
+using Kv.Files;
+using Kv.Files.Scan;
 using Kv.Wire;
 
 namespace Kv.Store;

@@ -1,5 +1,5 @@
+using Kv.Files;
 using Kv.Memory;
-using Kv.Storage;
 
 namespace Kv.Store.Watching;
 

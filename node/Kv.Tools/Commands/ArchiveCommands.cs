@@ -1,8 +1,8 @@
 using System.CommandLine;
+using Kv.Backup;
 using Kv.Ctl.Formats;
+using Kv.Files;
 using Kv.Primitives;
-using Kv.Snapshots;
-using Kv.Storage;
 
 namespace Kv.Tools.Commands;
 

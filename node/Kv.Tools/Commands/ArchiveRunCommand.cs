@@ -3,8 +3,8 @@ using System.CommandLine;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
+using Kv.Backup;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Tools.Commands;
 

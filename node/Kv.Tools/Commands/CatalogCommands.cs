@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using Kv.Backup;
 using Kv.Ctl.Formats;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Tools.Commands;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
+using Kv.Backup;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Tools.Commands;
 

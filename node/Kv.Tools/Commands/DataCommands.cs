@@ -1,8 +1,8 @@
 using System.CommandLine;
+using Kv.Backup;
+using Kv.Files;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Snapshots;
-using Kv.Storage;
 using Kv.Store;
 using Kv.Tools.DataFiles;
 

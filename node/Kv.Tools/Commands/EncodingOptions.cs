@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Kv.Snapshots;
+using Kv.Backup;
 
 namespace Kv.Tools.Commands;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
+using Kv.Backup;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Tools.Commands;
 

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using System.Diagnostics;
+using Kv.Backup;
 using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Snapshots;
-using Kv.Storage;
-using Kv.Storage.Pages;
 using Kv.Tools.DataFiles;
 
 namespace Kv.Tools.Commands;

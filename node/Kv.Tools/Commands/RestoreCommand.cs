@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Security.Cryptography;
+using Kv.Backup;
+using Kv.Files;
 using Kv.Primitives;
-using Kv.Snapshots;
-using Kv.Storage;
 
 namespace Kv.Tools.Commands;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
+using Kv.Backup;
 using Kv.Ctl.Parsing;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Tools.Commands;
 

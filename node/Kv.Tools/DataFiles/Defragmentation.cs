@@ -1,8 +1,8 @@
 using Kv.Ctl.Formats;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Pages;
 
 namespace Kv.Tools.DataFiles;
 
@@ -19,7 +19,7 @@ internal static class Defragmentation
 
         using var file = PageFile.Open(disk, path, new PageFileOptions());
         long before = file.FileBytes;
-        while (file.CompactSome(PagesPerStep).Progress == CompactionProgress.Going)
+        while (file.DefragmentSome(PagesPerStep).Progress == DefragmentationProgress.Going)
         {
         }
 

@@ -1,8 +1,8 @@
 using System.Text;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Pages;
 
 namespace Kv.Tools.DataFiles;
 

@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using Kv.Ctl.Formats;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
+using Kv.Files.Snap;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
-using Kv.Storage.Snap;
 
 namespace Kv.Tools.DataFiles;
 

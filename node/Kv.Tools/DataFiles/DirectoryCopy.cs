@@ -1,5 +1,5 @@
+using Kv.Files;
 using Kv.Primitives;
-using Kv.Storage;
 
 namespace Kv.Tools.DataFiles;
 

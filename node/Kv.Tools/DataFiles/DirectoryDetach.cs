@@ -1,12 +1,12 @@
 using Etcdserverpb;
+using Kv.Backup;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
+using Kv.Files.Snap;
 using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Snapshots;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
-using Kv.Storage.Snap;
 using Kv.Store;
 
 namespace Kv.Tools.DataFiles;

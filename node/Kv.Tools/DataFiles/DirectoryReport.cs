@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Kv.Files;
 using Kv.Replication;
-using Kv.Storage;
 using Kv.Store;
 
 namespace Kv.Tools.DataFiles;

@@ -1,9 +1,9 @@
+using Kv.Backup;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Snapshots;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
 using Kv.Store;
 using Kv.Store.Leases;
 

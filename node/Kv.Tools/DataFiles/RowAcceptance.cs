@@ -1,7 +1,7 @@
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Pages;
 
 namespace Kv.Tools.DataFiles;
 

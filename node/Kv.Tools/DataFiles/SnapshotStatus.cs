@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Text;
 using Kv.Ctl.Formats;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Primitives;
-using Kv.Storage;
-using Kv.Storage.Pages;
 
 namespace Kv.Tools.DataFiles;
 

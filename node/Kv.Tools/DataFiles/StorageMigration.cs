@@ -2,11 +2,11 @@ using System.Globalization;
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
 
 namespace Kv.Tools.DataFiles;
 

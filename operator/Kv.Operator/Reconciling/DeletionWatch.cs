@@ -33,7 +33,7 @@ public sealed class DeletionWatch(
     private volatile bool _canVerify;
     private long _nextAccessCheckTicks;
 
-    public SnapshotCleanup Snapshots { get; } = new(client, events, defaults, clock);
+    public DeletionWithoutFinalizer Snapshots { get; } = new(client, events, defaults, clock);
 
     /// <summary>An operator that may not read CRDs and namespaces cannot verify a deletion afterwards, so it needs
     /// finalizers. The answer never changes back to true, because an uninstall revokes the permissions one by one.
@@ -66,7 +66,7 @@ public sealed class DeletionWatch(
         TEntity before = change.Old ?? change.New;
         if (before.HasFinalizer(Names.Finalizer) || before.HasFinalizer(SnapshotNames.Finalizer))
             return;
-        if (change.New is V1KvSnapshot snapshot && !SnapshotRemoval.HasFileToDelete(snapshot))
+        if (change.New is V1KvSnapshot snapshot && !DeletionWithFinalizer.HasFileToDelete(snapshot))
             return;
         TEntity last = KubernetesJson.Clone(change.New);
         last.Metadata.DeletionTimestamp ??= clock.GetUtcNow().UtcDateTime;

@@ -5,7 +5,7 @@ namespace Kv.Operator.Snapshots;
 /// <summary>The cleanup after objects that were deleted without a finalizer.</summary>
 public interface IDeletionWatch
 {
-    SnapshotCleanup Snapshots { get; }
+    DeletionWithoutFinalizer Snapshots { get; }
 
     /// <summary>Whether the operator lacks the permissions to verify a deletion afterwards.</summary>
     Task<bool> NeedsFinalizersAsync(string @namespace, CancellationToken cancellationToken);

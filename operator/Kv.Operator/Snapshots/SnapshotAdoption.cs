@@ -10,7 +10,7 @@ namespace Kv.Operator.Snapshots;
 /// <summary>Gives a restored KvSnapshot its status back, without taking it again. The status comes from the
 /// <see cref="SnapshotRecord"/>. If that is missing or unfinished, Jobs read the file: one learns its owner, and one
 /// verifies it. They use only commands that every released kv-node has.</summary>
-internal sealed partial class SnapshotAdoption(IKubernetesClient client, SnapshotWriter writer, TimeProvider clock)
+internal sealed partial class SnapshotAdoption(IKubernetesClient client, SnapshotStatusWriter writer, TimeProvider clock)
 {
     private const string NoMember = "no member responded";
     private const string NoLabel = "has no owner label";

@@ -25,9 +25,9 @@ public sealed class SnapshotReconciler(
     private static readonly TimeSpan AtOnce = TimeSpan.FromMilliseconds(50);
 
     private readonly SnapshotPrerequisites _obstacles = new(client);
-    private readonly SnapshotRemoval _removal = new(client, events, defaults, clock);
+    private readonly DeletionWithFinalizer _removal = new(client, events, defaults, clock);
     private readonly JobRunner _jobs = new(client, clock);
-    private readonly SnapshotWriter _writer = new(client, events, clock);
+    private readonly SnapshotStatusWriter _writer = new(client, events, clock);
 
     /// <summary>Replaces the finalizer where the operator's permissions allow it. If null, the finalizer is used.
     /// </summary>

@@ -1,8 +1,8 @@
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files;
 using Kv.Interop.Tests.Processes;
-using Kv.Storage;
 
 namespace Kv.Interop.Tests.Clusters;
 

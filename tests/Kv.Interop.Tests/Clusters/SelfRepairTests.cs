@@ -1,9 +1,9 @@
 using System.Net;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Wire;
-using Kv.Storage;
 using Kv.Testing;
 using static Kv.Interop.Tests.Clusters.Damage;
 

@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Wire;
-using Kv.Storage;
 using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;

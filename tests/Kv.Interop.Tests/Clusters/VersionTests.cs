@@ -1,8 +1,8 @@
 using Etcdserverpb;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Wire;
-using Kv.Storage;
-using Kv.Storage.Log;
 using Kv.Testing;
 
 namespace Kv.Interop.Tests.Clusters;

@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files;
 using Kv.Interop.Tests.Files;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Wire;
-using Kv.Storage;
 using Kv.Testing;
 using Kv.Tools.Commands;
 

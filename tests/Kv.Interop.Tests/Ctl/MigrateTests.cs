@@ -1,5 +1,5 @@
+using Kv.Files;
 using Kv.Interop.Tests.Processes;
-using Kv.Storage;
 using Kv.Testing;
 using Kv.Tools.Commands;
 using Kv.Tools.DataFiles;

@@ -1,6 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
-using Kv.Storage;
+using Kv.Files;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Apply;

@@ -1,5 +1,5 @@
+using Kv.Backup;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Node.Tests.Archives;
 

@@ -2,8 +2,8 @@ using System.Security.Cryptography;
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Backup;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Node.Tests.Archives;
 

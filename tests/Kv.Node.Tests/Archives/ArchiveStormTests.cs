@@ -1,8 +1,8 @@
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Backup;
 using Kv.Node.Tests.Replication;
 using Kv.Raft;
-using Kv.Snapshots;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Archives;

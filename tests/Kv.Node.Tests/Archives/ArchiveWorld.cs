@@ -1,6 +1,6 @@
+using Kv.Backup;
+using Kv.Files;
 using Kv.Primitives;
-using Kv.Snapshots;
-using Kv.Storage;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Archives;

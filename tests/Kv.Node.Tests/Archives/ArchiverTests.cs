@@ -1,8 +1,8 @@
+using Kv.Backup;
+using Kv.Files.Log;
 using Kv.Node.Tests.Replication;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Snapshots;
-using Kv.Storage.Log;
 
 namespace Kv.Node.Tests.Archives;
 

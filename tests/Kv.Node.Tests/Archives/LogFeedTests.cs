@@ -1,8 +1,8 @@
 using System.Text;
+using Kv.Files.Log;
 using Kv.Node.Tests.Replication;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage.Log;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Archives;

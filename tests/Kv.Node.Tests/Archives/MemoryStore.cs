@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using Kv.Snapshots;
+using Kv.Backup;
 
 namespace Kv.Node.Tests.Archives;
 

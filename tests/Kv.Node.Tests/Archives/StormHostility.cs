@@ -1,6 +1,6 @@
 using Google.Protobuf;
+using Kv.Backup;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Node.Tests.Archives;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Kv.Backup;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Node.Tests.Archives;
 

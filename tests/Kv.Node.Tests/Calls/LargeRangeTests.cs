@@ -1,8 +1,8 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Files;
 using Kv.Node.Tests.Store;
-using Kv.Storage;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Calls;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using Kv.Storage;
+using Kv.Files;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Cli;

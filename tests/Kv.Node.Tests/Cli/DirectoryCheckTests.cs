@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Kv.Storage;
+using Kv.Files;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Cli;

@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using Etcdserverpb;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Node.Tests.Replication;
 using Kv.Raft;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
 using Kv.Store;
 using Kv.Testing;
 using Kv.Tools.DataFiles;

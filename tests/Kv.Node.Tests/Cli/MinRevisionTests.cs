@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Authpb;
+using Kv.Backup;
+using Kv.Files;
 using Kv.Server.Configuration;
-using Kv.Snapshots;
-using Kv.Storage;
 using Kv.Store;
 using Kv.Testing;
 using Kv.Tools.Commands;

@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Kv.Files;
 using Kv.Primitives;
-using Kv.Storage;
 using Kv.Testing;
 using Kv.Tools.Commands;
 

@@ -1,7 +1,7 @@
 using System.Text;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Cli;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
+using Kv.Backup;
+using Kv.Files;
 using Kv.Primitives;
-using Kv.Snapshots;
-using Kv.Storage;
 using Kv.Testing;
 using Kv.Tools.DataFiles;
 

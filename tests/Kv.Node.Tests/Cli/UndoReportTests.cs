@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Kv.Snapshots;
+using Kv.Backup;
 using Kv.Tools.Commands;
 
 namespace Kv.Node.Tests.Cli;

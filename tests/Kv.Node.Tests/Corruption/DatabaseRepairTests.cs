@@ -1,8 +1,8 @@
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Node.Tests.Replication;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
 using Kv.Store;
 using Kv.Testing;
 

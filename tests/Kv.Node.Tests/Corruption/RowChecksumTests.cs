@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Corruption;
@@ -124,7 +124,7 @@ public sealed class RowChecksumTests : IDisposable
                 }
             });
             if (random.Next(4) == 0)
-                file.CompactSome(pagesMax: 64);
+                file.DefragmentSome(pagesMax: 64);
         }
 
         Assert.Equal(0, file.OpenReadCount);

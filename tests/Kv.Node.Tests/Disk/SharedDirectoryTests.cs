@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Node.Tests.Cli;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Disk;

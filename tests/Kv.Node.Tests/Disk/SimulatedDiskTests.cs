@@ -1,4 +1,4 @@
-using Kv.Storage;
+using Kv.Files;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Disk;

@@ -1,8 +1,8 @@
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Node.Tests.Store;
-using Kv.Storage;
-using Kv.Storage.Pages;
 using Kv.Store;
 using Kv.Testing;
 using Kv.Testing.Members;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Snap;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Snap;
 using Kv.Testing;
 using Kv.Wire;
 

@@ -1,8 +1,8 @@
 using System.Buffers;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files;
 using Kv.Node.Tests.Store;
-using Kv.Storage;
 using Kv.Store;
 using Kv.Testing;
 using Membershippb;

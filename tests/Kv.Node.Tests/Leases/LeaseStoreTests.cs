@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Kv.Storage;
+using Kv.Files;
 using Kv.Store;
 using Kv.Store.Leases;
 using Kv.Testing;

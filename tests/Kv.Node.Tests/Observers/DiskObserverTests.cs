@@ -1,10 +1,10 @@
+using Kv.Files.Log;
+using Kv.Files.Pages;
+using Kv.Files.Snap;
 using Kv.Node.Tests.Logging;
 using Kv.Node.Tests.Store;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
-using Kv.Storage.Snap;
 using Kv.Store;
 using Kv.Testing;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
@@ -124,7 +124,7 @@ public sealed class DamageTests
             }
 
             for (int step = 0; step < 30; step++)
-                file.CompactSome(64);
+                file.DefragmentSome(64);
             file.Verify();
         });
     }

@@ -1,6 +1,6 @@
 using System.Text;
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;

@@ -1,4 +1,4 @@
-using Kv.Storage.Pages;
+using Kv.Files.Pages;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
@@ -33,7 +33,7 @@ public sealed class PageFileCrashTests
         {
             models.Add(Change(file, workload, models[^1]));
             if (random.Next(2) == 0)
-                file.CompactSome(random.Next(1, 100));
+                file.DefragmentSome(random.Next(1, 100));
         }
 
         // The last commit is partly written, and its meta page is not written at all.
@@ -49,7 +49,7 @@ public sealed class PageFileCrashTests
 
         disk.Crash();
         int newest = NewestSlot(disk, options);
-        using (var raw = disk.Open(TestFiles.Path, Kv.Storage.FileAccessMode.ReadWrite))
+        using (var raw = disk.Open(TestFiles.Path, Kv.Files.FileAccessMode.ReadWrite))
             raw.Write((newest * (long)options.PageSize) + 20, [0xff, 0xff, 0xff, 0xff]);
         file.Dispose();
 
@@ -197,7 +197,7 @@ public sealed class PageFileCrashTests
                     if (compactAlways)
                         CompactWholly(File);
                     else if (random.Next(2) == 0)
-                        File.CompactSome(random.Next(1, 100));
+                        File.DefragmentSome(random.Next(1, 100));
                 }
 
                 return false;
@@ -231,7 +231,7 @@ public sealed class PageFileCrashTests
         {
             for (int step = 0; step < 1000; step++)
             {
-                if (file.CompactSome(64).Progress != CompactionProgress.Going)
+                if (file.DefragmentSome(64).Progress != DefragmentationProgress.Going)
                     return;
             }
 

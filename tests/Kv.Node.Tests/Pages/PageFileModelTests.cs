@@ -1,4 +1,4 @@
-using Kv.Storage.Pages;
+using Kv.Files.Pages;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
@@ -34,7 +34,7 @@ public sealed class PageFileModelTests
             }
 
             if (random.Next(3) == 0)
-                file.CompactSome(random.Next(1, 200));
+                file.DefragmentSome(random.Next(1, 200));
             Assert.Empty(file.Verify().Faults);
 
             using (var read = file.BeginRead())

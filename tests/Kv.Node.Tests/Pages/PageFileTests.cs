@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
@@ -263,7 +263,7 @@ public sealed class PageFileTests
         for (int round = 0; round < 60; round++)
         {
             PutCounted(file, round, random.Next(1, 2000));
-            file.CompactSome(64);
+            file.DefragmentSome(64);
         }
 
         await stop.CancelAsync();

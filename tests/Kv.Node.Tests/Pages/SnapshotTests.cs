@@ -1,5 +1,5 @@
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Pages;
@@ -36,7 +36,7 @@ public sealed class SnapshotTests
                 if (random.Next(20) == 0)
                     Change(file, workload, model);
                 if (random.Next(20) == 0)
-                    file.CompactSome(100);
+                    file.DefragmentSome(100);
             }
 
             Assert.Equal(0, read.ReadSnapshot(offset, buffer));

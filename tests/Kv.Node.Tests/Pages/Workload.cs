@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Kv.Storage.Pages;
+using Kv.Files.Pages;
 
 namespace Kv.Node.Tests.Pages;
 

@@ -1,11 +1,11 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Kv.Files;
 using Kv.Peers;
 using Kv.Peers.Inbound;
 using Kv.Peers.Wire;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Peers;

@@ -1,5 +1,5 @@
+using Kv.Files;
 using Kv.Raft;
-using Kv.Storage;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;

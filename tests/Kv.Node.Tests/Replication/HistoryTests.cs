@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
 using Kv.Store;
 using Kv.Testing;
 

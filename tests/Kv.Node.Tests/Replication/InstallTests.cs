@@ -1,12 +1,12 @@
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files.Pages;
+using Kv.Files.Snap;
 using Kv.Node.Tests.Store;
 using Kv.Node.Tests.Watching;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage.Pages;
-using Kv.Storage.Snap;
 using Kv.Store;
 using Kv.Store.Watching;
 using Kv.Testing.Members;

@@ -1,5 +1,5 @@
+using Kv.Files.Log;
 using Kv.Replication;
-using Kv.Storage.Log;
 using Kv.Store;
 
 namespace Kv.Node.Tests.Replication;

@@ -1,6 +1,6 @@
+using Kv.Files;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage;
 
 namespace Kv.Node.Tests.Replication;
 

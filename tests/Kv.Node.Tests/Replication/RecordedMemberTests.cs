@@ -1,10 +1,10 @@
 using Authpb;
 using Etcdserverpb;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Node.Tests.Store;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
 using Kv.Store;
 using Kv.Testing;
 

@@ -1,11 +1,11 @@
 using System.Buffers;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
 using Kv.Store;
 using Kv.Testing.Members;
 using Kv.Tools.DataFiles;

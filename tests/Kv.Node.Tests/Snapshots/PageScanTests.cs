@@ -1,11 +1,11 @@
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Backup;
+using Kv.Files;
+using Kv.Files.Pages;
+using Kv.Files.Scan;
 using Kv.Node.Tests.Replication;
-using Kv.Snapshots;
-using Kv.Storage;
-using Kv.Storage.Pages;
-using Kv.Storage.Scan;
 using Kv.Store;
 using Kv.Testing;
 

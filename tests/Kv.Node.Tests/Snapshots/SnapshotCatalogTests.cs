@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Kv.Backup;
 using Kv.Node.Tests.Cli;
 using Kv.Primitives;
-using Kv.Snapshots;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Snapshots;

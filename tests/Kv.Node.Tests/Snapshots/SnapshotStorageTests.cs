@@ -1,6 +1,6 @@
 using System.Text;
+using Kv.Backup;
 using Kv.Primitives;
-using Kv.Snapshots;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Snapshots;

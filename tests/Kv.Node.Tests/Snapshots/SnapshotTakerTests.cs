@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using Etcdserverpb;
+using Kv.Backup;
+using Kv.Files;
 using Kv.Node.Tests.Cli;
-using Kv.Snapshots;
-using Kv.Storage;
 using Kv.Store;
 using Kv.Testing;
 

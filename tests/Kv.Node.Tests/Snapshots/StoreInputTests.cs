@@ -1,7 +1,7 @@
 using System.Globalization;
+using Kv.Backup;
 using Kv.Node.Tests.Archives;
 using Kv.Primitives;
-using Kv.Snapshots;
 
 namespace Kv.Node.Tests.Snapshots;
 

@@ -1,4 +1,4 @@
-using Kv.Server.Boot;
+using Kv.Server.Opening;
 using Kv.Testing;
 using Kv.Testing.Members;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Kv.Storage.Pages;
+using Kv.Files.Pages;
 using Kv.Store;
 using Kv.Testing;
 
@@ -175,14 +175,14 @@ public sealed class BackendTests
         harness.Settle();
         long before = harness.Backend.FileBytes;
 
-        CompactionProgress progress = CompactionProgress.Going;
-        for (int step = 0; step < 1000 && progress != CompactionProgress.Done; step++)
+        DefragmentationProgress progress = DefragmentationProgress.Going;
+        for (int step = 0; step < 1000 && progress != DefragmentationProgress.Done; step++)
         {
             harness.Backend.ShrinkFile(100, done => progress = done.Progress);
             harness.CommitLane.RunOne();
         }
 
-        Assert.Equal(CompactionProgress.Done, progress);
+        Assert.Equal(DefragmentationProgress.Done, progress);
         Assert.InRange(harness.Backend.FileBytes, 1, before / 4);
         Assert.Empty(harness.Backend.File.Pages.Verify().Faults);
     }

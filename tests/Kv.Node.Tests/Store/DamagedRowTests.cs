@@ -1,10 +1,10 @@
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Node.Tests.Leases;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
 using Kv.Store;
 using Kv.Store.Leases;
 using Kv.Testing;

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Etcdserverpb;
 using Google.Protobuf;
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Store;
 using Kv.Testing;
 

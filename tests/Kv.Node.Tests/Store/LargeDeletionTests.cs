@@ -1,6 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
-using Kv.Storage.Pages;
+using Kv.Files.Pages;
 using Kv.Store;
 using Kv.Testing;
 

@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Kv.Storage;
+using Kv.Files;
 using Kv.Store;
 using Mvccpb;
 

@@ -1,7 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Store;
 using Kv.Testing;
 

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Etcdserverpb;
 using Google.Protobuf;
-using Kv.Storage;
-using Kv.Storage.Pages;
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Store;
 using Kv.Testing;
 

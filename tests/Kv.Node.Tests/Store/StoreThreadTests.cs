@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Etcdserverpb;
 using Google.Protobuf;
-using Kv.Storage.Pages;
+using Kv.Files.Pages;
 using Kv.Store;
 using Kv.Testing;
 using Mvccpb;

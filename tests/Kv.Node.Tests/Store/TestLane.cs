@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using Kv.Storage;
+using Kv.Files;
 
 namespace Kv.Node.Tests.Store;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Etcdserverpb;
-using Kv.Storage;
+using Kv.Files;
 using Kv.Store;
 using Kv.Testing;
 using Mvccpb;

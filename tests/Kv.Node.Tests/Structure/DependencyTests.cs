@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using Kv.Snapshots;
+using Kv.Backup;
 
 namespace Kv.Node.Tests.Structure;
 

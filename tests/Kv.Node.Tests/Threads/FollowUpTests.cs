@@ -1,5 +1,5 @@
+using Kv.Files;
 using Kv.Replication;
-using Kv.Storage;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Threads;

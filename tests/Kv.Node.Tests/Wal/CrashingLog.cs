@@ -1,4 +1,4 @@
-using Kv.Storage.Log;
+using Kv.Files.Log;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Wal;

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Kv.Storage;
-using Kv.Storage.Log;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Wal;

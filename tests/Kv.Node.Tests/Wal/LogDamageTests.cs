@@ -1,5 +1,5 @@
-using Kv.Storage;
-using Kv.Storage.Log;
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Wal;

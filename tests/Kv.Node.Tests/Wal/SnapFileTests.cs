@@ -1,6 +1,6 @@
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Snap;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Snap;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Wal;

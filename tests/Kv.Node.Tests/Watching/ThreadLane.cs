@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Kv.Storage;
+using Kv.Files;
 
 namespace Kv.Node.Tests.Watching;
 

@@ -82,7 +82,7 @@ internal static class CommandTable
         ("dotnet run -c Release --project tests/Kv.Simulation.Tests", Verification.Not("it takes minutes, or hours")),
         ("dotnet publish node/Kv.Server -c Release -r linux-x64", Verification.Not(
             "Dockerfile.node does so, and tests/run.sh has it built before any test")),
-        ("dotnet publish node/Kv.Backup", Verification.Not("Dockerfile.node does so too")),
+        ("dotnet publish node/Kv.Backup.Cli", Verification.Not("Dockerfile.node does so too")),
         ("dotnet publish node/Kv.Server -c Release -r linux-arm64", Verification.Not(
             "it takes the compilers for another machine")),
         ("dotnet artifacts/bin/Kv.Operator.Tests", Verification.Not("it runs these very tests")),

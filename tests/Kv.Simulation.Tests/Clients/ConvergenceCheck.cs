@@ -1,6 +1,6 @@
+using Kv.Files.Pages;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
-using Kv.Storage.Pages;
 using Kv.Store;
 
 namespace Kv.Simulation.Tests.Clients;

@@ -1,9 +1,9 @@
 using System.Globalization;
+using Kv.Files;
 using Kv.Primitives;
 using Kv.Raft;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
-using Kv.Storage;
 
 namespace Kv.Simulation.Tests.Faults;
 

@@ -1,6 +1,6 @@
+using Kv.Files;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
-using Kv.Storage;
 
 namespace Kv.Simulation.Tests.Faults;
 

@@ -1,8 +1,8 @@
+using Kv.Files;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Simulation.Tests.Checks;
 using Kv.Simulation.Tests.World;
-using Kv.Storage;
 using Kv.Store;
 using Kv.Testing;
 

@@ -1,9 +1,9 @@
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
+using Kv.Files.Snap;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
-using Kv.Storage.Snap;
 using Kv.Store;
 using Kv.Testing.Members;
 

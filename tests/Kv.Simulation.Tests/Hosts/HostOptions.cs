@@ -1,6 +1,6 @@
+using Kv.Files.Log;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage.Log;
 
 namespace Kv.Simulation.Tests.Hosts;
 

@@ -1,6 +1,6 @@
+using Kv.Files;
 using Kv.Replication;
 using Kv.Simulation.Tests.World;
-using Kv.Storage;
 using Kv.Testing;
 using Kv.Testing.Members;
 

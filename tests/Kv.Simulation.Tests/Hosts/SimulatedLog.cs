@@ -1,6 +1,6 @@
+using Kv.Files.Log;
 using Kv.Replication;
 using Kv.Simulation.Tests.World;
-using Kv.Storage.Log;
 
 namespace Kv.Simulation.Tests.Hosts;
 

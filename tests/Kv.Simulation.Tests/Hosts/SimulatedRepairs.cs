@@ -1,7 +1,7 @@
+using Kv.Files;
+using Kv.Files.Log;
 using Kv.Replication;
 using Kv.Simulation.Tests.World;
-using Kv.Storage;
-using Kv.Storage.Log;
 using Kv.Store;
 
 namespace Kv.Simulation.Tests.Hosts;

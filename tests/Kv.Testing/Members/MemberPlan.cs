@@ -1,8 +1,8 @@
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Raft;
 using Kv.Replication;
-using Kv.Storage;
-using Kv.Storage.Log;
-using Kv.Storage.Pages;
 using Kv.Store;
 
 namespace Kv.Testing.Members;
@@ -37,7 +37,7 @@ public sealed record MemberPlan(ulong Id, IReadOnlyList<ClusterMember> Founders)
     public long LeaseTtlMin { get; init; } = 1;
 
     /// <summary>Called before the member opens its page file.</summary>
-    public Action<Kv.Storage.IDisk, MemberPlan>? OpeningPages { get; init; }
+    public Action<Kv.Files.IDisk, MemberPlan>? OpeningPages { get; init; }
 
     /// <summary>The source of random election timeouts.</summary>
     public Random Random { get; init; } = new(1);

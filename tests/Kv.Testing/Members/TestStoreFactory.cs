@@ -1,4 +1,4 @@
-using Kv.Storage;
+using Kv.Files;
 using Kv.Store;
 using Kv.Store.Leases;
 

@@ -1,5 +1,5 @@
 using Azure.Storage.Sas;
-using Kv.Snapshots;
+using Kv.Backup;
 using Kv.Testing;
 using Microsoft.AspNetCore.Http;
 using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Azure.Storage;
 using Azure.Storage.Blobs;
-using Kv.Snapshots;
+using Kv.Backup;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Interop.Tests.Snapshots.Stores;

@@ -1,4 +1,4 @@
-using Kv.Snapshots;
+using Kv.Backup;
 using Kv.Testing;
 using Microsoft.AspNetCore.Http;
 

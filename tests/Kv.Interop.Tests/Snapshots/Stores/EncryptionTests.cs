@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using Kv.Backup;
+using Kv.Backup.Cli;
 using Kv.Interop.Tests.Processes;
 using Kv.Testing;
 using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;

@@ -2,8 +2,8 @@ using System.Text.Json;
 using System.Xml.Linq;
 using Amazon.S3;
 using Amazon.S3.Model;
+using Kv.Backup;
 using Kv.Interop.Tests.Processes;
-using Kv.Snapshots;
 using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;
 
 namespace Kv.Interop.Tests.Snapshots.Stores;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Backup;
 using Kv.Interop.Tests.Processes;
-using Kv.Snapshots;
 using Kv.Testing;
 using Microsoft.AspNetCore.Http;
 

@@ -1,4 +1,4 @@
-using Kv.Snapshots;
+using Kv.Backup;
 
 namespace Kv.Interop.Tests.Snapshots.Stores;
 

@@ -3,8 +3,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Kv.Backup;
+using Kv.Backup.Cli;
 using Kv.Interop.Tests.Processes;
-using Kv.Snapshots;
 using Kv.Testing;
 using Microsoft.AspNetCore.Http;
 

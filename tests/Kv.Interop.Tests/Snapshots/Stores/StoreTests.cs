@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Kv.Backup;
 using Kv.Interop.Tests.Processes;
-using Kv.Snapshots;
 using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;
 
 namespace Kv.Interop.Tests.Snapshots.Stores;

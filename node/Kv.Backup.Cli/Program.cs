@@ -1,0 +1,16 @@
+using Kv.Files;
+using Kv.Tools.Commands;
+
+namespace Kv.Backup.Cli;
+
+/// <summary>kv-node's snapshot commands, with the clouds, the formats and the archive that the server leaves out.
+/// kv-node starts this program when a command needs them.</summary>
+internal static class Program
+{
+    private static int Main(string[] arguments) =>
+        new NodeCommands(new RealDisk(), Console.Out, Console.Error)
+        {
+            BackupFormats = new BackupFormats(),
+            ArchiveCommands = ArchiveCommands.All,
+        }.Run(arguments);
+}

@@ -1,0 +1,220 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Kv.Primitives;
+
+namespace Kv.Backup;
+
+/// <summary>The timelines of an archive, from one listing and their records. Damage to one timeline is noted, and
+/// leaves the others usable.</summary>
+public sealed partial class ArchiveContents
+{
+    private const int RecordsMax = 20_000;
+    private const int SegmentsMax = 4_000_000;
+
+    private readonly ArchiveFolder _folder;
+    private readonly Dictionary<string, Timeline> _timelines = [];
+    private readonly SortedSet<int> _numbers = [];
+    private readonly Dictionary<int, ArchiveDamagedException> _unreadable = [];
+    private int _recordCount;
+    private int _segmentCount;
+
+    private ArchiveContents(ArchiveFolder folder) => _folder = folder;
+
+    /// <summary>The timelines that have a record and a base, oldest first.</summary>
+    public IReadOnlyList<Timeline> Restorable { get; private set; } = [];
+
+    /// <summary>Also has the folders of attempts that never became a timeline.</summary>
+    public IEnumerable<Timeline> All => _timelines.Values;
+
+    /// <summary>Why the newest timeline is not among the restorable ones; null if it is.</summary>
+    public ArchiveDamagedException? NewestLoss { get; private set; }
+
+    /// <summary>The key of a file that no archiver has written; null if there is none.</summary>
+    public string? Stray { get; private set; }
+
+    /// <summary>When the newest listed file was written, by the store's clock.</summary>
+    public DateTime NewestFile { get; private set; }
+
+    public int NextNumber { get; private set; } = 1;
+
+    public static async Task<ArchiveContents> ReadAsync(ArchiveFolder folder, CancellationToken cancellationToken)
+    {
+        var contents = new ArchiveContents(folder);
+        await contents.ListAsync(folder.Prefix, cancellationToken);
+        foreach (int number in contents._numbers.ToList())
+            await contents.ReadRecordAsync(number, cancellationToken);
+
+        // The listing may lack the newest timelines, or may have passed a folder just before its first base appeared.
+        for (int next = 0; next != contents.NextNumber && contents._timelines.Count <= RecordsMax;)
+        {
+            await contents.ReadRecordAsync(next = contents.NextNumber, cancellationToken);
+            if (contents._unreadable.TryGetValue(next, out ArchiveDamagedException? nonsense))
+                throw new IOException($"{nonsense.Message}, and is not listed; check the endpoint and any proxy");
+        }
+
+        foreach (Timeline timeline in contents.All.ToList())
+        {
+            if (timeline.Number == contents.NextNumber - 1 && !timeline.BaseFiles.Values.Any(HasRecord))
+                await contents.ListAsync(folder.BaseKey(timeline.Id, "", ""), cancellationToken);
+            await contents.ReadBasesAsync(timeline, cancellationToken);
+        }
+
+        foreach (Timeline timeline in contents.All.Where(each => each is { Record: null, Segments.Last: > 0 }))
+            timeline.Record = await contents.FindCopyAsync(timeline, cancellationToken);
+        contents.Restorable =
+        [
+            .. contents.All.Where(each => each is { Record: not null, Bases.Count: > 0 }).OrderBy(each => each.Number),
+        ];
+        contents.NewestLoss = contents.FindNewestLoss();
+        return contents;
+    }
+
+    /// <summary>The timelines that are linked to a cluster by its ID or its owner, directly or through others.
+    /// </summary>
+    public IReadOnlyList<Timeline> RelatedTo(string clusterId, string? owner)
+    {
+        List<Timeline> related = [.. All.Where(each => each.Record?.IsRelatedTo(clusterId, owner) == true)];
+        for (int at = 0; at < related.Count; at++)
+        {
+            TimelineRecord known = related[at].Record!;
+            related.AddRange(
+                [.. All.Where(each => each.Record?.IsRelatedTo(known.ClusterId, known.Owner) == true).Except(related)]);
+        }
+
+        return [.. related.OrderBy(each => each.Number)];
+    }
+
+    private static bool HasRecord(List<StoredObject> files) =>
+        files.Exists(file => file.Key.EndsWith(ArchiveFolder.RecordEnding, StringComparison.Ordinal));
+
+    private async Task ListAsync(string prefix, CancellationToken cancellationToken)
+    {
+        await foreach (StoredObject found in _folder.Store.ListAsync(prefix, cancellationToken))
+        {
+            Match match = FileName().Match(found.Key[Math.Min(_folder.Prefix.Length, found.Key.Length)..]);
+            if (match.Success)
+                Add(found, match);
+            else if (!Harmless().IsMatch(found.Key))
+                Stray ??= found.Key;
+            if (_recordCount > 4 * RecordsMax || _segmentCount > SegmentsMax)
+                throw new CommandFailedException($"{_folder.Url} holds too many files for one archive");
+        }
+    }
+
+    private void Add(StoredObject found, Match match)
+    {
+        NewestFile = found.Time > NewestFile ? found.Time : NewestFile;
+        if (match.Groups["number"] is { Success: true } number)
+        {
+            _numbers.Add(int.Parse(number.ValueSpan, CultureInfo.InvariantCulture));
+            _recordCount++;
+            return;
+        }
+
+        Timeline timeline = Get(match.Groups["id"].Value);
+        _numbers.Add(timeline.Number);
+        if (match.Groups["name"] is { Success: true, Value: var name })
+        {
+            timeline.BaseFiles[name] = [.. timeline.BaseFiles.GetValueOrDefault(name) ?? [], found];
+            _recordCount++;
+            return;
+        }
+
+        timeline.AddSegment(long.Parse(match.Groups["sequence"].ValueSpan, CultureInfo.InvariantCulture));
+        NextNumber = Math.Max(NextNumber, timeline.Number + 1);
+        _segmentCount++;
+    }
+
+    private Timeline Get(string id) => _timelines.GetValueOrDefault(id) ?? (_timelines[id] = new Timeline(id));
+
+    private async Task ReadRecordAsync(int number, CancellationToken cancellationToken)
+    {
+        string key = _folder.TimelineKey(number);
+        try
+        {
+            if ((await _folder.TryReadAsync<TimelineRecord>(key, cancellationToken))?.Header is not { } record)
+                return;
+            if (record.Number != number || !FileName().IsMatch($"{record.Id}/log/{number:d16}.log")
+                || !record.Id.StartsWith($"{number:d8}", StringComparison.Ordinal)
+                || (!_timelines.ContainsKey(record.Id)
+                    && All.Any(each => each.Number == number && each.Segments.Last > 0)))
+            {
+                throw _folder.Damage(key, $"is foreign: it was written for the timeline {record.Id}");
+            }
+
+            Get(record.Id).Record = record;
+        }
+        catch (ArchiveDamagedException damage)
+        {
+            _unreadable[number] = damage;
+        }
+
+        NextNumber = Math.Max(NextNumber, number + 1);
+    }
+
+    private async Task ReadBasesAsync(Timeline timeline, CancellationToken cancellationToken)
+    {
+        List<BaseRecord> bases = [];
+        foreach (string name in timeline.BaseFiles.Where(each => HasRecord(each.Value)).Select(each => each.Key))
+        {
+            string key = _folder.BaseKey(timeline.Id, name, ArchiveFolder.RecordEnding);
+            try
+            {
+                if ((await _folder.TryReadAsync<BaseRecord>(key, cancellationToken))?.Header is not { } record)
+                    continue; // Retention has just deleted it.
+                if ((record.Timeline, record.Name) != (timeline.Id, name))
+                    throw _folder.Damage(key, $"is foreign: it was written for {record.Timeline}/bases/{record.Name}");
+                bases.Add(record);
+            }
+            catch (ArchiveDamagedException damage)
+            {
+                timeline.Unreadable[name] = damage;
+            }
+        }
+
+        timeline.Bases = [.. bases.OrderBy(each => (each.Index, each.Time))];
+    }
+
+    // A base without a copy of the record still has the cluster's ID in its label.
+    private async Task<TimelineRecord?> FindCopyAsync(Timeline timeline, CancellationToken cancellationToken)
+    {
+        if (timeline.Bases.LastOrDefault(each => each.Of?.Id == timeline.Id) is { } copy)
+            return copy.Of;
+        foreach (BaseRecord start in timeline.Bases)
+        {
+            string key = _folder.BaseKey(timeline.Id, start.Name, ArchiveFolder.BaseEnding);
+            IEnumerable<string> labels = timeline.BaseFiles[start.Name].Select(file => file.Key)
+                .Where(name => SnapshotStorage.SubjectsOf(name).Contains(key));
+            if (await new SnapshotStorage(_folder.Store, key).FindAsync(cancellationToken, labels)
+                is { Label.ClusterId: { } cluster })
+            {
+                return new TimelineRecord(
+                    SealedFile.Version, timeline.Number, timeline.Id, cluster, null, null, default, start.Time);
+            }
+        }
+
+        return null;
+    }
+
+    private ArchiveDamagedException? FindNewestLoss()
+    {
+        int number = NextNumber - 1;
+        if (number == 0 || (Restorable.Count > 0 && Restorable[^1].Number == number))
+            return null;
+        Timeline? newest = All.Where(each => each.Number == number)
+            .MaxBy(each => (each.Record is not null, each.Segments.Last));
+        return newest is { Bases.Count: 0 }
+            ? newest.Unreadable.Values.FirstOrDefault()
+                ?? _folder.Damage(_folder.BaseKey(newest.Id, "", ""), "has no record of a base: NAME.json is missing")
+            : _unreadable.GetValueOrDefault(number) ?? _folder.Damage(_folder.TimelineKey(number), "is missing");
+    }
+
+    [GeneratedRegex(
+        @"\A(timelines/(?<number>[0-9]{8})\.json|(?<id>[0-9]{8}-[0-9a-f]{8})/(log/(?<sequence>[0-9]{16})\.log|"
+        + @"bases/(?<name>[0-9TZ]{16}-[0-9a-f]{8})(\.json|\.begun|\.base(\.[0-9a-f]{12})?(\.label)?)))\z")]
+    private static partial Regex FileName();
+
+    // Stores with real folders list them as objects, with or without a slash.
+    [GeneratedRegex(@"(\.access-check|/|(\A|/)(timelines|[0-9]{8}-[0-9a-f]{8}(/log|/bases)?))\z")]
+    private static partial Regex Harmless();
+}

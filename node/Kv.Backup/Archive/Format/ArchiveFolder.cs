@@ -1,0 +1,100 @@
+using System.Globalization;
+
+namespace Kv.Backup;
+
+/// <summary>The folder of one cluster's archive. Files are created once and never changed.
+/// <code>
+/// timelines/00000002.json              a TimelineRecord; written after its first base, so it is always restorable
+/// 00000002-1f3a9c7e/                   that timeline's ID
+///     bases/NAME.begun                 marks an attempt, so that its leftovers can be found
+///           NAME.base, with a label    a snapshot, as "snapshot take" writes it
+///           NAME.json                  a BaseRecord, with a copy of the timeline's; written once the snapshot is known
+///                                      to belong to the timeline
+///     log/0000000000000001.log         a SegmentHeader and entries; the numbers have no holes
+/// </code>
+/// Records and segments have the form of a <see cref="SealedFile"/>. Two archivers compete for the next name, and the
+/// loser continues after the winner's file.</summary>
+public sealed class ArchiveFolder(IObjectStore store, string prefix)
+{
+    public const string RecordEnding = ".json";
+    public const string BaseEnding = ".base";
+    public const string BegunEnding = ".begun";
+    public const string SegmentEnding = ".log";
+
+    public IObjectStore Store => store;
+
+    public string Prefix => prefix;
+
+    public string Url => store.UrlOf(prefix);
+
+    public string TimelineKey(int number) =>
+        string.Create(CultureInfo.InvariantCulture, $"{prefix}timelines/{number:d8}{RecordEnding}");
+
+    public string BaseKey(string timeline, string name, string ending) => $"{prefix}{timeline}/bases/{name}{ending}";
+
+    public string SegmentKey(string timeline, long sequence) =>
+        string.Create(CultureInfo.InvariantCulture, $"{prefix}{timeline}/log/{sequence:d16}{SegmentEnding}");
+
+    public ArchiveDamagedException Damage(string key, string finding) => new(store.UrlOf(key), finding);
+
+    /// <returns>False if the name is taken.</returns>
+    public async Task<bool> CreateAsync<T>(string key, T record, CancellationToken cancellationToken)
+        where T : IArchiveRecord
+    {
+        using var content = new MemoryStream();
+        SealedFile.Begin(content, record);
+        SealedFile.End(content);
+        return await store.CreateAsync(key, StoredObject.NoMetadata, content, cancellationToken);
+    }
+
+    /// <returns>Null if there is no such file.</returns>
+    /// <exception cref="ArchiveDamagedException">The file is cut or altered.</exception>
+    public async Task<SealedFile<T>?> TryReadAsync<T>(string key, CancellationToken cancellationToken)
+        where T : IArchiveRecord
+    {
+        if (await store.FindAsync(key, cancellationToken) is not { } found)
+            return null;
+        if (found.Size is 0 or > SealedFile.BytesMax)
+            throw Damage(key, $"has {found.Size} bytes, so it is cut or is not a file of an archive");
+        byte[] bytes = GC.AllocateUninitializedArray<byte>((int)found.Size);
+        await using Stream content = await store.OpenAsync(found, cancellationToken);
+        int length = await content.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken);
+        return SealedFile.Parse<T>(new ArraySegment<byte>(bytes, 0, length), store.UrlOf(key));
+    }
+
+    /// <returns>Null if there is no such segment.</returns>
+    /// <exception cref="ArchiveDamagedException">The file is cut or altered, or belongs elsewhere.</exception>
+    public async Task<SealedFile<SegmentHeader>?> TryReadSegmentAsync(
+        string timeline, long sequence, CancellationToken cancellationToken)
+    {
+        string key = SegmentKey(timeline, sequence);
+        SealedFile<SegmentHeader>? file = await TryReadAsync<SegmentHeader>(key, cancellationToken);
+        if (file?.Header is { } header && (header.Timeline, header.Sequence) != (timeline, sequence))
+            throw Damage(key, $"is foreign: it was written as segment {header.Sequence} of {header.Timeline}");
+        return file;
+    }
+
+    /// <exception cref="ArchiveDamagedException">The file is missing, cut or altered, or belongs elsewhere.</exception>
+    public async Task<SealedFile<SegmentHeader>> ReadSegmentAsync(
+        string timeline, long sequence, CancellationToken cancellationToken) =>
+        await TryReadSegmentAsync(timeline, sequence, cancellationToken)
+            ?? throw Damage(SegmentKey(timeline, sequence), "is missing");
+
+    /// <summary>Succeeds if there is no such file.</summary>
+    /// <exception cref="ObjectLockedException">The bucket does not allow that yet.</exception>
+    public async Task DeleteAsync(string key, CancellationToken cancellationToken)
+    {
+        if (await store.FindAsync(key, cancellationToken) is { } found)
+            await store.DeleteAsync(found, cancellationToken);
+    }
+
+    /// <summary>Deletes all files of a base. Its record goes first, so that it is never offered without its data, and
+    /// the mark of its attempt goes last.</summary>
+    public async Task DeleteBaseAsync(string timeline, string name, CancellationToken cancellationToken)
+    {
+        await DeleteAsync(BaseKey(timeline, name, RecordEnding), cancellationToken);
+        await DeleteAsync(BaseKey(timeline, name, BaseEnding), cancellationToken);
+        await new SnapshotStorage(store, BaseKey(timeline, name, BaseEnding)).DeleteAsync(timeline, cancellationToken);
+        await DeleteAsync(BaseKey(timeline, name, BegunEnding), cancellationToken);
+    }
+}

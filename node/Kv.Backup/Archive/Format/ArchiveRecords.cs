@@ -1,0 +1,152 @@
+using System.Text.Json.Serialization;
+using Kv.Replication;
+
+namespace Kv.Backup;
+
+/// <summary>The header of a <see cref="SealedFile"/>. The version must be its first field.</summary>
+public interface IArchiveRecord
+{
+    int Version { get; }
+}
+
+/// <summary>Why a timeline began.</summary>
+public enum TimelineCause
+{
+    /// <summary>The cluster has a new ID, as after a restore, or it has come back without its data.</summary>
+    NewCluster,
+
+    /// <summary>The cluster's log stopped being the archived one, as after --force-new-cluster.</summary>
+    QuorumRecovery,
+
+    /// <summary>No member had the next entry any more, or the leader's clock was set back.</summary>
+    Gap,
+
+    /// <summary>The end of the previous timeline could not be read.</summary>
+    Damage,
+}
+
+/// <summary>One unbroken log of one cluster.</summary>
+/// <param name="ClusterId">In hexadecimal.</param>
+/// <param name="Owner">Shared by clusters that continue each other; null if none was given.</param>
+/// <param name="Parent">The timeline before it, of the same cluster ID or owner.</param>
+public sealed record TimelineRecord(
+    int Version,
+    int Number,
+    string Id,
+    string ClusterId,
+    string? Owner,
+    int? Parent,
+    TimelineCause Cause,
+    DateTime Began) : IArchiveRecord
+{
+    /// <summary>The number of the last timeline up to this one that began without its parent's data; 0 if there is
+    /// none. A timeline replaces only those of the same origin.</summary>
+    public int Origin { get; init; }
+
+    public ulong ParseClusterId() => Convert.ToUInt64(ClusterId, fromBase: 16);
+
+    public bool IsRelatedTo(string clusterId, string? owner) =>
+        ClusterId == clusterId || (Owner is not null && Owner == owner);
+}
+
+/// <summary>A snapshot from which a timeline's log can be replayed.</summary>
+/// <param name="Index">The last entry that the snapshot contains.</param>
+/// <param name="Time">A time at which the cluster had all that the snapshot has.</param>
+/// <param name="Sha256">The hash of the stored snapshot.</param>
+/// <param name="PlainSize">Its size before compression and encryption.</param>
+/// <param name="Segment">The first segment that a restore from it reads. No later entry is in an earlier one.</param>
+public sealed record BaseRecord(
+    int Version,
+    string Timeline,
+    string Name,
+    ulong Index,
+    ulong Term,
+    long Revision,
+    DateTime Time,
+    string Sha256,
+    long PlainSize,
+    long Segment) : IArchiveRecord
+{
+    /// <summary>A copy of the timeline's record, which may expire before this base. It and the following fields are
+    /// unset in the records of earlier releases.</summary>
+    public TimelineRecord? Of { get; init; }
+
+    /// <summary>The size of the stored snapshot.</summary>
+    public long Size { get; init; }
+
+    /// <summary>See <see cref="ArchiverOptions.Recipients"/>.</summary>
+    public string? Recipients { get; init; }
+
+    /// <summary>See <see cref="LogEnd.Watched"/>.</summary>
+    public long Watched { get; init; }
+
+    [JsonIgnore]
+    public TimeMark Mark => new(Index, Revision, ArchiveTime.ToMark(Time));
+}
+
+/// <summary>An entry by which a member's log is recognized. Index and term are not enough, because
+/// --force-new-cluster can use them again.</summary>
+/// <param name="Request">The ID of the entry's request; 0 if it is not known.</param>
+public sealed record LogAnchor(ulong Index, ulong Term, ulong Request);
+
+/// <summary>The header of a segment. The payload is <see cref="PackedEntries"/>, through zstd and age if it is
+/// encoded. A segment without entries only says that time has passed.</summary>
+/// <param name="Previous">The checksum of the previous segment; empty in the first.</param>
+/// <param name="Last">One less than <paramref name="First"/> if there are no entries.</param>
+/// <param name="Term">The term at <paramref name="Last"/>.</param>
+/// <param name="Anchor">The last entry so far that has a request.</param>
+/// <param name="Bytes">The size of the payload before it was encoded.</param>
+/// <param name="Marks">In order. The first repeats the last of the previous segment.</param>
+public sealed record SegmentHeader(
+    int Version,
+    string Timeline,
+    long Sequence,
+    string Previous,
+    ulong First,
+    ulong Last,
+    ulong Term,
+    LogAnchor Anchor,
+    bool IsEncoded,
+    int Bytes,
+    IReadOnlyList<TimeMark> Marks) : IArchiveRecord
+{
+    /// <summary>See <see cref="LogEnd.Watched"/>.</summary>
+    public long Watched { get; init; }
+
+    /// <summary>How many milliseconds another clock was ahead of the one that made the marks; 0 if they agreed.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Skew { get; init; }
+}
+
+/// <summary>Where a timeline's log ends so far.</summary>
+/// <param name="Segment">The number of the last segment; 0 if there is none yet.</param>
+/// <param name="Sha256">That segment's checksum.</param>
+public sealed record LogEnd(long Segment, string Sha256, ulong Last, ulong Term, LogAnchor Anchor, TimeMark Mark)
+{
+    /// <summary>For how many milliseconds archivers have followed this timeline and its parents. A stopwatch measures
+    /// that, so it never exceeds the true age.</summary>
+    public long Watched { get; init; }
+
+    public static LogEnd Of(BaseRecord first) =>
+        new(0, "", first.Index, first.Term, new(first.Index, first.Term, 0), first.Mark) { Watched = first.Watched };
+
+    public static LogEnd Of(SegmentHeader header, string sha256) =>
+        new(header.Sequence, sha256, header.Last, header.Term, header.Anchor, header.Marks[^1])
+        {
+            Watched = header.Watched,
+        };
+}
+
+internal sealed record AnyRecord(int Version);
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UseStringEnumConverter = true,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(AnyRecord))]
+[JsonSerializable(typeof(TimelineRecord))]
+[JsonSerializable(typeof(BaseRecord))]
+[JsonSerializable(typeof(SegmentHeader))]
+internal sealed partial class ArchiveJson : JsonSerializerContext;

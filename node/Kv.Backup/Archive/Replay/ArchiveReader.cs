@@ -1,0 +1,301 @@
+using System.Text;
+using Kv.Primitives;
+using Kv.Replication;
+using Kv.Store;
+
+namespace Kv.Backup;
+
+/// <summary>Finds a target in an archive and replays the log up to it. It fails instead of guessing a timeline, and
+/// instead of stopping before the target.</summary>
+public sealed class ArchiveReader
+{
+    /// <summary>An error must fit in a container's termination message, which has 4 KiB.</summary>
+    private const int ErrorBytesMax = 3500;
+
+    private const int WarningLengthMax = 1000;
+
+    /// <summary>A time further ahead is a mistake, and not worth waiting for.</summary>
+    private static readonly TimeSpan FutureMax = TimeSpan.FromMinutes(1);
+
+    private readonly ArchiveFolder _folder;
+
+    private ArchiveReader(ArchiveFolder folder, ArchiveContents contents, IReadOnlyList<TimelineWindow> windows) =>
+        (_folder, Contents, Windows) = (folder, contents, windows);
+
+    public ArchiveContents Contents { get; }
+
+    /// <summary>Oldest first.</summary>
+    public IReadOnlyList<TimelineWindow> Windows { get; }
+
+    public static async Task<ArchiveReader> OpenAsync(ArchiveFolder folder, CancellationToken cancellationToken)
+    {
+        ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
+        List<TimelineWindow> windows = [];
+        foreach (Timeline timeline in contents.Restorable)
+            windows.Add(await TimelineWindow.ReadAsync(folder, timeline, cancellationToken));
+        return new ArchiveReader(folder, contents, windows);
+    }
+
+    /// <summary>The same archive with the segments that its newest timeline has got since.</summary>
+    public async Task<ArchiveReader> ExtendAsync(CancellationToken cancellationToken)
+    {
+        if (Windows is not [.., { Damage: null } last])
+            return this;
+        while (await _folder.TryReadSegmentAsync(last.Timeline.Id, last.End.Segment + 1, cancellationToken) is { } next)
+            last = last with { End = LogEnd.Of(next.Header, next.Sha256) };
+        return new ArchiveReader(_folder, Contents, [.. Windows.SkipLast(1), last]);
+    }
+
+    /// <summary>The newest timeline of the target's cluster.</summary>
+    public TimelineWindow? CurrentOf(RestoreTarget target) =>
+        Windows.LastOrDefault(each => target.ClusterId is null || target.ClusterId == each.Timeline.Record!.ClusterId);
+
+    /// <summary>Whether the target may be in log that the cluster has, and the archive does not have yet.</summary>
+    public bool IsBehind(RestoreTarget target)
+    {
+        if (target.ClusterRevision is not { } revision || Windows.Count == 0)
+            return false;
+        TimelineWindow? current = CurrentOf(target);
+        if (target.Timeline is { } named && named != current?.Timeline.Number)
+            return false;
+        TimeMark until = current?.Until ?? Windows[^1].Until with { Revision = 0 };
+        return target switch
+        {
+            { Time: { } time } => ArchiveTime.ToMark(time) > until.Time
+                && time < ArchiveTime.Now(TimeProvider.System) + FutureMax,
+            { Revision: { } wanted } => wanted <= revision && !Windows.Any(each => each.Covers(target))
+                && wanted > until.Revision,
+            { Index: not null } => false,
+            _ => until.Revision < revision,
+        };
+    }
+
+    /// <exception cref="CommandFailedException">The target is not in the archive, or in several timelines.</exception>
+    /// <exception cref="IOException">A file that is needed is damaged or cannot be read.</exception>
+    public async Task<RestorePoint> ReplayAsync(
+        RestoreTarget target, Replay replay, CancellationToken cancellationToken)
+    {
+        List<string> warnings = [];
+        TimelineWindow[] choices = Choose(target);
+        TimelineWindow window = choices[^1];
+        if (!target.IsFixed)
+            CheckEnd(target, window, warnings.Add);
+        ulong? index = target.Index;
+        if (target.DeletedKey is not null)
+            (window, index) = await FindDeletionAsync(choices, target, replay, cancellationToken);
+        else if (target.Time is not null)
+            (window, index) = await FindTimeAsync(choices, target, warnings.Add, cancellationToken);
+        else if (target.Revision is null)
+            index ??= window.End.Last;
+        if (target.DeletedKey is not null && window != choices[^1])
+            warnings.Add($"The deletion is in the earlier timeline {window.Timeline.Number}. Check its time.");
+        if (target is { Revision: not null, Timeline: null } && RelatedTo(window).Any(later =>
+            later.Timeline.Number > window.Timeline.Number && later.From.Revision <= window.Until.Revision
+            && later.Timeline.Record!.Cause == TimelineCause.QuorumRecovery))
+        {
+            warnings.Add("A later quorum recovery has used revisions again, so that one may have had other data.");
+        }
+
+        BaseRecord[] bases =
+        [
+            .. window.Timeline.Bases.Where(each => each.Index <= index || each.Revision <= target.Revision)
+                .DefaultIfEmpty(window.Timeline.Bases[0]),
+        ];
+        BaseRecord start = await replay.BeginAsync(window.Timeline, bases, warnings.Add, cancellationToken);
+        bool IsReached(ReplayStore store) => store.Index >= index || store.Revision >= target.Revision;
+        if (!await replay.RunAsync(start, window.End, IsReached, cancellationToken))
+            throw Unreachable($"the log ends at revision {replay.Store.Revision}");
+        bool isLatest = target is { IsFixed: false, DeletedKey: null };
+        string warning = string.Join(' ', warnings);
+        return replay.Finish(isLatest ? ArchiveTime.ToTime(window.Until.Time) : target.Time) with
+        {
+            Warning = warning.Length == 0 ? null : warning[..Math.Min(warning.Length, WarningLengthMax)],
+        };
+    }
+
+    /// <summary>The highest revision that clients of a timeline's cluster, or of a related one, are known to have seen.
+    /// </summary>
+    public long HighestRevisionNear(RestorePoint point) =>
+        RelatedTo(Windows.First(each => each.Timeline.Number == point.Timeline)).Max(each => each.Until.Revision);
+
+    private IEnumerable<TimelineWindow> RelatedTo(TimelineWindow window) =>
+        RelatedTo(window.Timeline.Record!.ClusterId, window.Timeline.Record.Owner);
+
+    private IEnumerable<TimelineWindow> RelatedTo(string clusterId, string? owner) =>
+        Windows.IntersectBy(Contents.RelatedTo(clusterId, owner), each => each.Timeline);
+
+    /// <summary>The latest moment and the last deletion depend on where the log really ends.</summary>
+    private void CheckEnd(RestoreTarget target, TimelineWindow window, Action<string> warn)
+    {
+        if (window.Damage is not null)
+            throw Unreachable("the end of the log is damaged");
+        string end = $"revision {window.Until.Revision} ({ArchiveTime.ToText(window.Until.Time)})";
+        if (target.ClusterRevision is null && window == Windows[^1])
+            warn($"The archive ends at {end}. The cluster was not asked whether it had later writes.");
+        if (!IsBehind(target))
+            return;
+        string behind = $"archive ends at {end}, but the cluster has reached revision {target.ClusterRevision}";
+        if (target.DeletedKey is not null)
+            throw Unreachable($"the {behind}, so it may lack the last deletion; check the archiver, or name a time");
+        warn($"The {behind}.");
+    }
+
+    /// <returns>The timelines that have the target and continue each other. A revision is in only one.</returns>
+    private TimelineWindow[] Choose(RestoreTarget target)
+    {
+        if (target is { Timeline: null, IsFixed: false } && Contents.NewestLoss is { } damage)
+            throw new IOException($"{damage.Message}; to restore what is left, name a timeline", damage);
+        TimelineWindow[] choices =
+        [
+            .. (target switch
+            {
+                { Timeline: { } number } => Windows.Where(each => each.Timeline.Number == number),
+                { ClusterId: { } id } => RelatedTo(id, owner: null),
+                _ => Windows,
+            }).Where(each => each.Covers(target)),
+        ];
+        if (choices.Length == 0)
+            throw NotFound(target);
+        TimelineWindow[] line = [.. choices.Intersect(RelatedTo(choices[^1]))];
+        bool isAmbiguous = target.IsFixed
+            ? choices.Skip(1).Any(each => target.Time is null || !each.Follows(choices[0]))
+            : line.Length < choices.Length;
+        line = [.. line.Where(each => each.Timeline.Record!.Origin == choices[^1].Timeline.Record!.Origin)];
+        if (isAmbiguous)
+            throw Unreachable("several timelines could be meant, so name one", choices);
+        return line.Length < choices.Length && target.DeletedKey is null
+            ? throw Unreachable("the cluster has come back without its data, so name the timeline that is meant")
+            : line;
+    }
+
+    /// <summary>After a clock was set back, several timelines have the same time. The best evidence counts.</summary>
+    private async Task<(TimelineWindow, ulong?)> FindTimeAsync(
+        TimelineWindow[] choices, RestoreTarget target, Action<string> warn, CancellationToken cancellationToken)
+    {
+        DateTime time = target.Time!.Value;
+        List<(TimelineWindow Window, TimeDoubt Doubt)> rated = [];
+        foreach (TimelineWindow each in choices.Reverse())
+            rated.Add((each, await new TimeSearch(_folder, each, warn).RateAsync(time, cancellationToken)));
+        (TimelineWindow best, TimeDoubt doubt) = rated.MinBy(each => each.Doubt);
+
+        // A clock that jumped ahead has left a span that the cluster has yet to live through.
+        if (doubt == TimeDoubt.Unwatched && target.Timeline is null
+            && Windows.Except(choices).Any(later => later.Follows(best) && later.Timeline.Record!.Began <= time))
+        {
+            throw Unreachable($"timeline {best.Timeline.Number} has that time only by a clock that was then set back");
+        }
+
+        if (choices.Length > 1)
+            warn($"A clock was set back, so {choices.Length} timelines have that time. Check the result.");
+        return (best, await new TimeSearch(_folder, best, warn).FindAsync(time, cancellationToken));
+    }
+
+    // A timeline that was not considered may hold another cluster's data, so it is only offered.
+    private CommandFailedException NotFound(RestoreTarget target)
+    {
+        TimelineWindow[] others = [.. Windows.Where(each => each.Covers(target))];
+        if (others.Length == 0)
+        {
+            bool isAhead = Windows is [.., var last]
+                && (target.Revision > last.Until.Revision || target.Time > ArchiveTime.ToTime(last.Until.Time));
+            return Unreachable(
+                "no timeline has the target" + (isAhead ? ", which is after the end of the archive" : "")
+                + (Contents.NewestLoss is { } loss ? $", and {loss.Message}" : ""));
+        }
+
+        string numbers = string.Join(" or ", others.TakeLast(8).Select(each => each.Timeline.Number));
+        string cause = target.Timeline switch
+        {
+            null => $"the target is only in timeline {numbers}, whose cluster is not {target.ClusterId} and has "
+                + "another owner; to restore from it, name the timeline",
+            { } named when Windows.Any(each => each.Timeline.Number == named) =>
+                $"the target is in timeline {numbers}, but not in timeline {named}, which was named",
+            { } named => $"timeline {named} does not exist; the target is in timeline {numbers}",
+        };
+        return Unreachable(cause, others);
+    }
+
+    /// <param name="first">Listed before the other timelines, because the message may be cut.</param>
+    private CommandFailedException Unreachable(string cause, params TimelineWindow[] first)
+    {
+        if (Windows.Count == 0)
+        {
+            string reason = Contents.NewestLoss is { } damage ? $": {damage.Message}" : "";
+            return new($"{_folder.Url} holds no archive{reason}");
+        }
+
+        string text = $"cannot restore from {_folder.Url}: {cause}";
+        int left = Windows.Count;
+        foreach (TimelineWindow window in Windows.Reverse().OrderByDescending(each => first.Contains(each)))
+        {
+            string longer = $"{text}; {window}";
+            if (Encoding.UTF8.GetByteCount(longer) > ErrorBytesMax)
+                return new($"{text}; and {left} more");
+            (text, left) = (longer, left - 1);
+        }
+
+        return new(text);
+    }
+
+    // Only a replay shows which entry deletes a key: it may be a transaction, or the end of a lease.
+    private async Task<(TimelineWindow, ulong?)> FindDeletionAsync(
+        TimelineWindow[] windows, RestoreTarget target, Replay replay, CancellationToken cancellationToken)
+    {
+        ReadOnlyMemory<byte> key = target.DeletedKey!.Value;
+        TimelineWindow? later = null;
+        foreach (TimelineWindow window in windows.Reverse())
+        {
+            if (later is not null && (later.Timeline.Record!.Cause == TimelineCause.QuorumRecovery
+                || (later.Follows(window) && later.From.Revision > window.Until.Revision)))
+            {
+                throw Unreachable(
+                    $"timeline {later.Timeline.Number} has no deletion of the key, and the gap before it may have the "
+                    + "last one; name a time or an earlier timeline");
+            }
+
+            later = window;
+            if (window.Damage is not null)
+                throw Unreachable("the end of the log is damaged");
+            ulong last = window.End.Last;
+            for (BaseRecord[] left = [.. window.Timeline.Bases]; left.Length > 0;)
+            {
+                BaseRecord start = await replay.BeginAsync(window.Timeline, left, _ => { }, cancellationToken);
+                left = left[..Array.IndexOf(left, start)];
+                var deletions =
+                    new DeletionFinder(replay.Store, key, window == windows[^1] ? target.DeletedBy : long.MaxValue);
+                replay.Store.Parts.Kv.Changes = deletions;
+                await replay.RunAsync(start, window.End, store => store.Index >= last, cancellationToken);
+                if (deletions.IndexBefore is { } found)
+                    return (window, found);
+                last = start.Index;
+            }
+        }
+
+        throw Unreachable($"the archive has no deletion of the key '{Encoding.UTF8.GetString(key.Span)}'");
+    }
+
+    private sealed class DeletionFinder(ReplayStore store, ReadOnlyMemory<byte> key, long deletedBy) : IChangeSink
+    {
+        /// <summary>The entry before the last deletion so far.</summary>
+        public ulong? IndexBefore { get; private set; }
+
+        public void Publish(long revision, ReadOnlySpan<Change> changes)
+        {
+            foreach (ref readonly Change change in changes)
+            {
+                if (revision <= deletedBy && change.IsDelete && change.Key.Span.SequenceEqual(key.Span))
+                    IndexBefore = store.Index;
+            }
+        }
+
+        public void Restore(long revision)
+        {
+            MvccStore kv = store.Parts.Kv;
+            if (revision <= deletedBy
+                && kv.TryGetAt(key.Span, revision - 1, out _) && !kv.TryGetAt(key.Span, revision, out _))
+            {
+                IndexBefore = store.Index;
+            }
+        }
+    }
+}

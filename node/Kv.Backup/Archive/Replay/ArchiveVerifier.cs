@@ -1,0 +1,91 @@
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Primitives;
+
+namespace Kv.Backup;
+
+/// <summary>Proves that an archive restores: it asks the cluster for its hash, waits until the archive has that
+/// revision, replays the log up to it, and compares.</summary>
+public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
+{
+    private static readonly TimeSpan HashLimit = TimeSpan.FromMinutes(5);
+
+    /// <summary>How long to wait for the archiver.</summary>
+    public TimeSpan WaitLimit { get; init; } = TimeSpan.FromMinutes(2);
+
+    public async Task<RestorePoint> RunAsync(Replay replay, CancellationToken cancellationToken)
+    {
+        // A base that is recorded by now precedes the hash.
+        HashSet<string> earlier =
+        [
+            .. (await ArchiveContents.ReadAsync(folder, cancellationToken)).All
+                .SelectMany(each => each.Bases).Select(each => each.Name),
+        ];
+        (HashKVResponse live, ulong applied) = await AskAsync(cancellationToken);
+        TimelineWindow window = await WaitAsync($"{live.Header.ClusterId:x}", applied, cancellationToken);
+
+        // The base before the newest is used if there is one, so that a whole interval of log is proven too.
+        BaseRecord[] bases = [.. window.Whole.Where(each => earlier.Contains(each.Name))];
+        if (window is { Whole.Count: 0, Loss: { } loss })
+            throw loss;
+        bases = [.. bases.Where(each => each.Recipients == bases[^1].Recipients)]; // Earlier keys may be gone.
+        BaseRecord start = bases.Length > 0
+            ? bases[Math.Max(0, bases.Length - 2)]
+            : throw new CommandFailedException($"the {window} and began after the check; run it again");
+        if (bases.Length > 1)
+            await replay.BeginAsync(window.Timeline, bases[^1], cancellationToken);
+        await replay.BeginAsync(window.Timeline, start, cancellationToken);
+        await replay.RunAsync(
+            start,
+            window.End,
+            store => store.Revision > live.HashRevision
+                || (store.Revision == live.HashRevision && store.Parts.Kv.CompactRevision >= live.CompactRevision),
+            cancellationToken);
+        RestorePoint point = replay.Finish();
+        return (point.Revision, point.Hash) == (live.HashRevision, live.Hash)
+            ? point
+            : throw new CommandFailedException(
+                $"the timeline {point.Timeline} restores to the hash {point.Hash} at revision {point.Revision}, "
+                + $"but the cluster has {live.Hash} at revision {live.HashRevision}");
+    }
+
+    /// <returns>The hash, and an entry that is not before the hashed state.</returns>
+    private async Task<(HashKVResponse Hash, ulong Applied)> AskAsync(CancellationToken cancellationToken)
+    {
+        using MemberSession session = (await MemberSession.OpenAsync(cluster, cancellationToken)).Session;
+        var maintenance = new Maintenance.MaintenanceClient(session.Channel);
+        try
+        {
+            HashKVResponse hash = await session.CallAsync(
+                call => maintenance.HashKVAsync(new HashKVRequest(), call), HashLimit, cancellationToken);
+            StatusResponse status = await session.CallAsync(
+                call => maintenance.StatusAsync(new StatusRequest(), call), HashLimit, cancellationToken);
+            return (hash, status.RaftIndex);
+        }
+        catch (RpcException fault) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new CommandFailedException(session.Describe(fault));
+        }
+    }
+
+    private async Task<TimelineWindow> WaitAsync(string clusterId, ulong applied, CancellationToken cancellationToken)
+    {
+        TimelineWindow? WindowOf(ArchiveReader archive) =>
+            archive.Windows.LastOrDefault(each => each.Timeline.Record!.ClusterId == clusterId);
+        ArchiveReader archive = await ArchiveWait.OpenAsync(
+            folder,
+            each => WindowOf(each) is { Damage: null } last && last.End.Last < applied,
+            WaitLimit,
+            cancellationToken);
+        TimelineWindow? window = WindowOf(archive);
+        if ((archive.Contents.NewestLoss ?? window?.Damage) is { } damage)
+            throw damage;
+        if (archive.Contents.Stray is { } stray)
+            throw folder.Damage(stray, "is foreign: no archiver writes a file of that name");
+        if (window is null)
+            throw new CommandFailedException($"{folder.Url} holds no timeline of the cluster {clusterId}");
+        return window.End.Last >= applied
+            ? window
+            : throw new CommandFailedException($"the archive is behind the cluster: the {window}");
+    }
+}

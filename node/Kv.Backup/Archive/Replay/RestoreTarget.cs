@@ -1,0 +1,50 @@
+namespace Kv.Backup;
+
+/// <summary>The moment to restore. At most one of the first four is set; none means the latest.</summary>
+public sealed record RestoreTarget
+{
+    /// <summary>In UTC. No write after it is restored.</summary>
+    public DateTime? Time { get; init; }
+
+    public long? Revision { get; init; }
+
+    /// <summary>An entry of the log.</summary>
+    public ulong? Index { get; init; }
+
+    /// <summary>Means the moment just before the last deletion of this key.</summary>
+    public ReadOnlyMemory<byte>? DeletedKey { get; init; }
+
+    /// <summary>Null if the target decides.</summary>
+    public int? Timeline { get; init; }
+
+    /// <summary>Limits the choice to the timelines that are related to this cluster.</summary>
+    public string? ClusterId { get; init; }
+
+    /// <summary>A revision that the cluster has reached; null if it was not asked. The archive alone cannot
+    /// show that nothing follows its end.</summary>
+    public long? ClusterRevision { get; init; }
+
+    /// <summary>Deletions after this revision of the newest timeline are not meant.</summary>
+    public long DeletedBy { get; init; } = long.MaxValue;
+
+    /// <summary>Whether the moment is named, and not found from the end of the log.</summary>
+    public bool IsFixed => this is not { Time: null, Revision: null, Index: null };
+}
+
+/// <summary>The moment that a replay reached, printed as one line of JSON. The operator parses it.</summary>
+/// <param name="Time">The state existed at this time, or just before it.</param>
+/// <param name="Hash">What HashKV returns at this moment.</param>
+public sealed record RestorePoint(
+    int Timeline,
+    string ClusterId,
+    ulong Index,
+    long Revision,
+    DateTime Time,
+    long Keys,
+    int Leases,
+    uint Hash,
+    long CompactRevision)
+{
+    /// <summary>Sentences about how the result may differ from what was meant; null if it cannot.</summary>
+    public string? Warning { get; init; }
+}

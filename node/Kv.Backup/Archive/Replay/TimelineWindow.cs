@@ -1,0 +1,78 @@
+using Kv.Replication;
+
+namespace Kv.Backup;
+
+/// <summary>The part of a timeline that can be restored.</summary>
+public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
+{
+    public TimeMark From => Timeline.Bases[0].Mark;
+
+    public TimeMark Until => End.Mark;
+
+    /// <summary>The damage to the end of the log, if there is any. The window then ends before it.</summary>
+    public ArchiveDamagedException? Damage { get; private init; }
+
+    /// <summary>The bases from which no file is missing up to the end, oldest first.</summary>
+    public IReadOnlyList<BaseRecord> Whole { get; private init; } = [];
+
+    /// <summary>A lost file that rules out some base; null if there is none.</summary>
+    public ArchiveDamagedException? Loss { get; private init; }
+
+    public static async Task<TimelineWindow> ReadAsync(
+        ArchiveFolder folder, Timeline timeline, CancellationToken cancellationToken)
+    {
+        TimelineWindow window;
+        try
+        {
+            window = new TimelineWindow(timeline, await timeline.ReadEndAsync(folder, cancellationToken));
+        }
+        catch (ArchiveDamagedException damage)
+        {
+            window = new(timeline, await FindSoundEndAsync(folder, timeline, cancellationToken)) { Damage = damage };
+        }
+
+        var (whole, loss) = await timeline.SurveyAsync(folder, window.End.Segment, cancellationToken);
+        return window with
+        {
+            Whole = [.. whole.Where(each => each.Index <= window.End.Last)],
+            Loss = loss ?? timeline.Unreadable.Values.FirstOrDefault(),
+        };
+    }
+
+    /// <summary>Whether this timeline has later log of the same cluster, after a gap.</summary>
+    public bool Follows(TimelineWindow other) => Timeline.Number > other.Timeline.Number
+        && Timeline.Record is { Cause: TimelineCause.Gap or TimelineCause.Damage } own
+        && (own.ClusterId, own.Origin) == (other.Timeline.Record!.ClusterId, other.Timeline.Record.Origin);
+
+    public bool Covers(RestoreTarget target) => target switch
+    {
+        { Time: { } time } => ArchiveTime.ToMark(time) is var mark && mark >= From.Time && mark <= Until.Time,
+        { Revision: { } revision } => revision >= From.Revision && revision <= Until.Revision,
+        { Index: { } index } => index >= From.Index && index <= End.Last,
+        _ => true,
+    };
+
+    public override string ToString() =>
+        $"timeline {Timeline.Number} of the cluster {Timeline.Record!.ClusterId} reaches from "
+        + $"{ArchiveTime.ToText(From.Time)} (revision {From.Revision}) to {ArchiveTime.ToText(Until.Time)} "
+        + $"(revision {Until.Revision}){(Damage is null ? "" : $", and {Damage.Message}")}";
+
+    private static async Task<LogEnd> FindSoundEndAsync(
+        ArchiveFolder folder, Timeline timeline, CancellationToken token)
+    {
+        for (long sequence = timeline.Segments.Last; sequence >= Math.Max(1, timeline.Bases[0].Segment - 1); sequence--)
+        {
+            try
+            {
+                SealedFile<SegmentHeader> file = await folder.ReadSegmentAsync(timeline.Id, sequence, token);
+                return LogEnd.Of(file.Header, file.Sha256);
+            }
+            catch (ArchiveDamagedException)
+            {
+                // Try the one before it.
+            }
+        }
+
+        return LogEnd.Of(timeline.Bases[0]);
+    }
+}

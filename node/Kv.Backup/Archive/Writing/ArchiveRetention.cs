@@ -1,0 +1,165 @@
+using System.Security.Cryptography;
+
+namespace Kv.Backup;
+
+/// <summary>Deletes what precedes a base that is old enough, reads back with its hash, and has all the log after it.
+/// It touches only timelines with the running cluster's data: others may be all that is left of a lost one. Ages come
+/// from <see cref="LogEnd.Watched"/>, so no wrong clock can delete anything.</summary>
+internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions options)
+{
+    private const int BufferBytes = 128 << 10;
+
+    /// <summary>An attempt to take a base is over by then, and a base is read again after it.</summary>
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+
+    private readonly HashSet<string> _damaged = [];
+    private (string Name, long At)? _verified;
+
+    /// <param name="keeping">Gets the usable bases of the current timeline, before anything is deleted.</param>
+    public async Task RunAsync(
+        ArchiveContents contents,
+        ArchiveProgress progress,
+        Action<IReadOnlyList<BaseRecord>> keeping,
+        CancellationToken cancellationToken)
+    {
+        TimelineRecord current = progress.Timeline;
+        Timeline[] line =
+        [
+            .. contents.RelatedTo(current.ClusterId, options.Owner)
+                .Where(each => each.Record!.Origin == current.Origin && each.Number <= current.Number),
+        ];
+        _damaged.IntersectWith(line.SelectMany(each => each.Bases).Select(each => each.Name));
+        (List<BaseRecord> whole, List<BaseRecord> old) = await SurveyAsync(line, progress, cancellationToken);
+        void Keep() =>
+            keeping([.. whole.Where(each => each.Timeline == current.Id && !_damaged.Contains(each.Name))]);
+        Keep();
+        BaseRecord? start = await FindStartAsync(line, old.Intersect(whole), cancellationToken);
+        whole.RemoveRange(0, start is null ? 0 : whole.IndexOf(start));
+        Keep();
+        foreach (Timeline timeline in line)
+        {
+            try
+            {
+                if (start is not null && string.CompareOrdinal(timeline.Id, start.Timeline) <= 0)
+                    await TrimAsync(timeline, start, cancellationToken);
+                if (whole.Exists(each => each.Timeline == timeline.Id))
+                    await DeleteAttemptsAsync(timeline, Day);
+            }
+            catch (ObjectLockedException locked)
+            {
+                options.Log($"retention leaves the timeline {timeline.Id} for later: {locked.Message}");
+            }
+        }
+
+        // An attempt whose number another timeline has got never became one.
+        foreach (Timeline attempt in contents.All.Where(each => each is { Record: null, Segments.Last: 0 }))
+        {
+            if (contents.Restorable.Any(each => each.Number == attempt.Number) || attempt.Bases.Count == 0)
+                await DeleteAttemptsAsync(attempt, options.KeepFor + Day);
+        }
+
+        // Two clocks must agree that the files are old.
+        async Task DeleteAttemptsAsync(Timeline timeline, TimeSpan age)
+        {
+            DateTime now = new[] { contents.NewestFile, ArchiveTime.ToTime(progress.End.Mark.Time) }.Min();
+            foreach ((string name, List<StoredObject> files) in timeline.BaseFiles)
+            {
+                string record = folder.BaseKey(timeline.Id, name, ArchiveFolder.RecordEnding);
+                if (files.TrueForAll(file => now - file.Time > age && (timeline.Record is null || file.Key != record))
+                    && (timeline.Record is null || await folder.Store.FindAsync(record, cancellationToken) is null))
+                {
+                    await BaseTaker.TryDeleteAsync(folder, timeline.Id, name, cancellationToken);
+                }
+            }
+        }
+    }
+
+    /// <returns>The bases that have all the log after them, and those that are older than the window.</returns>
+    private async Task<(List<BaseRecord> Whole, List<BaseRecord> Old)> SurveyAsync(
+        Timeline[] line, ArchiveProgress progress, CancellationToken cancellationToken)
+    {
+        (List<BaseRecord> whole, List<BaseRecord> old, long watched) = ([], [], 0);
+        foreach (Timeline timeline in line.Where(each => each.Bases.Count > 0))
+        {
+            TimelineWindow window = await TimelineWindow.ReadAsync(folder, timeline, cancellationToken);
+            ArchiveDamagedException? loss = window.Loss;
+            IReadOnlyList<BaseRecord> bases = window.Whole;
+
+            // Only the archiver knows of a last segment that is gone.
+            if (timeline.Id == progress.Timeline.Id && window.End.Segment < progress.End.Segment)
+                (bases, loss) = ([], folder.Damage(folder.SegmentKey(timeline.Id, progress.End.Segment), "is lost"));
+            if (loss is not null && timeline.Id == progress.Timeline.Id && progress.Bases.Except(bases).Any())
+                options.Log($"some moments cannot be restored: {loss.Message}");
+            whole.AddRange(bases);
+
+            // A base is no older than what precedes it. Its own count is too low if an earlier release wrote it, or
+            // if a stale listing hid its parent.
+            foreach (BaseRecord start in timeline.Bases)
+            {
+                watched = Math.Max(watched, start.Watched);
+                if (progress.End.Watched - watched >= options.KeepFor.TotalMilliseconds)
+                    old.Add(start);
+            }
+
+            watched = Math.Max(watched, window.End.Watched);
+        }
+
+        return (whole, old);
+    }
+
+    /// <returns>The base with which the window begins; null if nothing is to be deleted.</returns>
+    private async Task<BaseRecord?> FindStartAsync(
+        Timeline[] line, IEnumerable<BaseRecord> candidates, CancellationToken cancellationToken)
+    {
+        foreach (BaseRecord start in candidates.Reverse().Where(each => !_damaged.Contains(each.Name)))
+        {
+            bool isFirst = line[0].Bases is [var first, ..] && first == start
+                && (line[0].Segments.First == 0 || line[0].Segments.First >= start.Segment - 1);
+            if (isFirst)
+                return null;
+            if (await ReadsBackAsync(start, cancellationToken))
+                return start;
+            options.Log($"the base {start.Name} is damaged, so retention keeps what precedes it");
+            _damaged.Add(start.Name);
+        }
+
+        return null;
+    }
+
+    private async Task<bool> ReadsBackAsync(BaseRecord start, CancellationToken cancellationToken)
+    {
+        if (_verified is var (name, at) && name == start.Name && options.Clock.GetElapsedTime(at) < Day)
+            return true;
+        string key = folder.BaseKey(start.Timeline, start.Name, ArchiveFolder.BaseEnding);
+        if (await folder.Store.FindAsync(key, cancellationToken) is not { } file)
+            return false;
+        await using var content =
+            new BufferedStream(await folder.Store.OpenAsync(file, cancellationToken), BufferBytes);
+        if (Convert.ToHexStringLower(await SHA256.HashDataAsync(content, cancellationToken)) != start.Sha256)
+            return false;
+        _verified = (start.Name, options.Clock.GetTimestamp());
+        return true;
+    }
+
+    private async Task TrimAsync(Timeline timeline, BaseRecord start, CancellationToken cancellationToken)
+    {
+        bool isReplaced = timeline.Id != start.Timeline;
+        if (isReplaced)
+            options.Log($"deleting the timeline {timeline.Number}, which a later one has replaced for long enough");
+        BaseRecord[] kept = [.. timeline.Bases.SkipWhile(each => each != start)];
+        DateTime WrittenAt(string name) => timeline.BaseFiles[name].Max(file => file.Time);
+        IEnumerable<string> expired = isReplaced
+            ? timeline.BaseFiles.Keys
+            : timeline.Bases.Except(kept).Select(each => each.Name)
+                .Concat(timeline.Unreadable.Keys.Where(name => WrittenAt(name) < WrittenAt(start.Name)));
+        foreach (string name in expired)
+            await folder.DeleteBaseAsync(timeline.Id, name, cancellationToken);
+
+        // The segment before a base's stays too, because it may be the last.
+        long last = isReplaced ? timeline.Segments.Last : kept.Min(each => each.Segment) - 2;
+        for (long sequence = timeline.Segments.First; sequence > 0 && sequence <= last; sequence++)
+            await folder.DeleteAsync(folder.SegmentKey(timeline.Id, sequence), cancellationToken);
+        if (isReplaced)
+            await folder.DeleteAsync(folder.TimelineKey(timeline.Number), cancellationToken);
+    }
+}

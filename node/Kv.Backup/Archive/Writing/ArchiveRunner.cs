@@ -1,0 +1,162 @@
+using Kv.Primitives;
+
+namespace Kv.Backup;
+
+/// <summary>Runs an archiver's jobs side by side, and repeats what fails: storing the log, renewing the holds,
+/// the upkeep, listing the timelines, and logging delays.</summary>
+public sealed class ArchiveRunner : IAsyncDisposable
+{
+    private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
+
+    private readonly ArchiverOptions _options;
+    private readonly LogArchiver _archiver;
+    private readonly ArchiveUpkeep _upkeep;
+    private readonly TimelineList _timelines;
+    private volatile string? _problem;
+    private volatile string? _upkeepProblem;
+
+    public ArchiveRunner(ArchiveFolder folder, IArchiveSource source, ArchiverOptions options)
+    {
+        _options = options;
+        _archiver = new LogArchiver(folder, source, options);
+        _upkeep = new ArchiveUpkeep(_archiver, folder, source, options);
+        _timelines = new TimelineList(folder);
+    }
+
+    /// <summary>If set, the run fails when nothing could be stored for this long. A supervisor then starts it again
+    /// with the current credentials.</summary>
+    public TimeSpan? FailureLimit { get; init; }
+
+    /// <summary>Thread-safe.</summary>
+    public ArchiveStatus Status
+    {
+        get
+        {
+            ArchiveProgress? progress = _archiver.Progress;
+            var stored = ArchiveStatus.Of(progress);
+            return stored with
+            {
+                Problem = _problem ?? _archiver.Delay,
+                UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem,
+                ClockProblem = _archiver.ClockProblem,
+                Timelines = _timelines.With(progress),
+            };
+        }
+    }
+
+    /// <summary>Runs until it is cancelled, and then stores what it has read.</summary>
+    /// <param name="beside">Another job, which runs as long as these.</param>
+    public async Task RunAsync(Func<CancellationToken, Task>? beside, CancellationToken cancellationToken)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task[] jobs =
+        [
+            ArchiveAsync(stop.Token), HoldAsync(stop.Token), KeepUpAsync(stop.Token), ListAsync(stop.Token),
+            WatchAsync(stop.Token), .. beside is null ? [] : new[] { beside(stop.Token) },
+        ];
+        Task first = await Task.WhenAny(jobs);
+        await stop.CancelAsync();
+        await Task.WhenAll(jobs).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!cancellationToken.IsCancellationRequested)
+            await first;
+        using var limit = new CancellationTokenSource(FlushLimit);
+        await _archiver.FlushAsync(limit.Token);
+    }
+
+    public ValueTask DisposeAsync() => _archiver.DisposeAsync();
+
+    private async Task ArchiveAsync(CancellationToken cancellationToken)
+    {
+        (long? failingSince, TimeSpan pause) = (null, FirstPause);
+        while (true)
+        {
+            LogEnd? before = _archiver.Progress?.End;
+            if (await TryAsync(_archiver.StepAsync, cancellationToken) is not { } problem)
+            {
+                if (failingSince is null || _archiver.Progress?.End.Sha256 == before?.Sha256)
+                    continue;
+                _options.Log("archiving again");
+                (_problem, failingSince, pause) = (null, null, FirstPause);
+                continue;
+            }
+
+            if (problem != _problem)
+                _options.Log($"cannot archive: {problem}");
+            _problem = problem;
+            failingSince ??= _options.Clock.GetTimestamp();
+            if (_options.Clock.GetElapsedTime(failingSince.Value) > FailureLimit)
+                throw new CommandFailedException(problem);
+            await Task.Delay(pause, _options.Clock, cancellationToken);
+            pause = new[] { pause * 2, _options.Interval / 2, TimeSpan.FromSeconds(5) }.Min();
+        }
+    }
+
+    // The archiver reports the same failures, once they matter.
+    private async Task HoldAsync(CancellationToken cancellationToken)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(5), _options.Clock);
+        while (await timer.WaitForNextTickAsync(cancellationToken))
+            await TryAsync(_archiver.RenewHoldsAsync, cancellationToken);
+    }
+
+    // A step that hangs cannot report itself.
+    private async Task WatchAsync(CancellationToken cancellationToken)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), _options.Clock);
+        (string? Delay, string? Clocks) told = default;
+        while (await timer.WaitForNextTickAsync(cancellationToken))
+        {
+            (string? delay, string? clocks) = (_archiver.Delay, _archiver.ClockProblem);
+            if (delay is not null && delay != told.Delay)
+                _options.Log(delay);
+            if ((clocks is null) != (told.Clocks is null))
+                _options.Log(clocks is null ? "the clocks agree again" : $"the clocks differ: {clocks}");
+            told = (delay, clocks);
+        }
+    }
+
+    private async Task KeepUpAsync(CancellationToken cancellationToken)
+    {
+        for (TimeSpan pause = _options.Interval; ;)
+        {
+            await Task.Delay(pause, _options.Clock, cancellationToken);
+            _upkeepProblem = await TryAsync(_upkeep.StepAsync, cancellationToken);
+            if (_upkeepProblem is { } problem)
+                _options.Log($"cannot take a base or apply retention: {problem}");
+
+            // Each attempt may make a member send its whole database.
+            pause = _upkeepProblem is null ? _options.Interval : new[] { pause * 2, TimeSpan.FromMinutes(30) }.Min();
+        }
+    }
+
+    private async Task ListAsync(CancellationToken cancellationToken)
+    {
+        for (TimeSpan pause = FirstPause; ;)
+        {
+            string? problem = await TryAsync(
+                token => _timelines.StepAsync(_archiver.Progress, _upkeep.TrimCount, token), cancellationToken);
+            if (problem is not null)
+                _options.Log($"cannot list the timelines: {problem}");
+            pause = problem is null ? TimeSpan.FromSeconds(1) : new[] { pause * 4, TimeSpan.FromMinutes(5) }.Min();
+            await Task.Delay(pause, _options.Clock, cancellationToken);
+        }
+    }
+
+    /// <returns>Why the step failed; null if it did not.</returns>
+    private static async Task<string?> TryAsync(Func<CancellationToken, Task> step, CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        try
+        {
+            await step(token);
+            return null;
+        }
+        catch (Exception fault) when (
+            fault is IOException or CommandFailedException or UnauthorizedAccessException or InvalidDataException)
+        {
+            token.ThrowIfCancellationRequested();
+            return fault.Message;
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using System.Globalization;
+using System.Text;
+
+namespace Kv.Backup;
+
+/// <summary>What an archiver reports at /status. The operator parses it. Until a member has answered, only
+/// <see cref="Problem"/> and <see cref="Timelines"/> can be set.</summary>
+public sealed record ArchiveStatus
+{
+    public int? Timeline { get; init; }
+
+    public string? ClusterId { get; init; }
+
+    /// <summary>The moment from which no file of the timeline is known to be missing. Null while a lost file keeps
+    /// the end from being restored.</summary>
+    public DateTime? From { get; init; }
+
+    public long? FromRevision { get; init; }
+
+    public DateTime? Until { get; init; }
+
+    public long? UntilRevision { get; init; }
+
+    /// <summary>When the timeline began, if log or data was lost before it.</summary>
+    public DateTime? GapEnded { get; init; }
+
+    /// <summary>Why entries do not reach the destination.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>Why a base cannot be taken, or retention fails.</summary>
+    public string? UpkeepProblem { get; init; }
+
+    /// <summary>Which clocks differ from the leader's.</summary>
+    public string? ClockProblem { get; init; }
+
+    /// <summary>The newest timelines that can be restored, oldest first. Null until the archive has been listed.
+    /// </summary>
+    public IReadOnlyList<TimelineStatus>? Timelines { get; init; }
+
+    public static ArchiveStatus Of(ArchiveProgress? progress) => progress is null ? new() : new()
+    {
+        Timeline = progress.Timeline.Number,
+        ClusterId = progress.Timeline.ClusterId,
+        From = progress.Bases is [var oldest, ..] ? oldest.Time : null,
+        FromRevision = progress.Bases is [var first, ..] ? first.Revision : null,
+        Until = ArchiveTime.ToTime(progress.End.Mark.Time),
+        UntilRevision = progress.End.Mark.Revision,
+        GapEnded = progress.Timeline.Cause is TimelineCause.Gap or TimelineCause.Damage
+            || progress.Timeline.Origin == progress.Timeline.Number ? progress.Timeline.Began : null,
+        UpkeepProblem = progress.Bases.Count == 0 ? "a file is lost, and the base that replaces it is not ready" : null,
+    };
+
+    /// <summary>The same facts in Prometheus's text format.</summary>
+    public string ToMetrics()
+    {
+        static double? Seconds(DateTime? time) => (time - DateTime.UnixEpoch)?.TotalSeconds;
+        (string Name, string Help, double? Value)[] gauges =
+        [
+            ("kv_archive_timeline", "Number of the timeline that is being archived.", Timeline),
+            ("kv_archive_from_timestamp_seconds", "Unix time from which it can be restored.", Seconds(From)),
+            ("kv_archive_until_timestamp_seconds", "Unix time until which it can be restored.", Seconds(Until)),
+            ("kv_archive_until_revision", "Revision until which it can be restored.", UntilRevision),
+            ("kv_archive_gap_timestamp_seconds", "Unix time at which it began after a gap.", Seconds(GapEnded)),
+            ("kv_archive_failing", "1 while the archiver has a problem.", (Problem ?? UpkeepProblem) is null ? 0 : 1),
+            ("kv_archive_clocks_differ", "1 while a clock differs from the leader's.", ClockProblem is null ? 0 : 1),
+        ];
+        var text = new StringBuilder();
+        foreach ((string name, string help, double? value) in gauges.Where(each => each.Value is not null))
+            text.Append(CultureInfo.InvariantCulture, $"# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}\n");
+        return text.ToString();
+    }
+}

@@ -1,0 +1,123 @@
+namespace Kv.Backup;
+
+/// <summary>Looks for lost files, applies retention and takes new bases. It runs beside the <see cref="LogArchiver"/>,
+/// because all that can take much longer than an interval.</summary>
+public sealed class ArchiveUpkeep(
+    LogArchiver archiver, ArchiveFolder folder, IArchiveSource source, ArchiverOptions options)
+{
+    private readonly BaseTaker _bases = new(folder, source, options);
+    private readonly ArchiveRetention _retention = new(folder, options);
+    private ArchiveProgress? _earlier;
+    private BaseRecord? _taken;
+    private long? _trimmedAt;
+    private long _steps;
+    private int _trimCount;
+
+    /// <summary>How often retention has ended, even with a failure. Thread-safe.</summary>
+    public int TrimCount => Volatile.Read(ref _trimCount);
+
+    // Each pass lists the archive, and listings cost money.
+    private TimeSpan TrimInterval => new[] { TimeSpan.FromHours(1), options.KeepFor / 4 }.Min();
+
+    /// <summary>Does what is due. After a failure, call it again.</summary>
+    public async Task StepAsync(CancellationToken cancellationToken)
+    {
+        if (archiver.Progress is not { } progress)
+            return;
+
+        // The snapshot may come from a follower, which can be behind the newest segment.
+        LogEnd before = (_earlier?.Timeline.Id == progress.Timeline.Id ? _earlier : progress).End;
+        _earlier = progress;
+        if (_taken is not null)
+            await RecordAsync(_taken, progress, cancellationToken);
+        try
+        {
+            // This comes first, because it also frees space in a full destination, and finds other archivers' bases.
+            if (_trimmedAt is not { } last || options.Clock.GetElapsedTime(last) >= TrimInterval
+                || await HasLostNewestAsync(progress, cancellationToken))
+            {
+                await TrimAsync(archiver.Progress, cancellationToken);
+            }
+        }
+        finally
+        {
+            // Retention that always fails, or is always due, must not keep bases from being taken.
+            if (_taken is null && archiver.Progress is { } now && now.Timeline == progress.Timeline && NeedsBase(now))
+                await TakeAsync(now.Timeline, now.Bases.Count > 0 ? before : now.End, cancellationToken);
+        }
+    }
+
+    // If the folder was emptied or unmounted, segments are still written, and nothing can be restored.
+    private async Task<bool> HasLostNewestAsync(ArchiveProgress progress, CancellationToken cancellationToken)
+    {
+        if (progress.Bases is not [.., var newest] || ++_steps % ArchiverOptions.IdleIntervals != 0)
+            return false;
+        string key = folder.BaseKey(newest.Timeline, newest.Name, ArchiveFolder.BaseEnding);
+        return await folder.Store.FindAsync(key, cancellationToken) is null;
+    }
+
+    private bool NeedsBase(ArchiveProgress progress) => progress.Bases is not [.., var newest]
+        || newest.Recipients != options.Recipients
+        || Math.Max(progress.End.Watched - newest.Watched, progress.End.Mark.Time - newest.Mark.Time)
+            >= options.BaseInterval.TotalMilliseconds;
+
+    private async Task TrimAsync(ArchiveProgress progress, CancellationToken cancellationToken)
+    {
+        _trimmedAt = options.Clock.GetTimestamp();
+        try
+        {
+            TimelineRecord timeline = progress.Timeline;
+            ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
+            if (contents.RelatedTo(timeline.ClusterId, options.Owner) is [.., var last]
+                && last.Number > timeline.Number)
+            {
+                archiver.Reopen(); // Another archiver has begun it.
+                return;
+            }
+
+            await _retention.RunAsync(
+                contents, progress, bases => archiver.NoteBases(timeline.Id, _ => bases), cancellationToken);
+
+            // A rule of the bucket may have expired it. Earlier releases read no copy of it.
+            if (await folder.Store.FindAsync(folder.TimelineKey(timeline.Number), cancellationToken) is null)
+                await folder.CreateAsync(folder.TimelineKey(timeline.Number), timeline, cancellationToken);
+        }
+        finally
+        {
+            Interlocked.Increment(ref _trimCount);
+        }
+    }
+
+    private async Task TakeAsync(TimelineRecord timeline, LogEnd before, CancellationToken cancellationToken)
+    {
+        if (archiver.Progress!.Bases.Count == 0)
+            options.Log("a lost file keeps the latest moment from being restored, so a base is taken now");
+        BaseRecord taken =
+            await _bases.TakeAsync(timeline.Id, timeline.ParseClusterId(), before.Segment + 1, cancellationToken);
+        if (taken.Index >= before.Last)
+            _taken = taken;
+        else
+            await BaseTaker.TryDeleteAsync(folder, taken.Timeline, taken.Name, cancellationToken);
+    }
+
+    // A quorum recovery during the snapshot would make it one of another history. So it counts only once the log has
+    // reached it, and the cluster is seen to have that log afterwards.
+    private async Task RecordAsync(BaseRecord taken, ArchiveProgress progress, CancellationToken cancellationToken)
+    {
+        LogEnd end = progress.End;
+        if (taken.Timeline != progress.Timeline.Id)
+        {
+            await BaseTaker.TryDeleteAsync(folder, taken.Timeline, taken.Name, cancellationToken);
+            _taken = null;
+        }
+        else if (end.Mark.Index >= taken.Index && await archiver.IsOnTimelineAsync(progress, cancellationToken))
+        {
+            DateTime time = ArchiveTime.ToTime(end.Mark.Time);
+            taken = taken with { Of = progress.Timeline, Time = time, Watched = end.Watched };
+            await _bases.RecordAsync(taken, cancellationToken);
+            options.Log($"took a base at revision {taken.Revision}");
+            archiver.NoteBases(taken.Timeline, bases => [.. bases, taken]);
+            _taken = null;
+        }
+    }
+}

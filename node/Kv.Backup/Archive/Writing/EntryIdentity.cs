@@ -1,0 +1,21 @@
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Store;
+
+namespace Kv.Backup;
+
+/// <summary>Reads what tells a log entry from another one at the same index and term.</summary>
+internal static class EntryIdentity
+{
+    /// <summary>0 for the empty entry that begins a term, and for a forced change.</summary>
+    public static ulong RequestOf(in PackedEntries entry) => entry.Type switch
+    {
+        EntryType.Normal => LoggedRequest.TryParse(entry.Data, out LoggedRequest request) ? request.Id : 0,
+        EntryType.ConfChange when ConfChangeCodec.TryDecode(entry.Data.ToArray(), out ConfChange? change) => change.Id,
+        _ => 0,
+    };
+
+    /// <summary>Whether --force-new-cluster wrote the entry. The only other changes without a request are a cluster's
+    /// first entries, and those precede every snapshot.</summary>
+    public static bool IsForced(in PackedEntries entry) => entry.Type == EntryType.ConfChange && RequestOf(entry) == 0;
+}

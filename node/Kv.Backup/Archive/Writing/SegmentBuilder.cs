@@ -1,0 +1,132 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using Kv.Replication;
+using Kvoperator;
+
+namespace Kv.Backup;
+
+/// <summary>Collects the entries and marks of a timeline's next segment.</summary>
+/// <param name="bytesMax">The size at which a segment is full. Its last batch may exceed that.</param>
+internal sealed class SegmentBuilder(int bytesMax)
+{
+    private const int MarksMax = 4096;
+
+    private readonly ArrayBufferWriter<byte> _entries = new();
+    private readonly List<TimeMark> _marks = [];
+    private Queue<LogMark> _remembered = [];
+    private long _rememberedUntil;
+    private long _skew;
+
+    /// <summary>The end of the last stored segment.</summary>
+    public LogEnd Stored { get; private set; } = null!;
+
+    /// <summary>The end of what was collected.</summary>
+    public LogEnd Collected { get; private set; } = null!;
+
+    public bool IsFull => _entries.WrittenCount >= bytesMax || _marks.Count >= MarksMax;
+
+    /// <summary>Whether storing the segment would make more data restorable, and not only a later time.</summary>
+    public bool HasNews => Collected.Last > Stored.Last || Collected.Mark.Index > Stored.Mark.Index;
+
+    public bool IsEmpty => Collected == Stored;
+
+    /// <summary>Drops what was collected.</summary>
+    public void StartAfter(LogEnd end)
+    {
+        Stored = Collected = end;
+        _entries.ResetWrittenCount();
+        _marks.Clear();
+        _marks.Add(end.Mark);
+        _skew = 0;
+    }
+
+    /// <summary>Takes the marks of several members in place of those that batches have for the same span. Where they
+    /// disagree, the member that was furthest is right.</summary>
+    public void Remember(IEnumerable<LogMark> marks)
+    {
+        (_remembered, _rememberedUntil, ulong index) = ([], 0, 0);
+        marks = marks.OrderBy(each => (each.UnixMilliseconds, each.Index));
+        foreach (LogMark mark in marks.Where(each => each.Index >= index))
+        {
+            _remembered.Enqueue(mark);
+            (index, _rememberedUntil) = (mark.Index, mark.UnixMilliseconds);
+        }
+    }
+
+    /// <param name="now">The time of the clock that counts. No mark gets a later one.</param>
+    /// <param name="skew">See <see cref="SegmentHeader.Skew"/>.</param>
+    /// <returns>False if the batch has a forced entry. Only what precedes it is added.</returns>
+    public bool Add(LogBatch batch, long now, long skew)
+    {
+        (_, _, ulong last, ulong term, LogAnchor anchor, _) = Collected;
+        (ulong anchorIndex, ulong anchorTerm, ulong anchorRequest) = anchor;
+        var entry = new PackedEntries(batch.Entries.Span);
+        bool isForced = false;
+        while (entry.MoveNext() && !(isForced = EntryIdentity.IsForced(entry)))
+        {
+            (last, term) = (last + 1, entry.Term);
+            if (EntryIdentity.RequestOf(entry) is not 0 and var request)
+                (anchorIndex, anchorTerm, anchorRequest) = (last, term, request);
+        }
+
+        _entries.Write(batch.Entries.Span[..entry.Start]);
+        if (batch.UnixMilliseconds == 0) // A member of an earlier release sends the tokens.
+            LoginEntry.Blank(MemoryMarshal.AsMemory(_entries.WrittenMemory[^entry.Start..]).Span);
+        while (_remembered.TryPeek(out LogMark? next) && next.Index <= last)
+            AddMark(_remembered.Dequeue(), now);
+        foreach (LogMark mark in batch.Marks)
+        {
+            if (_remembered.Count == 0 && mark.UnixMilliseconds > _rememberedUntil && mark.Index <= last)
+                AddMark(mark, now);
+        }
+
+        _skew = ClockCheck.Worse(_skew, skew);
+        anchor = new LogAnchor(anchorIndex, anchorTerm, anchorRequest);
+        Collected = Collected with { Last = last, Term = term, Anchor = anchor, Mark = _marks[^1] };
+        return !isForced;
+    }
+
+    /// <summary>Writes the segment to a stream and rewinds it.</summary>
+    /// <returns>The end of the log once the segment is stored.</returns>
+    /// <param name="watched">The time since the last segment was written.</param>
+    public async Task<LogEnd> WriteAsync(
+        MemoryStream file, string timeline, Func<Stream, Stream>? encoder, TimeSpan watched)
+    {
+        var header = new SegmentHeader(
+            SealedFile.Version,
+            timeline,
+            Stored.Segment + 1,
+            Stored.Sha256,
+            Stored.Last + 1,
+            Collected.Last,
+            Collected.Term,
+            Collected.Anchor,
+            IsEncoded: encoder is not null && _entries.WrittenCount > 0,
+            _entries.WrittenCount,
+            _marks)
+        {
+            Watched = Stored.Watched + (long)watched.TotalMilliseconds,
+            Skew = _skew,
+        };
+        SealedFile.Begin(file, header);
+        if (header.IsEncoded)
+        {
+            await using Stream encoded = encoder!(file);
+            await encoded.WriteAsync(_entries.WrittenMemory);
+        }
+        else
+        {
+            await file.WriteAsync(_entries.WrittenMemory);
+        }
+
+        return LogEnd.Of(header, SealedFile.End(file));
+    }
+
+    private void AddMark(LogMark mark, long now)
+    {
+        TimeMark before = _marks[^1];
+        long time = Math.Max(before.Time, Math.Min(mark.UnixMilliseconds, now));
+        if (mark.Index > before.Index || (mark.Index == before.Index && time > before.Time))
+            new TimeMark(mark.Index, mark.Revision, time).AddTo(_marks);
+    }
+}

@@ -1,0 +1,111 @@
+using System.Globalization;
+using Kvoperator;
+
+namespace Kv.Backup;
+
+/// <summary>Where and why a timeline could not be continued.</summary>
+/// <param name="IsSameData">Whether the member's log has shown that the cluster still has the timeline's data.</param>
+internal sealed record DeadEnd(string Timeline, ulong Last, TimelineCause Cause, bool IsSameData = false);
+
+/// <summary>Reads the archive to find the timeline that a cluster continues, and begins one if there is none.</summary>
+/// <param name="hold">Returns the member whose clock counts.</param>
+/// <param name="doing">Gets what takes the time, for the middle of a sentence.</param>
+internal sealed class TimelineOpener(
+    ArchiveFolder folder,
+    IArchiveSource source,
+    ArchiverOptions options,
+    Func<CancellationToken, Task<HoldResponse>> hold,
+    Action<string> doing)
+{
+    private readonly BaseTaker _bases = new(folder, source, options);
+
+    /// <returns>Null if another archiver has just begun a timeline.</returns>
+    public async Task<ArchiveProgress?> OpenAsync(DeadEnd? dead, CancellationToken cancellationToken)
+    {
+        string clusterId = $"{(await hold(cancellationToken)).ClusterId:x}";
+        doing($"reading {folder.Url}");
+        ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
+        IReadOnlyList<Timeline> related = contents.RelatedTo(clusterId, options.Owner);
+        TimelineWindow? last = related.LastOrDefault(each => each.Bases.Count > 0) is { } usable
+            ? await TimelineWindow.ReadAsync(folder, usable, cancellationToken)
+            : null;
+        Timeline? parent = related.Count > 0 ? related[^1] : null;
+        if (parent?.Record!.ClusterId != clusterId)
+        {
+            dead = null;
+        }
+        else if (last?.Timeline != parent || (contents.NewestLoss ?? last.Damage) is not null)
+        {
+            options.Log(
+                $"the timeline {parent.Number} cannot be continued: "
+                + ((contents.NewestLoss ?? last?.Damage)?.Message ?? "it has no base"));
+            dead = new DeadEnd(parent.Id, 0, TimelineCause.Damage);
+        }
+        else if ((dead?.Timeline, dead?.Last) != (parent.Id, last.End.Last))
+        {
+            if (last.Loss is { } loss)
+                options.Log($"some moments cannot be restored: {loss.Message}");
+            return new ArchiveProgress(parent.Record, last.Whole, last.End with { Watched = WatchedOf(last) });
+        }
+
+        var record = new TimelineRecord(
+            SealedFile.Version,
+            contents.NextNumber,
+            string.Create(CultureInfo.InvariantCulture, $"{contents.NextNumber:d8}-{BaseTaker.RandomId()}"),
+            clusterId,
+            options.Owner,
+            parent?.Number,
+            dead?.Cause ?? TimelineCause.NewCluster,
+            Began: default)
+        { Origin = parent?.Record!.Origin ?? 0 };
+        return await BeginAsync(record, last, dead, cancellationToken);
+    }
+
+    // Earlier releases do not count it, and may have written the last segments.
+    private static long WatchedOf(TimelineWindow? window) =>
+        window is null ? 0 : Math.Max(window.End.Watched, window.Timeline.Bases.Max(each => each.Watched));
+
+    /// <summary>A cluster that comes back empty may have its old ID, so it needs evidence to count as the same.
+    /// </summary>
+    private static bool HasSameData(BaseRecord first, TimelineWindow? last, DeadEnd? dead)
+    {
+        // An entry adds one revision at most, so only a restored or recovered cluster has more revisions than entries.
+        if ((ulong)first.Revision > first.Index)
+            return true;
+        if (dead is null || last is null)
+            return false;
+        if (dead.Cause == TimelineCause.QuorumRecovery)
+            return dead.IsSameData;
+        LogEnd known = dead.IsSameData ? LogEnd.Of(last.Timeline.Bases[^1]) : last.End;
+        return first.Index >= known.Last && first.Term >= known.Term && first.Revision >= known.Mark.Revision;
+    }
+
+    private async Task<ArchiveProgress?> BeginAsync(
+        TimelineRecord record, TimelineWindow? last, DeadEnd? dead, CancellationToken cancellationToken)
+    {
+        options.Log($"taking the first base of the timeline {record.Number}");
+        doing($"taking the first base of the timeline {record.Number}");
+        BaseRecord first = await _bases.TakeAsync(record.Id, record.ParseClusterId(), segment: 1, cancellationToken);
+        long now = ClockCheck.TimeOf((await hold(cancellationToken)).UnixMilliseconds, options.Clock);
+        record = record with { Began = ArchiveTime.ToTime(now) };
+        if (record.Parent is { } parent && !HasSameData(first, last, dead))
+        {
+            options.Log($"the cluster does not have the data of the timeline {parent}, so retention keeps it");
+            record = record with { Origin = record.Number, Cause = TimelineCause.NewCluster };
+        }
+
+        options.Log($"the timeline {record.Number} begins ({record.Cause})");
+        first = first with { Of = record, Time = record.Began, Watched = WatchedOf(last) };
+        await _bases.RecordAsync(first, cancellationToken);
+        string key = folder.TimelineKey(record.Number);
+        if (await folder.CreateAsync(key, record, cancellationToken)
+            || (await folder.TryReadAsync<TimelineRecord>(key, cancellationToken))?.Header.Id == record.Id)
+        {
+            return new ArchiveProgress(record, [first], LogEnd.Of(first));
+        }
+
+        options.Log($"another archiver has begun the timeline {record.Number}");
+        await BaseTaker.TryDeleteAsync(folder, record.Id, first.Name, cancellationToken);
+        return null;
+    }
+}

@@ -1,0 +1,39 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace Kv.Backup;
+
+/// <summary>Source-generated JSON serialization for results. The native AOT build cannot use reflection.
+/// </summary>
+[JsonSerializable(typeof(TakenSnapshot))]
+[JsonSerializable(typeof(LatestSnapshot))]
+[JsonSerializable(typeof(AccessCheck))]
+[JsonSerializable(typeof(CatalogPage))]
+[JsonSerializable(typeof(SnapshotError))]
+[JsonSerializable(typeof(SnapshotKept))]
+[JsonSerializable(typeof(SnapshotLock))]
+[JsonSerializable(typeof(ArchiveStatus))]
+[JsonSerializable(typeof(RestorePoint))]
+public sealed partial class SnapshotJson : JsonSerializerContext
+{
+    /// <summary>Options for command output, which must also be readable by people.</summary>
+    private static readonly SnapshotJson Answers = new(new JsonSerializerOptions
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    });
+
+    public static string Of<T>(T answer) => JsonSerializer.Serialize(answer, typeof(T), Answers);
+}
+
+/// <summary>The result of a command that has failed.</summary>
+public sealed record SnapshotError(string Error);
+
+/// <summary>The result of <c>snapshot delete</c> if it has left the file alone.</summary>
+/// <param name="Kept">The reason.</param>
+public sealed record SnapshotKept(string Kept);
+
+/// <summary>The result of <c>snapshot delete</c> if the bucket still protects the snapshot.</summary>
+public sealed record SnapshotLock(bool Locked, DateTime? LockedUntil);

@@ -1,0 +1,36 @@
+namespace Kv.Backup;
+
+/// <summary>A snapshot in a folder.</summary>
+/// <param name="Path">The key below the folder.</param>
+/// <param name="Time">When it was taken, or else when the file was written.</param>
+public sealed record CatalogEntry(string Path, string State, DateTime Time, long Size)
+{
+    /// <summary>It passed all checks when it was taken, and still has its size.</summary>
+    public const string Verified = "verified";
+
+    /// <summary>Another tool wrote it.</summary>
+    public const string Unlabeled = "unlabeled";
+
+    /// <summary>Its label is missing, unreadable, or states another size.</summary>
+    public const string Changed = "changed";
+
+    public long? Revision { get; init; }
+
+    public string? Sha256 { get; init; }
+
+    public string? Owner { get; init; }
+
+    public string? ClusterId { get; init; }
+
+    public DateTime? LockedUntil { get; init; }
+
+    /// <summary>Sorts the oldest first. LINQ's ordering by value types would add much native code to the server.
+    /// </summary>
+    public static int CompareByAge(CatalogEntry left, CatalogEntry right) => left.Time != right.Time
+        ? left.Time.CompareTo(right.Time)
+        : (left.Revision ?? 0).CompareTo(right.Revision ?? 0);
+}
+
+/// <summary>As many entries as fit in a container's termination message. The operator parses it.</summary>
+/// <param name="More">Whether entries follow the last one.</param>
+public sealed record CatalogPage(IReadOnlyList<CatalogEntry> Entries, bool More);

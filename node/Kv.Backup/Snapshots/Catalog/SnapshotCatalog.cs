@@ -1,0 +1,108 @@
+using Kv.Primitives;
+
+namespace Kv.Backup;
+
+/// <summary>Finds the snapshots in a folder and its subfolders. The catalog is their labels, so there is no index that
+/// could be lost or disagree with the files.</summary>
+public sealed class SnapshotCatalog(IObjectStore store, string folder)
+{
+    private const int RequestsMax = 8;
+    private const int ObjectsMax = 200_000;
+
+    private static readonly string[] Endings = [".db", ".db.zst", ".db.age", ".db.zst.age"];
+
+    public static bool IsSnapshot(string key) => Endings.Any(each => key.EndsWith(each, StringComparison.Ordinal));
+
+    /// <summary>Lists snapshots in the order of their paths.</summary>
+    /// <param name="after">Only later paths are listed.</param>
+    public async Task<IReadOnlyList<CatalogEntry>> ListAsync(
+        string after, int countMax, CancellationToken cancellationToken)
+    {
+        List<string> keys = [];
+        Dictionary<string, List<string>> labels = [];
+        await foreach (StoredObject found in store.ListAsync(folder, cancellationToken))
+        {
+            if (IsSnapshot(found.Key) && string.CompareOrdinal(found.Key, folder + after) > 0)
+                keys.Add(found.Key);
+            foreach (string subject in SnapshotStorage.SubjectsOf(found.Key).Where(IsSnapshot))
+                labels[subject] = [.. labels.GetValueOrDefault(subject) ?? [], found.Key];
+            if (keys.Count + labels.Count > ObjectsMax)
+                throw new CommandFailedException($"{store.UrlOf(folder)} holds too many snapshots; name a subfolder");
+        }
+
+        keys.Sort(StringComparer.Ordinal);
+        List<CatalogEntry> entries = [];
+        foreach (string[] batch in keys.Chunk(RequestsMax).TakeWhile(_ => entries.Count < countMax))
+        {
+            CatalogEntry?[] read = await Task.WhenAll(
+                batch.Select(key => ReadAsync(key, labels.GetValueOrDefault(key) ?? [], cancellationToken)));
+            entries.AddRange(read.OfType<CatalogEntry>());
+        }
+
+        return [.. entries.Take(countMax)];
+    }
+
+    /// <summary>Finds the newest snapshot in a cluster's folder. It fails instead of guessing, because restoring an
+    /// older or an empty snapshot would lose data in silence.</summary>
+    /// <param name="clusterId">Considers only this cluster's snapshots; null for all.</param>
+    public async Task<CatalogEntry> FindNewestAsync(string? clusterId, CancellationToken cancellationToken)
+    {
+        CatalogEntry[] all =
+        [
+            .. (await ListAsync("", int.MaxValue, cancellationToken))
+                .Where(each => clusterId is null || (each.ClusterId ?? SubfolderOf(each)) == clusterId),
+        ];
+        Array.Sort(all, CatalogEntry.CompareByAge);
+        if (all is not [.., var newest])
+        {
+            throw new CommandFailedException(
+                $"{store.UrlOf(folder)} holds no snapshot{(clusterId is null ? "" : $" of the cluster {clusterId}")}");
+        }
+
+        string url = store.UrlOf(folder + newest.Path);
+        if (newest.State != CatalogEntry.Verified)
+        {
+            throw new CommandFailedException(
+                $"the newest snapshot, {url}, is {newest.State}; to restore it or an older one, give its location");
+        }
+
+        // A cluster that started empty beside older snapshots writes to a subfolder.
+        if (clusterId is null && SubfolderOf(newest) is { } separate
+            && all.LastOrDefault(each => SubfolderOf(each) != separate) is { } other)
+        {
+            throw new CommandFailedException(
+                $"the snapshots are of unrelated clusters: {Describe(newest)}, and {Describe(other)}; "
+                + "choose one by its cluster ID or by its location");
+        }
+
+        return newest;
+    }
+
+    private static string? SubfolderOf(CatalogEntry entry) =>
+        entry.Path.LastIndexOf('/') is >= 0 and var slash ? entry.Path[..slash] : null;
+
+    private string Describe(CatalogEntry entry) =>
+        $"{store.UrlOf(folder + entry.Path)} of the cluster {entry.ClusterId ?? SubfolderOf(entry) ?? "with no ID"} "
+        + $"({entry.Time:u}, {entry.Size} bytes)";
+
+    private async Task<CatalogEntry?> ReadAsync(
+        string key, IEnumerable<string> labels, CancellationToken cancellationToken)
+    {
+        if (await new SnapshotStorage(store, key).FindAsync(cancellationToken, labels) is not { } info)
+            return null; // It was deleted in the meantime.
+        string state = info switch
+        {
+            { Label: not null } => CatalogEntry.Verified,
+            { OwnerUid: null } when !labels.Any() => CatalogEntry.Unlabeled,
+            _ => CatalogEntry.Changed,
+        };
+        return new CatalogEntry(key[folder.Length..], state, info.Label?.Time ?? info.File.Time, info.File.Size)
+        {
+            Revision = info.Label?.Revision,
+            Sha256 = info.Label?.Sha256,
+            Owner = info.OwnerUid,
+            ClusterId = info.Label?.ClusterId,
+            LockedUntil = info.File.LockedUntil,
+        };
+    }
+}

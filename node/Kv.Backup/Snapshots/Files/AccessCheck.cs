@@ -1,0 +1,61 @@
+namespace Kv.Backup;
+
+/// <summary>The result of <c>snapshot check</c>, printed as one line of JSON. The operator parses it. Each field names
+/// the missing right, and is null if the operation works or could not be tried.</summary>
+public sealed record AccessCheck(string? List, string? Write, string? Read, string? Delete)
+{
+    // With a fixed name, a bucket that forbids deletions keeps only one.
+    private const string TestName = ".access-check";
+
+    public IEnumerable<string> Missing() => new[] { List, Write, Read, Delete }.OfType<string>().Distinct();
+
+    /// <summary>Lists a folder, and writes, reads and deletes a small object in it.</summary>
+    /// <exception cref="IOException">The store cannot be reached, or rejects the credentials.</exception>
+    public static async Task<AccessCheck> RunAsync(
+        IObjectStore store, string folder, CancellationToken cancellationToken)
+    {
+        string key = folder + TestName;
+        StoredObject? stored = null;
+        string? list = await TryAsync(async () =>
+        {
+            await foreach (StoredObject _ in store.ListAsync(folder, cancellationToken))
+                break;
+        });
+
+        // A test object that could not be deleted would hide that writing has since been forbidden.
+        await TryAsync(async () =>
+        {
+            if (await store.FindAsync(key, cancellationToken) is { } left)
+                await store.DeleteAsync(left, cancellationToken);
+        });
+        using var content = new MemoryStream("kv"u8.ToArray());
+        string? write =
+            await TryAsync(() => store.CreateAsync(key, StoredObject.NoMetadata, content, cancellationToken));
+        string? read = await TryAsync(async () =>
+        {
+            if ((stored = await store.FindAsync(key, cancellationToken)) is null)
+                return;
+            await using Stream written = await store.OpenAsync(stored, cancellationToken);
+            await written.CopyToAsync(Stream.Null, cancellationToken);
+        });
+        string? delete = stored is null ? null : await TryAsync(() => store.DeleteAsync(stored, cancellationToken));
+        return new AccessCheck(list, write, read, delete);
+    }
+
+    private static async Task<string?> TryAsync(Func<Task> operation)
+    {
+        try
+        {
+            await operation();
+            return null;
+        }
+        catch (StoreDeniedException denied)
+        {
+            return denied.Right;
+        }
+        catch (ObjectLockedException)
+        {
+            return null;
+        }
+    }
+}

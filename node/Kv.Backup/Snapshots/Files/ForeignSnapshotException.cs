@@ -1,0 +1,16 @@
+namespace Kv.Backup;
+
+/// <summary>The snapshot location holds a file or object that does not belong to this owner. The operator
+/// reads the owner from the message, so keep its wording.</summary>
+internal sealed class ForeignSnapshotException(string location, string? ownerUid) : IOException(
+    $"{location} already exists and " +
+    (ownerUid is null ? "has no owner label" : $"belongs to {ownerUid}") +
+    ", so it was not overwritten or deleted. Choose another location.")
+{
+    /// <summary>Throws unless the location is empty or holds this owner's snapshot.</summary>
+    public static void ThrowIfForeign(string location, StoredSnapshotInfo? info, string ownerUid)
+    {
+        if (info is not null && info.OwnerUid != ownerUid)
+            throw new ForeignSnapshotException(location, info.OwnerUid);
+    }
+}

@@ -1,0 +1,20 @@
+namespace Kv.Backup;
+
+/// <summary>The clouds and file formats that only kv-backup contains, so that the server stays small.</summary>
+public interface IBackupFormats
+{
+    /// <param name="scheme"><c>gs</c> or <c>azblob</c>.</param>
+    IObjectStore OpenStore(string scheme, string bucket, StoreSettings settings);
+
+    /// <summary>Checks the options, and returns a function that wraps an output. Disposing the wrapper completes the
+    /// file and leaves the output open.</summary>
+    Func<Stream, Stream> CreateEncoder(bool compresses, IReadOnlyList<string> recipients);
+
+    /// <summary>Decrypts an age file. Damage is reported as an <see cref="IOException"/> with the file's name.
+    /// </summary>
+    /// <param name="identities">The text of an identity file; null if none was given.</param>
+    Task<Stream> DecryptAsync(Stream content, string name, string? identities, CancellationToken cancellationToken);
+
+    /// <param name="isGzip">Otherwise it is zstd.</param>
+    Stream Decompress(Stream content, string name, bool isGzip);
+}

@@ -1,0 +1,48 @@
+using Kv.Primitives;
+
+namespace Kv.Backup;
+
+/// <summary>Describes the member and cluster that a snapshot restore creates.</summary>
+public sealed record RestoreOptions
+{
+    public required string Name { get; init; }
+
+    public required IReadOnlyList<InitialMember> Members { get; init; }
+
+    public required string Token { get; init; }
+
+    public required string DataDirectory { get; init; }
+
+    /// <summary>Empty if the WAL has no dedicated directory.</summary>
+    public required string WalDirectory { get; init; }
+
+    public required bool SkipsHashCheck { get; init; }
+
+    /// <summary>The amount added to the revision, or 0 for none. All earlier revisions are marked compacted, so
+    /// watchers that saw revisions newer than the snapshot get an error and resynchronize.</summary>
+    public required long BumpRevision { get; init; }
+
+    /// <summary>If it is above the source's revision, it becomes the revision, and nothing is added to it.</summary>
+    public long MinRevision { get; init; }
+
+    public RootLogin? Root { get; init; }
+
+    /// <summary>Parses and validates the member list before any file is touched.</summary>
+    public static IReadOnlyList<InitialMember> ReadMembers(string members, string name, string peerUrls)
+    {
+        var faults = new List<string>();
+        var read = InitialCluster.ReadMembers(members, faults);
+        List<NodeUrl> advertised = [];
+        foreach (string text in peerUrls.Length == 0 ? [] : peerUrls.Split(','))
+        {
+            if (NodeUrl.TryParse(text, out NodeUrl? url, out string? fault))
+                advertised.Add(url);
+            else
+                faults.Add(fault);
+        }
+
+        if (faults.Count == 0)
+            InitialCluster.CheckOwn(read, name, NodeUrl.Sort(advertised), faults);
+        return faults.Count == 0 ? read : throw new CommandFailedException(string.Join("; ", faults));
+    }
+}

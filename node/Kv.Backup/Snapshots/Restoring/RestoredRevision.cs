@@ -1,0 +1,63 @@
+using System.Globalization;
+using Kv.Files.Pages;
+using Kv.Primitives;
+using Kv.Store;
+
+namespace Kv.Backup;
+
+/// <summary>Reads and raises the revision in the database file of a stopped member. All earlier revisions are marked
+/// compacted, so a watcher that has seen a discarded history gets an error and resynchronizes.</summary>
+public static class RestoredRevision
+{
+    /// <summary>Names the lowest revision after a restore. It is not a flag, because earlier releases must ignore it.
+    /// </summary>
+    public const string MinVariable = "KV_RESTORE_MIN_REVISION";
+
+    // Leaves room for later writes.
+    private const long MinMax = 1L << 62;
+
+    /// <returns>0 if the variable is not set.</returns>
+    /// <exception cref="CommandFailedException">The value is not a revision.</exception>
+    public static long ReadMin(Func<string, string?> variable)
+    {
+        if (variable(MinVariable) is not { Length: > 0 } text)
+            return 0;
+        return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long min) && min <= MinMax
+            ? min
+            : throw new CommandFailedException($"{MinVariable} must be a number from 0 to {MinMax}, not '{text}'");
+    }
+
+    public static long Read(PageFile pages) => ReadLast(pages).Main;
+
+    /// <summary>Writes an empty row at a revision above the current one, as etcdutl does. The node completes the
+    /// compaction when it starts.</summary>
+    public static void Raise(PageFile pages, WriteTransaction write, long revision)
+    {
+        Span<byte> key = stackalloc byte[Revision.EncodedBytes];
+        (ReadLast(pages) with { Main = revision }).Encode(key, isDelete: false);
+        write.CreateBucketIfMissing("key"u8).Put(key, []);
+        new Revision(revision, Sub: 0).Encode(key, isDelete: false);
+        write.CreateBucketIfMissing("meta"u8).Put("scheduledCompactRev"u8, key);
+    }
+
+    private static Revision ReadLast(PageFile pages)
+    {
+        var last = new Revision(Main: 1, Sub: 0); // A store that was never written to is at revision 1.
+        using ReadTransaction read = pages.BeginRead();
+        if (read.TryOpenBucket("key"u8, out Bucket keys))
+        {
+            Cursor cursor = keys.OpenCursor();
+            if (cursor.SeekLast())
+                last = Later(last, cursor.Key);
+        }
+
+        // If the last keys were deleted and compacted, only the compaction still records the revision.
+        return read.TryOpenBucket("meta"u8, out Bucket meta) && meta.TryGet("scheduledCompactRev"u8, out var compacted)
+            ? Later(last, compacted)
+            : last;
+    }
+
+    // A malformed revision is reported when the store is loaded.
+    private static Revision Later(Revision known, ReadOnlySpan<byte> encoded) =>
+        Revision.TryDecode(encoded, out Revision found, out _) && found > known ? found : known;
+}

@@ -1,0 +1,155 @@
+using System.Buffers.Binary;
+using System.Text;
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
+using Kv.Files.Snap;
+using Kv.Primitives;
+using Kv.Raft;
+using Kv.Replication;
+using Kv.Store;
+
+namespace Kv.Backup;
+
+/// <summary>Creates the data directory for a member of a new cluster from a snapshot. Keys, leases, users and the
+/// version are kept. The membership is replaced, and the new WAL starts with one already applied entry per member.
+/// Every member must restore the same snapshot with the same settings.
+/// <para>The WAL is written last, so a node cannot start on a partly restored directory.</para></summary>
+public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
+{
+    private const ulong FirstTerm = 1;
+
+    private readonly MemberFiles _files = new(options.DataDirectory, options.WalDirectory);
+    private readonly ClusterMember[] _members = MemberIdentity.ToMembers(options.Members, options.Token);
+
+    public void Run(string snapshot)
+    {
+        if (!disk.FileExists(snapshot))
+            throw new CommandFailedException($"open {snapshot}: no such file or directory");
+        Prepare();
+        SnapshotCopy.Extract(disk, snapshot, _files.PageFile, options.SkipsHashCheck);
+        Finish();
+    }
+
+    /// <summary>Restores from a stream.</summary>
+    /// <param name="snapshot">The bytes of a snapshot file.</param>
+    /// <param name="name">The snapshot's name in error messages.</param>
+    /// <param name="cancellationToken">Aborts the restore, which leaves the directory unusable.</param>
+    /// <returns>The SHA-256 of the pages, in hexadecimal.</returns>
+    public async Task<string> RunAsync(Stream snapshot, string name, CancellationToken cancellationToken)
+    {
+        Prepare();
+        string hash = await SnapshotCopy.ExtractAsync(
+            disk, snapshot, name, _files.PageFile, options.SkipsHashCheck, cancellationToken);
+        Finish();
+        return hash;
+    }
+
+    /// <summary>Restores a page file that the caller writes.</summary>
+    /// <param name="write">Gets the file's path. Returns how many revisions to skip before the bump.</param>
+    public async Task RunAsync(Func<string, Task<long>> write)
+    {
+        Prepare();
+        Finish(await write(_files.PageFile));
+    }
+
+    private void Prepare()
+    {
+        RefuseIfNotEmpty("data-dir", options.DataDirectory);
+        RefuseIfNotEmpty("wal-dir", _files.Log);
+        disk.CreateDirectory(_files.Snapshots);
+    }
+
+    private void Finish(long skipped = 0)
+    {
+        RewritePages(skipped);
+        SnapDirectory.Save(disk, _files.Snapshots, ToSnapFile());
+        WriteLog();
+    }
+
+    private ulong LastIndex => (ulong)_members.Length;
+
+    private ulong ClusterId => MemberIds.OfCluster(_members.Select(member => member.Id));
+
+    private ConfState Conf => ConfState.Empty with { Voters = [.. _members.Select(member => new NodeId(member.Id))] };
+
+    private void RefuseIfNotEmpty(string option, string directory)
+    {
+        if (disk.DirectoryExists(directory) && disk.List(directory).Any(name => name != LogCreation.LostAndFound))
+            throw new CommandFailedException($"{option} \"{directory}\" not empty or could not be read");
+    }
+
+    private void RewritePages(long skipped)
+    {
+        using PageFile pages = OpenPages();
+        var report = pages.Verify();
+        if (!report.IsClean)
+            CorruptDataException.Throw($"{_files.PageFile}, page {report.Faults[0].Page}", report.Faults[0].Finding);
+
+        using var write = pages.BeginWrite();
+        var members = Empty(write, "members"u8);
+        Empty(write, "members_removed"u8);
+        foreach (var member in _members)
+            members.Put(Encoding.ASCII.GetBytes(MemberIds.ToText(member.Id)), MemberJson.Encode(member));
+
+        var meta = write.CreateBucketIfMissing("meta"u8);
+        PutNumber(meta, "consistent_index"u8, LastIndex);
+        PutNumber(meta, "term"u8, FirstTerm);
+        meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
+        long highest = checked(RestoredRevision.Read(pages) + skipped);
+        if (options.MinRevision > highest)
+            RestoredRevision.Raise(pages, write, options.MinRevision);
+        else if (options.BumpRevision > 0)
+            RestoredRevision.Raise(pages, write, checked(highest + options.BumpRevision));
+        options.Root?.AddTo(pages, write, ClusterId);
+        write.Commit();
+    }
+
+    private PageFile OpenPages()
+    {
+        try
+        {
+            return PageFile.Open(disk, _files.PageFile, new PageFileOptions());
+        }
+        catch (CorruptDataException damage) when (damage.Finding == PageFile.WrongRows)
+        {
+            throw new CorruptDataException(
+                "the snapshot",
+                $"{damage.Finding}. If no better one exists, run 'kv-node data accept' on a copy of the file");
+        }
+    }
+
+    private static WriteBucket Empty(WriteTransaction write, ReadOnlySpan<byte> name)
+    {
+        write.DeleteBucket(name);
+        return write.CreateBucketIfMissing(name);
+    }
+
+    private static void PutNumber(WriteBucket bucket, ReadOnlySpan<byte> key, ulong number)
+    {
+        Span<byte> value = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64BigEndian(value, number);
+        bucket.Put(key, value);
+    }
+
+    private SnapFile ToSnapFile() => new(
+        LastIndex, FirstTerm, ConfStates.ToLog(Conf), V2StoreJson.Encode(_members, removed: [], version: ""));
+
+    private void WriteLog()
+    {
+        ulong self = _members.Single(member => member.Name == options.Name).Id;
+        using var log = LogWriter.Create(disk, _files.Log, new LogMetadata(self, ClusterId), new LogOptions());
+        ulong index = 0;
+        foreach (var member in _members)
+        {
+            byte[] change = ConfChangeCodec.Encode(MemberIdentity.ToChange(member));
+            log.AppendEntry((int)EntryType.ConfChange, FirstTerm, ++index, change);
+        }
+
+        // The vote can be for any member, as long as all members record the same one.
+        log.AppendState(new LogState(FirstTerm, Vote: _members[0].Id, Commit: index));
+        log.AppendSnapshot(new LogSnapshot(index, FirstTerm, ConfStates.ToLog(Conf)));
+        log.Sync();
+        log.Close();
+    }
+}

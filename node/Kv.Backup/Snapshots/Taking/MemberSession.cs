@@ -1,0 +1,75 @@
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Client;
+using Kv.Primitives;
+
+namespace Kv.Backup;
+
+/// <summary>A connection to one member for many calls. It keeps its token, because each login costs the cluster a
+/// password check and a log entry. Thread-safe.</summary>
+public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposable
+{
+    private volatile global::Grpc.Core.Metadata? _headers;
+
+    public Uri Endpoint => endpoint;
+
+    internal ClientChannel Channel { get; } = access.Connect(endpoint);
+
+    internal global::Grpc.Core.Metadata? Headers => _headers;
+
+    /// <summary>Connects to the first endpoint that has a quorum.</summary>
+    /// <exception cref="CommandFailedException">There is none, or it belongs to another cluster.</exception>
+    public static async Task<(MemberSession Session, ResponseHeader Header)> OpenAsync(
+        ClusterAccess access, CancellationToken cancellationToken)
+    {
+        List<string> faults = [];
+        foreach (Uri endpoint in access.Endpoints)
+        {
+            var session = new MemberSession(endpoint, access);
+            try
+            {
+                var request = new RangeRequest { Key = Google.Protobuf.ByteString.CopyFrom(0), CountOnly = true };
+                ResponseHeader header = (await session.CallAsync(
+                    call => new KV.KVClient(session.Channel).RangeAsync(request, call),
+                    TimeSpan.FromSeconds(30), // On a busy machine, the first call also waits for the compiler.
+                    cancellationToken)).Header;
+                if (access.ClusterId == 0 || header.ClusterId == access.ClusterId)
+                    return (session, header);
+                faults.Add($"{endpoint} belongs to the cluster {header.ClusterId:x}, not to {access.ClusterId:x}");
+            }
+            catch (RpcException fault) when (!cancellationToken.IsCancellationRequested)
+            {
+                faults.Add(session.Describe(fault));
+            }
+
+            session.Dispose();
+        }
+
+        throw new CommandFailedException($"no member can be used: {string.Join("; ", faults)}");
+    }
+
+    public void Dispose() => Channel.Dispose();
+
+    internal string Describe(RpcException fault) => fault.StatusCode switch
+    {
+        _ when Logins.IsDenied(fault) => UserLogin.Denial(endpoint, fault, "the archive").Message,
+        StatusCode.Unimplemented => $"{endpoint} is etcd, or a kv-node release that cannot be archived",
+        _ => $"{endpoint}: {fault.Status.Detail} ({fault.StatusCode})",
+    };
+
+    /// <summary>Makes a call. If the member wants a new token, logs in and makes it again.</summary>
+    internal async Task<T> CallAsync<T>(
+        Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        CallOptions Options() => new(_headers, TimeProvider.System.GetUtcNow().UtcDateTime + limit, cancellationToken);
+        try
+        {
+            return await call(Options());
+        }
+        catch (RpcException refused) when (access.Login is not null && Logins.IsRefused(refused))
+        {
+            _headers = await UserLogin.HeadersAsync(access.Login, Channel, cancellationToken);
+            return await call(Options());
+        }
+    }
+}

@@ -1,0 +1,71 @@
+using Etcdserverpb;
+using Grpc.Core;
+using Kv.Client;
+
+namespace Kv.Backup;
+
+/// <summary>A connection to a member that could provide a snapshot, with the status that it reported.</summary>
+internal sealed class SnapshotSourceMember(
+    Uri endpoint, ClientChannel channel, StatusResponse status, UserLogin? login) : IDisposable
+{
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How many entries a member's applied index may lag behind the highest known commit index.</summary>
+    private const ulong LagMax = 1000;
+
+    public Uri Endpoint => endpoint;
+
+    public Maintenance.MaintenanceClient Maintenance { get; } = new(channel);
+
+    public ulong ClusterId => status.Header.ClusterId;
+
+    public ulong RaftIndex => status.RaftIndex;
+
+    public bool IsLeader => status.Leader == status.Header.MemberId;
+
+    public ulong AppliedIndex => status.RaftAppliedIndex;
+
+    /// <summary>Connects to a member and fetches its status. Returns null if it does not respond.</summary>
+    public static async Task<SnapshotSourceMember?> AskAsync(
+        Uri endpoint, TakeOptions options, CancellationToken cancellationToken)
+    {
+        ClientChannel channel = options.Connect(endpoint);
+        try
+        {
+            DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + StatusTimeout;
+            var limit = new CallOptions(
+                await UserLogin.HeadersAsync(options.Login, channel, cancellationToken), end, cancellationToken);
+            StatusResponse status =
+                await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), limit);
+            return new SnapshotSourceMember(endpoint, channel, status, options.Login);
+        }
+        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
+        {
+            channel.Dispose();
+            return Logins.IsDenied(refused) ? throw UserLogin.Denial(endpoint, refused) : null;
+        }
+    }
+
+    /// <summary>Returns why this member is not a suitable snapshot source, or null if it is suitable.</summary>
+    /// <param name="furthest">The highest commit index reported by any member.</param>
+    public string? FaultFor(ulong furthest)
+    {
+        if (status.IsLearner)
+            return "is a learner";
+        if (status.Leader == 0)
+            return "has no leader";
+        string own = $"memberID:{status.Header.MemberId} alarm:CORRUPT";
+        if (status.Errors.Any(error => error.Contains(own, StringComparison.Ordinal)))
+            return "has an active CORRUPT alarm";
+
+        // etcd leaves out a member ID of 0.
+        if (status.Errors.Any(error => error.Trim() is "memberID:0 alarm:CORRUPT" or "alarm:CORRUPT"))
+            return "may be the one that a CORRUPT alarm without a member means";
+        return AppliedIndex + LagMax < furthest ? $"is {furthest - AppliedIndex} entries behind" : null;
+    }
+
+    public Task<global::Grpc.Core.Metadata?> LogInAsync(CancellationToken cancellationToken) =>
+        UserLogin.HeadersAsync(login, channel, cancellationToken);
+
+    public void Dispose() => channel.Dispose();
+}

@@ -1,0 +1,193 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using Amazon.S3;
+using Amazon.S3.Model;
+
+namespace Kv.Backup;
+
+/// <summary>A bucket of S3 or of a compatible service.</summary>
+public sealed class S3Store(string name, StoreSettings settings) : IObjectStore
+{
+    private const string MetadataPrefix = "x-amz-meta-";
+    private const string ReadRight = "s3:GetObject";
+
+    private readonly S3Bucket _bucket = new(name, settings);
+    private bool _canRead;
+
+    public bool KeepsMetadata => true;
+
+    public string UrlOf(string key) => _bucket.UrlOf(key);
+
+    public async IAsyncEnumerable<StoredObject> ListAsync(
+        string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await foreach (S3Object stored in new S3Listing(_bucket, prefix).ReadAsync(cancellationToken))
+            yield return new StoredObject(stored.Key, stored.Size ?? 0, TimeOf(stored.LastModified));
+    }
+
+    /// <summary>Without s3:ListBucket, S3 denies access to a missing object. An unreadable object must not pass for a
+    /// missing one, because it could get overwritten, so a test object then confirms that reading is allowed.</summary>
+    public async Task<StoredObject?> FindAsync(string key, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await LookUpAsync(key, cancellationToken);
+        }
+        catch (StoreDeniedException denied) when (denied.Right == ReadRight)
+        {
+            if (_canRead)
+                return null;
+        }
+
+        await ConfirmReadingAsync(key, cancellationToken);
+        return await FindAsync(key, cancellationToken); // The permission may have been granted only just now.
+    }
+
+    public Task<Stream> OpenAsync(StoredObject stored, CancellationToken cancellationToken) =>
+        Task.FromResult<Stream>(new ResumingStream(UrlOf(stored.Key), stored.Size, settings, (offset, canceled) =>
+            _bucket.CallAsync("read", ReadRight, stored.Key, async () =>
+            {
+                var request = new GetObjectRequest
+                {
+                    BucketName = name,
+                    Key = stored.Key,
+                    EtagToMatch = stored.Tag,
+
+                    // Use a range even at offset 0. For a whole object, the SDK verifies the ETag as an MD5, which
+                    // fails on services with other ETags. The snapshot has its own checksum.
+                    ByteRange = new ByteRange(offset, stored.Size - 1),
+                };
+                return (await _bucket.Client.GetObjectAsync(request, canceled)).ResponseStream;
+            })));
+
+    public Task<bool> CreateAsync(
+        string key,
+        IReadOnlyDictionary<string, string> metadata,
+        Stream content,
+        CancellationToken cancellationToken) => new S3Upload(_bucket, key, metadata)
+        .RunAsync(content, async () => await FindAsync(key, cancellationToken) is null, cancellationToken);
+
+    /// <summary>In a versioned bucket, only deleting the version frees space. If that is not allowed, a delete marker
+    /// leaves the version to the bucket's lifecycle rules.</summary>
+    public async Task DeleteAsync(StoredObject stored, CancellationToken cancellationToken)
+    {
+        ObjectLockedException.ThrowIfLocked(UrlOf(stored.Key), stored);
+        try
+        {
+            await DeleteAsync(stored.Key, stored.Version, cancellationToken);
+        }
+        catch (StoreDeniedException) when (stored.Version is not null)
+        {
+            await DeleteAsync(stored.Key, version: null, cancellationToken);
+        }
+    }
+
+    public Task CleanAsync(string key, CancellationToken cancellationToken) =>
+        S3Upload.AbortEarlierAsync(_bucket, key, cancellationToken);
+
+    public void Dispose() => _bucket.Dispose();
+
+    private Task<DeleteObjectResponse> DeleteAsync(string key, string? version, CancellationToken cancellationToken) =>
+        _bucket.CallAsync("delete", "s3:DeleteObject", key, async () =>
+        {
+            try
+            {
+                return await _bucket.Client.DeleteObjectAsync(
+                    new DeleteObjectRequest { BucketName = name, Key = key, VersionId = version }, cancellationToken);
+            }
+            catch (AmazonS3Exception fault) when (IsAboutLock(fault.Message))
+            {
+                throw new ObjectLockedException(UrlOf(key), until: null);
+            }
+        });
+
+    // The error codes are the general AccessDenied on AWS, and InvalidRequest on MinIO.
+    private static bool IsAboutLock(string message) =>
+        message.Contains("object lock", StringComparison.OrdinalIgnoreCase)
+        || message.Contains("WORM protected", StringComparison.Ordinal);
+
+    private Task<StoredObject?> LookUpAsync(string key, CancellationToken cancellationToken) =>
+        _bucket.CallAsync("look up", ReadRight, key, async () =>
+        {
+            try
+            {
+                StoredObject found = Describe(key, await HeadAsync(key, cancellationToken));
+                _canRead = true;
+                return found;
+            }
+            catch (AmazonS3Exception fault) when (
+                fault.StatusCode == HttpStatusCode.NotFound && fault.ErrorCode != "NoSuchBucket")
+            {
+                return null;
+            }
+        });
+
+    private async Task<GetObjectMetadataResponse> HeadAsync(string key, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _bucket.Client.GetObjectMetadataAsync(name, key, cancellationToken);
+        }
+        catch (AmazonS3Exception fault) when ((int)fault.StatusCode is 301 or 400 or 401 or 403)
+        {
+            // A HEAD response has no body, so only a GET names the cause. If that is the clock, the SDK corrects it.
+            var request = new GetObjectRequest { BucketName = name, Key = key, ByteRange = new ByteRange(0, 0) };
+            (await _bucket.Client.GetObjectAsync(request, cancellationToken)).Dispose();
+            return await _bucket.Client.GetObjectMetadataAsync(name, key, cancellationToken);
+        }
+    }
+
+    private async Task ConfirmReadingAsync(string key, CancellationToken cancellationToken)
+    {
+        string test = $"{key}.access-check";
+        try
+        {
+            using var content = new MemoryStream("kv"u8.ToArray());
+            await new S3Upload(_bucket, test, StoredObject.NoMetadata)
+                .RunAsync(content, () => Task.FromResult(true), cancellationToken);
+        }
+        catch (StoreDeniedException denied)
+        {
+            throw new StoreDeniedException(
+                $"{UrlOf(key)}: no such object, or it cannot be read",
+                $"s3:ListBucket and {denied.Right}, and perhaps {ReadRight}",
+                cause: null);
+        }
+
+        StoredObject? found = null;
+        try
+        {
+            found = await LookUpAsync(test, cancellationToken);
+            _canRead = true; // A missing object was reported as such.
+        }
+        finally
+        {
+            await TryDeleteAsync(found ?? new StoredObject(test, 0, default), cancellationToken);
+        }
+    }
+
+    private async Task TryDeleteAsync(StoredObject stored, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await DeleteAsync(stored, cancellationToken);
+        }
+        catch (IOException)
+        {
+            // Credentials without delete permission can still take snapshots.
+        }
+    }
+
+    private static StoredObject Describe(string key, GetObjectMetadataResponse response) =>
+        new(key, response.ContentLength, TimeOf(response.LastModified))
+        {
+            Metadata = response.Metadata.Keys.ToDictionary(
+                each => each[MetadataPrefix.Length..].ToLowerInvariant(), each => response.Metadata[each]),
+            Tag = response.ETag,
+            Version = response.VersionId is null or "" or "null" ? null : response.VersionId,
+            LockedUntil = response.ObjectLockRetainUntilDate?.ToUniversalTime(),
+            IsHeld = response.ObjectLockLegalHoldStatus == ObjectLockLegalHoldStatus.On,
+        };
+
+    private static DateTime TimeOf(DateTime? time) => time?.ToUniversalTime() ?? DateTime.UnixEpoch;
+}

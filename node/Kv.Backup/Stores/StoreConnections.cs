@@ -1,0 +1,104 @@
+using System.Net;
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Kv.Client.Tls;
+using Kv.Primitives;
+
+namespace Kv.Backup;
+
+/// <summary>Creates HTTP clients for a store and its token service. They trust the system's roots and the CAs in a
+/// variable, which need not be roots.</summary>
+public sealed class StoreConnections
+{
+    private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(15);
+
+    private readonly TrustAnchors? _authorities;
+    private readonly TimeSpan _callLimit;
+    private readonly string _variable;
+
+    /// <param name="fileVariable">Names a file with CAs. It counts if the other variable is unset.</param>
+    public StoreConnections(StoreSettings settings, string variable, string? fileVariable = null)
+    {
+        (_callLimit, _variable) = (settings.CallLimit, variable);
+        if (settings.Variable(variable) is { } pem)
+        {
+            _authorities = Parse(pem)
+                ?? throw new CommandFailedException($"{variable} (ca.crt in the Secret) must contain PEM certificates");
+        }
+        else if (fileVariable is not null && settings.Endpoint?.StartsWith("http:", StringComparison.Ordinal) != true
+            && settings.Variable(fileVariable) is { } path)
+        {
+            _authorities = Parse(File.Exists(path) ? File.ReadAllText(path) : "")
+                ?? throw new CommandFailedException(
+                    $"{fileVariable} must name a file with PEM certificates, not {path}");
+        }
+    }
+
+    public HttpClient Create() => new(CreateHandler()) { Timeout = _callLimit };
+
+    public HttpMessageHandler CreateHandler()
+    {
+        var handler = new SocketsHttpHandler { AllowAutoRedirect = false, ConnectTimeout = ConnectLimit };
+        if (_authorities is not null)
+            handler.SslOptions.RemoteCertificateValidationCallback = IsTrusted;
+        return new FinalErrors(handler, _variable);
+    }
+
+    private bool IsTrusted(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (errors != SslPolicyErrors.RemoteCertificateChainErrors || chain is null)
+            return errors == SslPolicyErrors.None;
+        using var custom = new X509Chain { ChainPolicy = _authorities!.NewPolicy() };
+        custom.ChainPolicy.ExtraStore.AddRange(chain.ChainPolicy.ExtraStore);
+        if (certificate is not X509Certificate2 leaf)
+            return false;
+        custom.Build(leaf);
+        return _authorities.FindFault(leaf, custom, CertificateUse.Serving) is null;
+    }
+
+    private static TrustAnchors? Parse(string pem)
+    {
+        try
+        {
+            return TrustAnchors.FromPem(pem) is { Count: > 0 } anchors ? anchors : null;
+        }
+        catch (CryptographicException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Reports a rejected certificate or a login page at once. The SDKs would retry the first like a network
+    /// error, and take the second for a success.</summary>
+    private sealed class FinalErrors(HttpMessageHandler inner, string variable) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            try
+            {
+                HttpResponseMessage response = await base.SendAsync(request, cancellationToken);
+                if (!IsWebPage(response))
+                    return response;
+                response.Dispose();
+                throw new AuthenticationException(
+                    $"{request.RequestUri?.Authority} answers with a web page; check the endpoint and any proxy");
+            }
+            catch (HttpRequestException fault) when (fault.InnerException is AuthenticationException tls)
+            {
+                throw new AuthenticationException(
+                    $"{tls.Message} (check the scheme and the host name; for a private CA, "
+                    + $"set {variable}, or ca.crt in the Secret)");
+            }
+        }
+
+        // The stores' own answers have the ID of the request, and some call an empty body HTML.
+        private static bool IsWebPage(HttpResponseMessage response) =>
+            response is { StatusCode: HttpStatusCode.OK, Content.Headers: var content }
+            && content is { ContentType.MediaType: "text/html", ContentLength: not 0 }
+            && !response.Headers.NonValidated.Any(each =>
+                each.Key.ToUpperInvariant() is "X-AMZ-REQUEST-ID" or "X-MS-REQUEST-ID" or "X-GUPLOADER-UPLOADID");
+    }
+}

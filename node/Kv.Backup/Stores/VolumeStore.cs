@@ -1,0 +1,162 @@
+using System.IO.Enumeration;
+using System.Runtime.CompilerServices;
+using Kv.Files;
+
+namespace Kv.Backup;
+
+/// <summary>Stores objects as files on a mounted volume. A key is an absolute path without its first slash.
+/// <code>
+/// name            created by a rename, so it is always complete
+/// .name.partial   being written; locked by its writer, and reused if the writer dies
+/// .name.deleted   being deleted
+/// </code></summary>
+public sealed class VolumeStore : IObjectStore
+{
+    private const int BufferBytes = 128 << 10;
+
+    private static readonly RealDisk Disk = new();
+
+    public bool KeepsMetadata => false;
+
+    public string UrlOf(string key) => "file:///" + string.Join('/', key.Split('/').Select(Uri.EscapeDataString));
+
+    public async IAsyncEnumerable<StoredObject> ListAsync(
+        string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        foreach (StoredObject found in await CallAsync("list", prefix, () => Task.FromResult(List("/" + prefix))))
+            yield return found;
+    }
+
+    public Task<StoredObject?> FindAsync(string key, CancellationToken cancellationToken) =>
+        CallAsync("look up", key, () => Task.FromResult(Find(key)));
+
+    public Task<Stream> OpenAsync(StoredObject stored, CancellationToken cancellationToken) =>
+        CallAsync("read", stored.Key, () => Task.FromResult<Stream>(new FileStream(
+            "/" + stored.Key, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0, useAsync: true)));
+
+    public Task<bool> CreateAsync(
+        string key,
+        IReadOnlyDictionary<string, string> metadata,
+        Stream content,
+        CancellationToken cancellationToken) =>
+        CallAsync("write", key, () => CreateAsync("/" + key, content, cancellationToken));
+
+    public Task DeleteAsync(StoredObject stored, CancellationToken cancellationToken) =>
+        CallAsync("delete", stored.Key, () =>
+        {
+            string path = "/" + stored.Key;
+            File.Move(path, Beside(path, "deleted"), overwrite: true);
+            Disk.SyncDirectory(Path.GetDirectoryName(path)!);
+            LargeFileDeleter.Delete(Beside(path, "deleted"));
+            return Task.FromResult(true);
+        });
+
+    public Task CleanAsync(string key, CancellationToken cancellationToken) => CallAsync("delete", key, () =>
+    {
+        LargeFileDeleter.Delete(Beside("/" + key, "deleted"));
+        LargeFileDeleter.Delete(Beside("/" + key, "partial"));
+        return Task.FromResult(true);
+    });
+
+    public void Dispose()
+    {
+    }
+
+    private static async Task<bool> CreateAsync(string path, Stream content, CancellationToken cancellationToken)
+    {
+        string folder = Path.GetDirectoryName(path)!;
+        Disk.CreateDirectory(folder);
+        if (File.Exists(path))
+            return false;
+
+        // Unbuffered: on a full disk, buffered data could not be flushed, which would make truncating the file fail.
+        await using var draft = new FileStream(Beside(path, "partial"), new FileStreamOptions
+        {
+            Mode = FileMode.OpenOrCreate,
+            Access = FileAccess.ReadWrite,
+            Share = FileShare.None,
+            BufferSize = 0,
+            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+        });
+        if (File.Exists(path))
+            return false; // The previous writer has just finished, and the draft may be its renamed file.
+        try
+        {
+            await FillAsync(draft, content, cancellationToken);
+        }
+        catch
+        {
+            LargeFileDeleter.Delete(draft);
+            throw;
+        }
+
+        // The file may get its final name even if Move throws, and must not be truncated after that.
+        File.Move(draft.Name, path, overwrite: false);
+        Disk.SyncDirectory(folder);
+        return true;
+    }
+
+    private static async Task FillAsync(FileStream draft, Stream content, CancellationToken cancellationToken)
+    {
+        var writer = new ThrottledFileWriter(draft);
+        byte[] buffer = new byte[BufferBytes];
+        while (await content.ReadAsync(buffer, cancellationToken) is > 0 and var count)
+            await writer.WriteAsync(buffer.AsMemory(0, count), cancellationToken);
+        LargeFileDeleter.Shorten(draft, draft.Position); // a killed writer may have written more
+        draft.Flush(flushToDisk: true);
+    }
+
+    // File.Exists is also false for a file in a folder that cannot be read, but Attributes then throws.
+    private static StoredObject? Find(string key)
+    {
+        var file = new FileInfo("/" + key);
+        return (int)file.Attributes == -1 || !file.Exists
+            ? null
+            : new StoredObject(key, file.Length, file.LastWriteTimeUtc);
+    }
+
+    private static StoredObject[] List(string prefix)
+    {
+        // An unreadable folder must be an error, not an empty result.
+        var options = new EnumerationOptions
+        {
+            RecurseSubdirectories = true,
+            IgnoreInaccessible = false,
+            AttributesToSkip = FileAttributes.Hidden | FileAttributes.ReparsePoint,
+        };
+        bool IsBelow(ref FileSystemEntry entry) => entry.ToFullPath().StartsWith(prefix, StringComparison.Ordinal);
+        try
+        {
+            return
+            [
+                .. new FileSystemEnumerable<StoredObject>(
+                    prefix[..(prefix.LastIndexOf('/') + 1)],
+                    (ref entry) => new(entry.ToFullPath()[1..], entry.Length, entry.LastWriteTimeUtc.UtcDateTime),
+                    options)
+                {
+                    ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && IsBelow(ref entry),
+                    ShouldRecursePredicate = (ref entry) => entry.FileName is not "lost+found" && IsBelow(ref entry),
+                },
+            ];
+        }
+        catch (DirectoryNotFoundException)
+        {
+            return []; // The first object creates the folder.
+        }
+    }
+
+    private static string Beside(string path, string ending) =>
+        Path.Combine(Path.GetDirectoryName(path)!, $".{Path.GetFileName(path)}.{ending}");
+
+    private async Task<T> CallAsync<T>(string verb, string key, Func<Task<T>> call)
+    {
+        try
+        {
+            return await call();
+        }
+        catch (UnauthorizedAccessException fault)
+        {
+            throw new StoreDeniedException($"could not {verb} {UrlOf(key)}", $"the file permission to {verb}", fault);
+        }
+    }
+}

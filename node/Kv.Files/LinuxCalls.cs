@@ -1,0 +1,133 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Kv.Files;
+
+/// <summary>Linux system calls that .NET lacks, or wraps with different permissions, errors or locking. The constants
+/// used here are the same on x86-64 and arm64, except for <see cref="OpenDirect"/>.</summary>
+internal static partial class LinuxCalls
+{
+    public const int OpenReadOnly = 0;
+    public const int OpenReadWrite = 2;
+    public const int OpenCreate = 0x40;
+    public const int OpenTruncate = 0x200;
+    public const int OpenCloseOnExec = 0x80000;
+    public static readonly int OpenDirect =
+        RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 0x10000 : 0x4000;
+
+    public const int ProtectRead = 1;
+    public const int MapShared = 1;
+    public const int MapNoReserve = 0x4000;
+    public static readonly nint MapFailed = -1;
+
+    public const int LockExclusive = 2;
+    public const int LockNonBlocking = 4;
+    public const int LockRelease = 8;
+    public const int SetOpenFileLock = 37; // F_OFD_SETLK
+    public const short WriteLock = 1;
+    public const short NoLock = 2;
+
+    public const int EmptyPath = 0x1000; // AT_EMPTY_PATH
+    public const uint StatusLinks = 4; // STATX_NLINK
+    public const uint StatusInode = 0x100; // STATX_INO
+
+    public const int NotFound = 2; // ENOENT
+    public const int Interrupted = 4; // EINTR
+    public const int InputOutput = 5; // EIO
+    public const int WouldBlock = 11; // EAGAIN
+    public const int NoAccess = 13; // EACCES
+    public const int InvalidArgument = 22; // EINVAL
+    public const int NoSpace = 28; // ENOSPC
+    public const int ReadOnlyFileSystem = 30; // EROFS
+    public const int BadMessage = 74; // EBADMSG
+    public const int NotSupported = 95; // EOPNOTSUPP
+    public const int Unclean = 117; // EUCLEAN
+    public const int NoQuota = 122; // EDQUOT
+
+    private const string LibC = "libc";
+
+    [LibraryImport(LibC, EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int Open(string path, int flags, int mode);
+
+    [LibraryImport(LibC, EntryPoint = "mkdir", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int MakeDirectory(string path, int mode);
+
+    [LibraryImport(LibC, EntryPoint = "rename", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int Rename(string from, string to);
+
+    [LibraryImport(LibC, EntryPoint = "unlink", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int Unlink(string path);
+
+    [LibraryImport(LibC, EntryPoint = "pread", SetLastError = true)]
+    public static partial nint Read(SafeFileHandle file, ref byte destination, nuint count, long offset);
+
+    [LibraryImport(LibC, EntryPoint = "pwrite", SetLastError = true)]
+    public static partial nint Write(SafeFileHandle file, in byte source, nuint count, long offset);
+
+    [LibraryImport(LibC, EntryPoint = "ftruncate", SetLastError = true)]
+    public static partial int SetLength(SafeFileHandle file, long length);
+
+    [LibraryImport(LibC, EntryPoint = "fsync", SetLastError = true)]
+    public static partial int Sync(SafeFileHandle file);
+
+    [LibraryImport(LibC, EntryPoint = "fdatasync", SetLastError = true)]
+    public static partial int SyncContent(SafeFileHandle file);
+
+    [LibraryImport(LibC, EntryPoint = "fallocate", SetLastError = true)]
+    public static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
+
+    [LibraryImport(LibC, EntryPoint = "flock", SetLastError = true)]
+    public static partial int Lock(SafeFileHandle file, int operation);
+
+    [LibraryImport(LibC, EntryPoint = "fcntl", SetLastError = true)]
+    public static partial int LockRange(SafeFileHandle file, int command, in RangeLock range);
+
+    [LibraryImport(LibC, EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int GetStatus(SafeFileHandle file, string path, int flags, uint mask, out FileStatus status);
+
+    [LibraryImport(LibC, EntryPoint = "mmap", SetLastError = true)]
+    public static partial nint Map(nint address, nuint length, int protection, int flags, SafeFileHandle file, long at);
+
+    [LibraryImport(LibC, EntryPoint = "munmap", SetLastError = true)]
+    public static partial int Unmap(nint address, nuint length);
+
+    /// <summary>Creates an exception from the last errno, naming the action and the path.</summary>
+    public static IOException Failure(string action, string path) =>
+        Failure(action, path, Marshal.GetLastPInvokeError());
+
+    public static IOException Failure(string action, string path, int error)
+    {
+        string message = $"{action} {path}: {Marshal.GetPInvokeErrorMessage(error)} (errno {error})";
+        return error is NoSpace or NoQuota ? new DiskFullException(message, error) : new IOException(message, error);
+    }
+
+    /// <summary>Whether a read failed because of what the device holds. File systems report their own checksums so.
+    /// </summary>
+    public static bool IsBadSector(IOException fault) => fault.HResult is InputOutput or BadMessage or Unclean;
+
+    /// <summary>The start of <c>struct statx</c>. Unlike <c>struct stat</c>, it is the same on all processors.
+    /// </summary>
+    [StructLayout(LayoutKind.Sequential, Size = 256)]
+    public struct FileStatus
+    {
+        public uint Mask;
+        public uint BlockBytes;
+        public ulong Attributes;
+        public uint LinkCount;
+        public uint User;
+        public uint Group;
+        public uint Mode;
+        public ulong Inode;
+    }
+
+    /// <summary><c>struct flock</c>. If only the kind is set, the lock covers the whole file.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    public struct RangeLock
+    {
+        public short Kind;
+        public short Whence;
+        public long Start;
+        public long Length;
+        public int Process;
+    }
+}

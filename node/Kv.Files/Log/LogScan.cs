@@ -1,0 +1,113 @@
+namespace Kv.Files.Log;
+
+/// <summary>The end of a WAL, with the state needed to append to it.</summary>
+/// <param name="Place">The end of the last record.</param>
+/// <param name="Checksum">The running checksum at that position.</param>
+/// <param name="SyncedTo">Data after this offset in the last segment may not be on disk yet.</param>
+/// <param name="TornBytes">The size of the torn write that follows; 0 if there is none.</param>
+internal readonly record struct LogEnd(LogPosition Place, uint Checksum, long SyncedTo, long TornBytes);
+
+/// <summary>Reads all records of the segments and verifies that each continues the previous one. Throws
+/// <see cref="CorruptDataException"/> at the first error, except for a torn write at the end of the last segment.
+/// </summary>
+internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collector, bool hasLaterSegments = false)
+{
+    private uint _checksum;
+
+    public LogEnd Run()
+    {
+        LogEnd end = default;
+        for (int i = 0; i < segments.Count; i++)
+            end = ScanSegment(segments[i], isFirst: i == 0, isLast: i == segments.Count - 1 && !hasLaterSegments);
+        return end;
+    }
+
+    private LogEnd ScanSegment(IFile file, bool isFirst, bool isLast)
+    {
+        var reader = new SegmentReader(file);
+        var evidence = new SyncEvidence();
+        bool hasMetadata = false;
+        while (true)
+        {
+            SegmentItem item = reader.Read(out Frame frame);
+            var place = new LogPosition(file.Path, reader.Offset);
+            string? fault = item switch
+            {
+                SegmentItem.Record => FindFault(frame, place, isFirst),
+                SegmentItem.CutShort => "the file ends in the middle of a record",
+                SegmentItem.Malformed => "the record is malformed",
+                _ => null,
+            };
+
+            if (item == SegmentItem.Record && fault is null)
+            {
+                hasMetadata |= frame.Type == RecordType.Metadata;
+                _checksum = frame.Checksum;
+                evidence.OnRecord(frame.Type, reader.Offset, reader.End);
+                collector.Add(frame, place);
+                continue;
+            }
+
+            fault ??= "unexpected data after the end of the WAL";
+            if (!hasMetadata)
+                ThrowHeadless(place, item);
+            Tail tail = TornTail.Judge(file, reader.Offset, evidence, collector.LastIndex);
+            if (tail.Kind != TailKind.Clean && (tail.Kind != TailKind.Torn || !isLast))
+                ThrowDamaged(place, fault, tail, isLast);
+            return new LogEnd(place, _checksum, evidence.SyncedTo, tail.DataEnd - reader.Offset);
+        }
+    }
+
+    private string? FindFault(in Frame frame, LogPosition place, bool isFirst)
+    {
+        bool isSeed = frame.Type == RecordType.Checksum;
+        if (place.Offset == 0)
+        {
+            if (!isSeed)
+                return "the segment does not begin with a checksum record";
+            if (!isFirst && frame.Checksum != _checksum)
+            {
+                CorruptDataException.Throw(
+                    place.ToString(),
+                    "this segment does not continue the previous segment, which was truncated or replaced; "
+                    + LogRemedy.Replace);
+            }
+
+            return null;
+        }
+
+        uint computed = Crc32C.Append(_checksum, frame.Content);
+        return computed == frame.Checksum
+            ? null
+            : $"checksum mismatch: stored {frame.Checksum:x8}, computed {computed:x8}";
+    }
+
+    private static void ThrowHeadless(LogPosition place, SegmentItem item)
+    {
+        bool isEmpty = item is SegmentItem.EndOfFile or SegmentItem.Zero;
+        CorruptDataException.Throw(
+            place.ToString(),
+            (isEmpty ? "the WAL was emptied: " : "the start of the segment is damaged: ")
+            + "the record that identifies the member is missing, which a crash cannot cause; "
+            + LogRemedy.Replace);
+    }
+
+    private void ThrowDamaged(LogPosition place, string fault, Tail tail, bool isLast)
+    {
+        string after = tail.RecordsAfter == 0
+            ? ""
+            : $"; {tail.RecordsAfter} records follow"
+                + (tail.LastIndexAfter > 0 ? $", up to entry {tail.LastIndexAfter}" : "");
+        string why = (isLast, tail.Kind) switch
+        {
+            (false, _) => "later segments exist, so this record was damaged after it was synced to disk",
+            (_, TailKind.LostMiddle) =>
+                "later records show that this record was damaged after it was synced to disk",
+            _ => "no sector is missing, so the record was altered on disk, not torn by a crash",
+        };
+        CorruptDataException.Throw(
+            place.ToString(),
+            $"{fault}{after}; {why}; the last good entry is {collector.LastIndex}; "
+            + LogRemedy.CutAt(place, collector.LastIndex));
+    }
+}

@@ -1,0 +1,135 @@
+using static Kv.Files.Pages.PageLayout;
+
+namespace Kv.Files.Pages;
+
+/// <summary>One pass over all rows of a database file, in slices, that compares them with the file's checksum.
+/// <para>Each slice may be read from a later commit, so a slow pass pins no pages and does not grow the file. It works
+/// because the checksum is a sum: a commit that changes an unread row adds the difference to the sum that is expected
+/// (<see cref="UnreadOf"/>, <see cref="Expect"/>). Rows after a bucket's last key are left to the next pass, so a pass
+/// ends however fast the file grows.</para></summary>
+internal sealed class RowCheck
+{
+    private const long SliceBytes = 128 * 1024;
+    private const int LeavesMax = 256;
+
+    private readonly List<RowSlice> _unread = [];
+    private uint? _expected;
+    private PageClaims? _claims;
+    private int _leaves = 1;
+
+    public RowCheck(ReadTransaction read)
+    {
+        _expected = read.State.Meta.RowSum;
+        AddUnread([], read.Root);
+        Cursor buckets = read.Root.OpenCursor();
+        for (bool isThere = buckets.SeekFirst(); isThere; isThere = buckets.Next())
+        {
+            if (buckets.IsBucket)
+                AddUnread(buckets.Key.ToArray(), buckets.OpenBucket());
+        }
+
+        _unread.Reverse();
+        if (IsComplete)
+            Compare(read.State);
+    }
+
+    public bool IsComplete => _unread.Count == 0;
+
+    /// <summary>Whether a slice was taken and not read to its end, so that the sum cannot come out right.</summary>
+    public bool HasGap { get; private set; }
+
+    public uint Sum { get; private set; }
+
+    /// <summary>The size of the leaves that were read.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Checks one commit at full speed, and returns the sum of its rows.</summary>
+    /// <exception cref="CorruptDataException">The tree is damaged, or does not match a known checksum.</exception>
+    public static uint Run(ReadTransaction read, bool acceptsRows = false)
+    {
+        var check = new RowCheck(read);
+        if (acceptsRows)
+            check._expected = null;
+        while (!check.IsComplete)
+            check.Step(read.State);
+        return check.Sum;
+    }
+
+    public RowSlice? UnreadOf(ReadOnlySpan<byte> bucket)
+    {
+        foreach (RowSlice slice in _unread)
+        {
+            if (bucket.SequenceEqual(slice.Bucket))
+                return slice;
+        }
+
+        return null;
+    }
+
+    /// <summary>Takes a commit's change to the sum of the unread rows; null if the change is not known.</summary>
+    public void Expect(uint? change) => _expected = unchecked(_expected + change);
+
+    /// <summary>Reads the next slice of a pass that stays with one commit, which also shows pages that overlap.
+    /// </summary>
+    public void Step(CommittedState state) => Read(state, Take(state), (_claims ??= new PageClaims(state)).Add);
+
+    /// <summary>Marks the next slice as read. Call between commits, and read it from the same state.</summary>
+    public RowSlice Take(CommittedState state)
+    {
+        HasGap = true;
+        RowSlice rest = _unread[^1];
+        byte[] end = FindEnd(state, rest);
+        if (end == rest.End)
+            _unread.RemoveAt(_unread.Count - 1);
+        else
+            _unread[^1] = rest with { From = end };
+        return rest with { End = end };
+    }
+
+    public void Read(CommittedState state, RowSlice slice, Action<PageId>? visit)
+    {
+        var scan = new RowScan(state, slice, visit);
+        scan.Run();
+        Sum = unchecked(Sum + scan.Sum);
+        Bytes += scan.Bytes;
+        HasGap = false;
+
+        // A leaf with large values has megabytes, and its size is not known before it is read.
+        _leaves = (int)Math.Clamp(_leaves * SliceBytes / Math.Max(scan.Bytes, 1), 1, Math.Min(2 * _leaves, LeavesMax));
+        if (IsComplete)
+            Compare(state);
+    }
+
+    private void Compare(CommittedState state)
+    {
+        if (_expected is { } expected && expected != Sum)
+            CorruptDataException.Throw(state.Path, PageFile.WrongRows);
+    }
+
+    private void AddUnread(byte[] name, Bucket bucket)
+    {
+        Cursor rows = bucket.OpenCursor();
+        if (rows.SeekLast())
+            _unread.Add(new RowSlice(name, From: [], End: [.. rows.Key, 0]));
+    }
+
+    // Returns the first key of the leaf after the slice's last, as the branches above it have that key.
+    private byte[] FindEnd(CommittedState state, RowSlice rest)
+    {
+        ReadOnlySpan<byte> end = rest.End;
+        Page page = rest.RootPage(state);
+        for (int depth = 0; !page.IsLeaf && depth < DepthMax; depth++)
+        {
+            int index = page.SearchBranch(rest.From);
+            Page child = state.GetPage(page.Child(index));
+            int next = index + (child.IsLeaf ? _leaves : 1);
+            if (next < page.Count)
+                end = page.BranchKey(next);
+            if (end.SequenceCompareTo(rest.From) <= 0)
+                state.ThrowCorrupt(page.Id, $"element {next} is out of order");
+            page = child;
+        }
+
+        return end.SequenceCompareTo(rest.End) < 0 ? end.ToArray() : rest.End;
+    }
+}

@@ -1,0 +1,42 @@
+namespace Kv.Files.Pages;
+
+/// <summary>The checksum of a database file's rows. It is a sum with one term for each row of the root and of the
+/// top-level buckets, so a commit adjusts it without reading the rest. A term is added from the bytes that are written,
+/// and subtracted from the bytes that are found. So the sum stays wrong after a damaged row is deleted, which is right:
+/// a transaction may have used that row.
+/// <para>It is kept in the meta page, as the root bucket's sequence number, which etcd copies but never uses:</para>
+/// <code>
+/// 63                               32 31        0
+/// | transaction ID XOR 0x6B760001     | the sum |
+/// </code>
+/// Any other program's commit changes the ID and not this number. The checksum is then unknown, not wrong.</summary>
+internal static class RowChecksum
+{
+    private const uint Format = 0x6B76_0001;
+
+    public static ulong Encode(uint? sum, ulong transactionId) =>
+        sum is { } known ? ((ulong)StampOf(transactionId) << 32) | known : 0;
+
+    public static uint? Decode(ulong sequence, ulong transactionId) =>
+        sequence != 0 && sequence >> 32 == StampOf(transactionId) ? unchecked((uint)sequence) : null;
+
+    /// <param name="bucket">Empty for the root.</param>
+    public static uint SeedOf(ReadOnlySpan<byte> bucket) => Crc32C.Compute(bucket);
+
+    /// <summary>A row that holds a bucket counts without its value, which changes whenever a page moves.</summary>
+    public static uint TermOf(uint seed, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBucket)
+    {
+        unchecked
+        {
+            uint crc = Crc32C.Append(seed ^ (uint)(isBucket ? ~key.Length : key.Length), key);
+            crc = isBucket ? crc : Crc32C.Append(crc, value);
+
+            // A CRC is linear, so the same flipped bit in two rows would cancel out too often without this mixing.
+            crc = (crc ^ (crc >> 16)) * 0x9E37_79B1;
+            crc = (crc ^ (crc >> 15)) * 0x9E37_79B1;
+            return crc ^ (crc >> 16);
+        }
+    }
+
+    private static uint StampOf(ulong transactionId) => unchecked((uint)transactionId) ^ Format;
+}

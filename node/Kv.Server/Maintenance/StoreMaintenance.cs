@@ -1,0 +1,148 @@
+using System.Diagnostics;
+using System.Text;
+using Kv.Files;
+using Kv.Files.Pages;
+using Kv.Server.Logging;
+using Kv.Server.Metrics;
+using Kv.Server.Observers;
+using Kv.Store;
+
+namespace Kv.Server.Maintenance;
+
+/// <summary>Whole-store operations for request handlers, such as snapshots, hashes and defragmentation. Each runs on
+/// the lane that owns the affected state.</summary>
+internal sealed class StoreMaintenance(
+    StoreParts store, ILane applyLane, TimeProvider time, NodeDiagnostics diagnostics)
+{
+    // Small enough that one defragmentation step delays a batch no longer than a normal commit does.
+    private const int PagesPerStep = 256;
+
+    // The hash of an empty key space, which covers only the bucket's name.
+    private static readonly uint EmptyHash = Crc32C.Compute("key"u8);
+
+    private static readonly TimeSpan CompactionPollInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ReadersPause = TimeSpan.FromMilliseconds(20);
+
+    // The file cannot shrink while readers pin its pages. Limit the wait, so that a slow client cannot block
+    // defragmentation.
+    private static readonly TimeSpan ReadersTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly OneAtATime _compactionPolls = new();
+
+    /// <summary>The page file's storage version. Empty for etcd versions before 3.6, which do not record it. A file
+    /// from kv-node may lack it too, and then has the cluster's version.</summary>
+    public string StorageVersion =>
+        store.Backend.TryGet(StoreBucket.Meta, "storageVersion"u8, out byte[] version)
+            ? Encoding.ASCII.GetString(version)
+            : Version.TryParse(store.Members.Version, out Version? cluster) && cluster >= new Version(3, 6)
+                ? cluster.ToString(3)
+                : "";
+
+    /// <summary>Waits until everything applied so far is committed to the page file.</summary>
+    public Task CommitAsync()
+    {
+        var committed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        applyLane.Post(() => store.Backend.ForceCommit(committed.SetResult));
+        return committed.Task;
+    }
+
+    /// <summary>Opens a snapshot that includes everything applied before this call.</summary>
+    public async Task<SnapshotReader> BeginSnapshotAsync() =>
+        new(await BeginReadAsync(), diagnostics.Metrics.Disk.Snapshot, diagnostics.Log);
+
+    /// <summary>Returns free pages to the file system. It works in small steps, so other work continues.</summary>
+    public async Task ShrinkAsync(CancellationToken cancellationToken)
+    {
+        DiskMetrics metrics = diagnostics.Metrics.Disk;
+        long start = Stopwatch.GetTimestamp();
+        long before = store.Backend.FileBytes;
+        Log.StartingDefragment(diagnostics.Log);
+        metrics.DefragmentInFlight.Increment();
+        try
+        {
+            await ShrinkStepsAsync(cancellationToken);
+        }
+        finally
+        {
+            metrics.DefragmentInFlight.Decrement();
+            metrics.Defragment.ObserveSince(start);
+        }
+
+        long after = store.Backend.FileBytes;
+        Log.FinishedDefragment(
+            diagnostics.Log, after, after - before, store.Backend.InUseBytes, Stopwatch.GetElapsedTime(start));
+    }
+
+    /// <summary>Hashes the whole page file, excluding the keys that differ between members.</summary>
+    public async Task<uint> HashAsync()
+    {
+        long start = Stopwatch.GetTimestamp();
+        using ReadTransaction read = await BeginReadAsync();
+        uint hash = await Task.Run(() => BackendHash.Compute(read));
+        diagnostics.Metrics.Mvcc.Hash.ObserveSince(start);
+        return hash;
+    }
+
+    /// <summary>Hashes the keys at a revision; 0 means the current revision. Throws with etcd's status on failure.
+    /// </summary>
+    public async Task<KeyValueHash> HashKvAsync(long revision)
+    {
+        if (revision < 0)
+            return new KeyValueHash(EmptyHash, store.Kv.CompactRevision, revision); // as in etcd
+
+        long start = Stopwatch.GetTimestamp();
+        (KvError error, KeyValueHash hash) = await Task.Run(
+            () => (store.Kv.HashKv(revision, out KeyValueHash computed), computed));
+        diagnostics.Metrics.Mvcc.HashOfRevision.ObserveSince(start);
+        GrpcErrors.ThrowIfRefused(error);
+        return hash;
+    }
+
+    /// <summary>Waits until a committed compaction has removed the old revisions from the page file.</summary>
+    public async Task UntilCompactedAsync(long revision, CancellationToken cancellationToken)
+    {
+        using (await _compactionPolls.EnterAsync(cancellationToken))
+        {
+            using var timer = new PeriodicTimer(CompactionPollInterval, time);
+            while (store.Kv.CompactRevision < revision || !store.Kv.IsCompactionIdle)
+                await timer.WaitForNextTickAsync(cancellationToken);
+        }
+
+        await CommitAsync();
+    }
+
+    private async Task<ReadTransaction> BeginReadAsync()
+    {
+        await CommitAsync();
+        return store.Backend.BeginRead();
+    }
+
+    private async Task ShrinkStepsAsync(CancellationToken cancellationToken)
+    {
+        await CommitAsync();
+        long waitingSince = time.GetTimestamp();
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            DefragmentationStep step = await StepAsync();
+            if (step.Progress == DefragmentationProgress.Done)
+                return;
+            if (step.Progress == DefragmentationProgress.Going)
+            {
+                waitingSince = time.GetTimestamp();
+                continue;
+            }
+
+            if (time.GetElapsedTime(waitingSince) > ReadersTimeout)
+                return;
+            await Task.Delay(ReadersPause, time, cancellationToken);
+        }
+    }
+
+    private Task<DefragmentationStep> StepAsync()
+    {
+        var done = new TaskCompletionSource<DefragmentationStep>(TaskCreationOptions.RunContinuationsAsynchronously);
+        store.Backend.ShrinkFile(PagesPerStep, done.SetResult);
+        return done.Task;
+    }
+}

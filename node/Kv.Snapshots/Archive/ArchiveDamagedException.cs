@@ -1,4 +1,0 @@
-namespace Kv.Snapshots;
-
-/// <summary>A file of an archive is missing, cut, altered or foreign. Trying again does not help.</summary>
-public sealed class ArchiveDamagedException(string url, string finding) : IOException($"{url} {finding}");

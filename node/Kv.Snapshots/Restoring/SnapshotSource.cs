@@ -1,8 +1,0 @@
-namespace Kv.Snapshots;
-
-/// <summary>An opened snapshot for a <see cref="StagedRestore"/>.</summary>
-/// <param name="Name">The name in messages.</param>
-/// <param name="Content">The file as it is stored.</param>
-/// <param name="Bytes">The size after decoding, or the stored size if that is not known.</param>
-/// <param name="Sha256">The expected hash of the stored file, in lower-case hex; empty to skip the check.</param>
-public sealed record SnapshotSource(string Name, Stream Content, long Bytes, string Sha256);
