@@ -1,4 +1,4 @@
-# Runs all tests for each version tag, and then publishes it if the variable REGISTRY is set. See docs/releases.md.
+# Runs all tests for each version tag, and then publishes it if the variable REGISTRY is set. See docs/internals/releasing.md.
 name: release
 
 on:

@@ -1,4 +1,4 @@
-# Runs the gate or all tests for the other workflows. See docs/development.md.
+# Runs the gate or all tests for the other workflows. See docs/internals/testing.md.
 name: tests
 
 on:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures every figure of docs/performance.md, with TLS, and prints that page's table. The runs' details go to the
+# Measures every figure of docs/reference/performance.md, with TLS, and prints that page's table. The runs' details go to the
 # standard error. Run nothing else meanwhile.
 #
 #   KV_ETCD=/path/to/etcd tests/Kv.Benchmarks/figures.sh

@@ -31,7 +31,7 @@ docker() { # build -f FILE -t TAG .
 
 mapfile -t commands < <(grep '^docker build ' README.md)
 [ "${#commands[@]}" = 2 ] || { echo "build-images.sh: README.md does not say how to build two images" >&2; exit 1; }
-variant=$(grep '^docker build ' docs/standalone.md)
+variant=$(grep '^docker build ' docs/standalone/run.md)
 for command in "${commands[@]}" "$variant"; do
     eval "${command//REGISTRY/localhost}" < /dev/null
     # As in a release, each image is tagged with both the release and the etcd version.

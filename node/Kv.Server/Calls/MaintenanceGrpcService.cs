@@ -34,7 +34,7 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
-        // An unknown action crashes an etcd 3.7.1 member; see docs/differences.md.
+        // An unknown action crashes an etcd 3.7.1 member; see docs/concepts/compatibility.md.
         if (!Enum.IsDefined(request.Action))
             throw GrpcErrors.ToException(KvError.UnknownAlarmAction);
         bool isReading = request.Action == AlarmRequest.Types.AlarmAction.Get;

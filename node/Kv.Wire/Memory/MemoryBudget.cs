@@ -1,6 +1,6 @@
 namespace Kv.Memory;
 
-/// <summary>The memory that the clients of a port can make a member hold; see docs/overload.md. Memory is reserved
+/// <summary>The memory that the clients of a port can make a member hold; see docs/reference/limits.md. Memory is reserved
 /// before it is taken, and whatever finds no room waits, or is rejected before it has had any effect.
 /// <code>
 ///   MemoryBudget ─── BudgetPart ──── one for each use of memory

@@ -7,7 +7,7 @@ namespace Kv.Operator.Pages;
 /// <param name="shown">The number of clusters on the page.</param>
 internal sealed class SummaryPart(PageData data, int shown)
 {
-    /// <summary>The starter manifest from docs/install.md.</summary>
+    /// <summary>The starter manifest from docs/start/install.md.</summary>
     private const string FirstCluster =
         """
         kubectl apply -f - <<EOF

@@ -21,7 +21,7 @@ public sealed class FlagTableTests
     [Fact]
     public void The_flag_reference_matches_the_flag_table()
     {
-        string path = Path.Combine(SourceFolder(), "../../../docs/flags.md");
+        string path = Path.Combine(SourceFolder(), "../../../docs/reference/flags.md");
         string text = File.ReadAllText(path);
         int begin = text.IndexOf(Begin, StringComparison.Ordinal) + Begin.Length;
         int end = text.IndexOf(End, StringComparison.Ordinal);
@@ -61,7 +61,7 @@ public sealed class FlagTableTests
             flag => Assert.Equal(flag.State != FlagState.Removed, usage.Contains($"  --{flag.Name} '")));
     }
 
-    /// <summary>Renders the tables in docs/flags.md.</summary>
+    /// <summary>Renders the tables in docs/reference/flags.md.</summary>
     private static string ToMarkdown()
     {
         var text = new StringBuilder();

@@ -10,34 +10,34 @@ internal static class CommandTable
 
     public static IReadOnlyList<(string Begins, Verification Verification)> Lines { get; } =
     [
-        ("docs/disaster.md", Verification.Test(
+        ("docs/backup/disaster.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/DisasterTests.cs",
             "The_page_leads_from_nothing_to_every_key_of_the_last_backup",
-            "docs/disaster.md")),
-        ("docs/archive.md", Verification.Test(
+            "docs/backup/disaster.md")),
+        ("docs/backup/archive.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
             "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes",
-            "docs/archive.md")),
-        ("docs/restore.md", Verification.Test(
+            "docs/backup/archive.md")),
+        ("docs/backup/restore.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
             "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes",
-            "docs/restore.md")),
-        ("docs/plugin.md", Verification.Test(
+            "docs/backup/restore.md")),
+        ("docs/operate/plugin.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
             "A_cluster_is_restarted_hibernated_and_recovered",
-            "docs/plugin.md")),
-        ("docs/usage.md", Verification.Test(
+            "docs/operate/plugin.md")),
+        ("docs/operate/usage.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/PluginBackupTests.cs",
             "Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data",
             "top", "history")),
-        ("docs/undo.md", Verification.Test(
+        ("docs/backup/undo.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/NamespaceUndoTests.cs",
             "A_deleted_namespace_comes_back_with_its_contents",
-            "docs/undo.md")),
-        ("docs/bitnami.md", Verification.Test(
+            "docs/backup/undo.md")),
+        ("docs/migrate/bitnami.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/BitnamiTests.cs",
             "A_client_keeps_its_address_token_watch_and_lease",
-            "docs/bitnami.md")), // but not the two commands for that chart, as the page says
+            "docs/migrate/bitnami.md")), // but not the two commands for that chart, as the page says
         ("kubectl apply --server-side -f charts/install.yaml", Verification.Followed),
         ("kubectl apply", Verification.Run),
         ("kubectl annotate", Verification.Run),

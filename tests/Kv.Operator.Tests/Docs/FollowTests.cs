@@ -21,7 +21,7 @@ public sealed class FollowTests : IAsyncLifetime
     private const string OperatorReadme = "charts/kv-operator/README.md";
     private const string ClusterReadme = "charts/kv-cluster/README.md";
     private const string Readme = "README.md";
-    private const string InstallPage = "docs/install.md";
+    private const string InstallPage = "docs/start/install.md";
     private const string SecurityPage = "docs/security.md";
     private const string WithoutHelm = "kubectl apply --server-side -f charts/install.yaml";
     private const string Registry = "registry.test";
@@ -73,7 +73,7 @@ public sealed class FollowTests : IAsyncLifetime
 
     /// <summary>Pages whose commands use the cluster that the install page creates.</summary>
     private static readonly string[] TaskPages =
-        ["docs/connect.md", "docs/backup.md", "docs/troubleshooting.md", "docs/upgrade.md", "docs/operations.md"];
+        ["docs/start/connect.md", "docs/backup/snapshots.md", "docs/troubleshooting.md", "docs/operate/upgrade.md", "docs/operate/scale-and-place.md"];
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(170);
 

@@ -8,7 +8,7 @@ namespace Kv.Operator.Tests.Docs;
 [Collection(DocsCollection.Name)]
 public sealed class QuickStartTests : IDisposable
 {
-    internal const string StandalonePage = "docs/standalone.md";
+    internal const string StandalonePage = "docs/standalone/run.md";
 
     private const string InSandbox =
         """

@@ -15,7 +15,7 @@ using static System.StringComparison;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Follows docs/archive.md and docs/restore.md with a cluster that uses TLS.</summary>
+/// <summary>Follows docs/backup/archive.md and docs/backup/restore.md with a cluster that uses TLS.</summary>
 public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
 {
     private const int PutsPerTick = 5;
@@ -41,7 +41,7 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
                 "age-keygen -o $IDENTITY_FILE",
                 "kubectl create secret generic s3-access --from-literal=accessKeyId=S3RVER " +
                     "--from-literal=secretAccessKey=S3RVER",
-                .. CommandsOf("docs/archive.md"),
+                .. CommandsOf("docs/backup/archive.md"),
             ]);
         Assert.Equal(member, cluster.Pods.Single().Uid());
         await PutAsync(cluster, "/config/main");
@@ -51,7 +51,7 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
         long last = await PutAsync(cluster, "/later");
         await cluster.UntilAsync("archive it", current => current.Status.Archive?.UntilRevision >= last);
 
-        Assert.Contains("with 1 keys", await RunAsync(store, folder, CommandsOf("docs/restore.md")), Ordinal);
+        Assert.Contains("with 1 keys", await RunAsync(store, folder, CommandsOf("docs/backup/restore.md")), Ordinal);
         await cluster.ChangeAsync("""{"replicas":3}""");
         await UntilRestoredAsync(cluster, recovery: 1);
 

@@ -12,7 +12,7 @@ using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Follows docs/bitnami.md, from a StatefulSet of real etcd with the names, Secrets and tokens of that chart.
+/// <summary>Follows docs/migrate/bitnami.md, from a StatefulSet of real etcd with the names, Secrets and tokens of that chart.
 /// </summary>
 public sealed class BitnamiTests(ITestOutputHelper output) : RealNodeTest
 {
@@ -30,7 +30,7 @@ public sealed class BitnamiTests(ITestOutputHelper output) : RealNodeTest
         await client.StartAsync();
         string[] page =
         [
-            .. DocCommand.All.Where(each => each.Document == "docs/bitnami.md" && each.Text.StartsWith('k'))
+            .. DocCommand.All.Where(each => each.Document == "docs/migrate/bitnami.md" && each.Text.StartsWith('k'))
 
                 // The operator of this test runs outside the cluster, and does not use its DNS.
                 .Select(each => each.Text.Replace("etcd-0.etcd-headless.NAMESPACE.svc.cluster.local", "$FIRST")),

@@ -6,13 +6,13 @@ using static System.StringComparison;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Deletes everything except the bucket and the private key, and follows docs/disaster.md.</summary>
+/// <summary>Deletes everything except the bucket and the private key, and follows docs/backup/disaster.md.</summary>
 [Collection(ClusterWideCollection.Name)]
 [Kubernetes(KubernetesAttribute.Real)]
 [OutsideGate("SnapshotScenarios restores from a bucket alone, and StoredByReleaseTests from an encrypted file.")]
 public sealed class DisasterTests : IAsyncLifetime
 {
-    public const string Page = "docs/disaster.md";
+    public const string Page = "docs/backup/disaster.md";
 
     private const string ReadAll = "kubectl exec -n prod demo-0 -- etcdctl get '' --prefix";
 

@@ -8,7 +8,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Archives the store of the real Kubernetes itself, deletes a namespace, and follows docs/undo.md.</summary>
+/// <summary>Archives the store of the real Kubernetes itself, deletes a namespace, and follows docs/backup/undo.md.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
 [OutsideGate("ArchiveCommandTests undoes changes to a prefix.")]
 public sealed class NamespaceUndoTests : IDisposable
@@ -49,7 +49,7 @@ public sealed class NamespaceUndoTests : IDisposable
             await RunAsync("", "kubectl delete namespace shop --timeout=3m");
 
             string output = await RunAsync(
-                time, [.. DocCommand.All.Where(each => each.Document == "docs/undo.md").Select(each => each.Text)]);
+                time, [.. DocCommand.All.Where(each => each.Document == "docs/backup/undo.md").Select(each => each.Text)]);
 
             Assert.Contains("create \"/registry/secrets/shop/till\"", output, StringComparison.Ordinal);
             Assert.Equal(before, await RunAsync("", Read));

@@ -9,7 +9,7 @@ using static System.StringComparison;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Follows docs/plugin.md on three members that have additions to their pods, and then breaks them.</summary>
+/// <summary>Follows docs/operate/plugin.md on three members that have additions to their pods, and then breaks them.</summary>
 [OutsideGate("PluginBackupTests runs the plugin, and RollScenarios and RecoveryScenarios run these operations.")]
 public sealed class PluginRoutineTests : RealNodeTest
 {
@@ -61,7 +61,7 @@ public sealed class PluginRoutineTests : RealNodeTest
         using var folder = new TempDirectory();
         return await DocShell.RunAsync(
             DocCommand.All
-                .Where(each => each.Document == "docs/plugin.md" && each.Text.StartsWith("kubectl kv", Ordinal))
+                .Where(each => each.Document == "docs/operate/plugin.md" && each.Text.StartsWith("kubectl kv", Ordinal))
                 .Select(each => (each.Text, each.Text)),
             $$"""kubectl() { command kubectl "$1" --namespace {{Site.Space}} "${@:2}"; }""",
             new Dictionary<string, string>(Kv.Variables) { ["HOME"] = folder.Path },

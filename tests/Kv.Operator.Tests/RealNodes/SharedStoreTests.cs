@@ -40,13 +40,13 @@ public sealed class SharedStoreTests : RealNodeTest
     [RealFact]
     public async Task An_API_server_and_Patroni_work_through_a_renewal_and_a_rolling_restart()
     {
-        await ApplyAsync(DocPage.Blocks("docs/adopters/kubernetes.md", "yaml")[0]);
-        await ApplyAsync(DocPage.Blocks("docs/adopters/password.md", "yaml")[1]);
+        await ApplyAsync(DocPage.Blocks("docs/applications/kubernetes.md", "yaml")[0]);
+        await ApplyAsync(DocPage.Blocks("docs/applications/password.md", "yaml")[1]);
         await using var cluster = new ScenarioCluster(Site, "planes");
         await cluster.UntilAsync("be ready", ScenarioCluster.IsReady);
         await UserClient.UntilAsync(Site, "plane-a");
         await UserClient.UntilAsync(Site, "patroni");
-        string flags = DocPage.Blocks("docs/adopters/kubernetes.md", "text")[0].Replace('\n', ' ');
+        string flags = DocPage.Blocks("docs/applications/kubernetes.md", "text")[0].Replace('\n', ' ');
         await StartAsync("plane-a", $"{ApiServer} {flags}", ["get-kubernetes.sh"], ("ENDPOINTS", "endpoints"));
         await StartAsync(
             "patroni",

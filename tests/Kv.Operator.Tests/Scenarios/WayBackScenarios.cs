@@ -7,7 +7,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Follows "Move back to etcd" in docs/migrate.md, with the real etcd and etcdctl.</summary>
+/// <summary>Follows "Move back to etcd" in docs/migrate/from-etcd.md, with the real etcd and etcdctl.</summary>
 public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper output) : IClassFixture<ScenarioFixture>
 {
     private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(30);
