@@ -5,10 +5,10 @@ using ZstdSharp.Unsafe;
 
 namespace Kv.Backup.Cli;
 
-/// <summary>Decompresses a file, and names it if it is damaged.</summary>
+/// <summary>Decompresses a zstd or gzip file. Errors about damage include the file's name.</summary>
 internal sealed class DecompressingReader(Stream content, string name, bool isGzip) : ForwardStream
 {
-    // The most that zstd --long uses. Only a file that states such a window takes that much memory.
+    // The largest window of zstd --long. The memory is allocated only if a file declares such a window.
     private const int WindowLogMax = 31;
 
     private readonly Stream _plain =
@@ -20,7 +20,7 @@ internal sealed class DecompressingReader(Stream content, string name, bool isGz
         {
             int count = await _plain.ReadAsync(buffer, cancellationToken);
 
-            // The stored file's hash is checked at its end, which gzip need not read.
+            // The hash of the stored file is checked when its end is read, and gzip may stop before the end.
             if (count == 0 && !buffer.IsEmpty)
                 await content.CopyToAsync(Stream.Null, cancellationToken);
             return count;

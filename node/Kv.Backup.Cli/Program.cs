@@ -3,8 +3,8 @@ using Kv.Tools.Commands;
 
 namespace Kv.Backup.Cli;
 
-/// <summary>kv-node's snapshot commands, with the clouds, the formats and the archive that the server leaves out.
-/// kv-node starts this program when a command needs them.</summary>
+/// <summary>kv-node's snapshot commands, plus the clouds, the formats and the archive that the server leaves out.
+/// <see cref="Kv.Primitives.BackupProgram"/> describes how kv-node hands a command to this program.</summary>
 internal static class Program
 {
     private static int Main(string[] arguments) =>

@@ -8,7 +8,8 @@ namespace Kv.Files;
 /// is the checksum of a followed by b, so a chain may be continued from its last value.</summary>
 public static class Crc32C
 {
-    // The instruction takes three cycles, but one can start in each. So three blocks are summed side by side.
+    // The CRC instruction has a latency of three cycles and a throughput of one per cycle, so three blocks are
+    // processed in parallel.
     private const int BlockBytes = 192;
     private const int ByteValues = 256;
 
@@ -22,7 +23,7 @@ public static class Crc32C
 
     public static uint Compute(ReadOnlySpan<byte> data) => Append(0, data);
 
-    // In a native program, BitOperations asks for the processor's features again at each word.
+    // Use the SSE 4.2 intrinsic directly: under native AOT, BitOperations checks the CPU's features for every word.
     public static uint Append(uint crc, ReadOnlySpan<byte> data) =>
         Sse42.X64.IsSupported ? Append<X64Step>(crc, data) : Append<AnyStep>(crc, data);
 

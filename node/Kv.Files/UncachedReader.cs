@@ -16,10 +16,10 @@ internal sealed class UncachedReader : IDisposable
 
     private UncachedReader(SafeFileHandle handle, string path) => (_handle, _path) = (handle, path);
 
-    /// <summary>Returns null if the file system has no such reads.</summary>
+    /// <summary>Returns null if the file cannot be reopened with O_DIRECT.</summary>
     public static UncachedReader? TryOpen(SafeFileHandle file, string path)
     {
-        // The file's name may belong to another file by now.
+        // Reopen through /proc, because the path may have been renamed or replaced since the file was opened.
         string same = $"/proc/self/fd/{file.DangerousGetHandle()}";
         int descriptor = LinuxCalls.Open(same, LinuxCalls.OpenDirect | LinuxCalls.OpenCloseOnExec, mode: 0);
         if (descriptor >= 0)

@@ -1,18 +1,26 @@
 namespace Kv;
 
-/// <summary>Short work that never blocks, and that either its usual thread or the thread that caused it can do.
-/// </summary>
+/// <summary>Short, non-blocking work that can run either on its usual thread or on the thread that caused it; see
+/// <see cref="FollowUps"/>.</summary>
 public interface IFollowUp
 {
     void RunHere();
 
-    /// <summary>Wakes the usual thread.</summary>
+    /// <summary>Wakes the thread that usually does this work, instead of running it here.</summary>
     void HandOver();
 }
 
-/// <summary>Saves thread switches. Waking a thread costs more than most steps of a write, so a thread that is about to
-/// sleep does the next steps itself. When the thread pool has a backlog, they are handed over instead: its threads are
-/// awake then, and the wait makes batches larger.</summary>
+/// <summary>Runs short work on the thread that caused it, because waking another thread costs more than most steps of a
+/// write.</summary>
+/// <remarks>A thread opens a scope with <see cref="Collect"/> around its own work. Code that would wake another thread
+/// calls <see cref="Add"/> instead, which puts the work in a thread-local queue. When the outermost scope ends, the
+/// thread runs the queue in order, including any work that the follow-ups add. For example, after an fsync the log lane
+/// runs the replica's turn and sends the acknowledgement to the leader.
+/// <para>The work is handed over to its usual thread if no scope is open, if the scope has already accepted eight
+/// follow-ups, or if an earlier follow-up has thrown, so no wake-up is lost. It is also handed over while the thread
+/// pool has a backlog: the pool's threads are awake then, and the delay makes batches larger. A follow-up must never
+/// block, because it delays the thread's own work. <see cref="RequireMayBlock"/> checks that at disk calls and at waits
+/// for a lane, but cannot detect a lock or a page fault.</para></remarks>
 public static class FollowUps
 {
     // The most that a thread does for others before it returns to its own work.
@@ -23,7 +31,7 @@ public static class FollowUps
     [ThreadStatic]
     private static Steps? _steps;
 
-    /// <summary>Whether this thread is doing a follow-up. Work that turns out to be long must then leave it.</summary>
+    /// <summary>Whether this thread is running a follow-up. If so, long work must be moved to another thread.</summary>
     public static bool IsRunning => _steps is { IsRunning: true };
 
     public static bool IsPoolBusy => ThreadPool.PendingWorkItemCount > PoolBacklogMax;

@@ -1,9 +1,10 @@
 namespace Kv.Primitives;
 
-/// <summary>Decides which process may act as one other member. A copy of a data directory has the member's ID, but not
-/// its votes and acknowledgements, so Raft loses writes if it listens to both. Each process therefore sends a random
-/// process ID, and the member is the process that answers at the member's peer URL.
-/// <para>This class is pure and not thread-safe. Its owner does the asking.</para></summary>
+/// <summary>Decides which process is accepted as a given peer. A copy of a data directory has the member's ID, but not
+/// its later votes and acknowledgements, so Raft loses writes if it accepts messages from both. Each process therefore
+/// sends a random process ID, and only the process that answers at the member's peer URL is accepted.
+/// <para>This class does no I/O and is not thread-safe. The caller queries the peer URL and the other
+/// members.</para></summary>
 public sealed class ProcessClaims
 {
     /// <summary>The process ID of etcd and of older kv-node releases, which send none.</summary>
@@ -16,7 +17,7 @@ public sealed class ProcessClaims
     /// <summary>The process that is admitted, or null if there is none yet.</summary>
     public string? Current { get; private set; }
 
-    /// <summary>The process that this member vouches for when others ask. An assumption is not passed on.</summary>
+    /// <summary>The process that this member reports when other members ask; null if it was only assumed.</summary>
     public string? Confirmed => _isAssumed ? null : Current;
 
     /// <summary>Whether the current process has a stream to this member. It is then alive, and keeps the ID even if the
@@ -38,8 +39,8 @@ public sealed class ProcessClaims
 
     public void CloseStream() => _streams--;
 
-    /// <summary>Decides on a process when nothing answers at the member's peer URL. The member may be down, in which
-    /// case the process is a copy, or it may be unreachable only from here.</summary>
+    /// <summary>Decides whether to admit a process when the member's peer URL does not answer. The member may be down,
+    /// in which case the process is a copy, or it may be unreachable only from here.</summary>
     /// <param name="witnesses">The answers of the other members that could be reached.</param>
     /// <param name="isListed">Whether the member is in the local member list.</param>
     public bool TryInfer(string process, IReadOnlyList<ProcessWitness> witnesses, bool isListed)
@@ -54,7 +55,7 @@ public sealed class ProcessClaims
         // A member that missed the addition of its leader has no URL to ask, and could otherwise never catch up.
         bool isUnheardOf = !isListed && !witnesses.Any(witness => witness.ListsMember);
 
-        // etcd vouches for no process, and admits this one anyway.
+        // An etcd member confirms no process ID, and accepts this process anyway.
         bool isAmongEtcd = process == Anonymous && witnesses.Any(witness => witness.IsAnonymous);
         return (isUnheardOf || isAmongEtcd) && TrySet(process, isAssumed: true);
     }

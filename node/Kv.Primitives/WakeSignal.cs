@@ -2,9 +2,9 @@ using System.Threading.Tasks.Sources;
 
 namespace Kv;
 
-/// <summary>Wakes one asynchronous consumer, without allocating. A signal that comes first ends the next wait. The
-/// consumer continues on the thread pool or as a <see cref="FollowUps">follow-up</see>, but never within
-/// <see cref="Set"/>.</summary>
+/// <summary>Wakes one asynchronous consumer, without allocating. If the signal is set before the consumer waits, the
+/// next wait ends at once. The consumer continues on the thread pool or as a <see cref="FollowUps">follow-up</see>, but
+/// never within <see cref="Set"/>.</summary>
 public sealed class WakeSignal : IValueTaskSource, IFollowUp, IThreadPoolWorkItem
 {
     private const int Idle = 0;
@@ -22,8 +22,8 @@ public sealed class WakeSignal : IValueTaskSource, IFollowUp, IThreadPoolWorkIte
             FollowUps.Add(this);
     }
 
-    /// <summary>A consumer that runs as a follow-up and has more to do continues on the thread pool, so that a steady
-    /// flow cannot keep the borrowed thread.</summary>
+    /// <summary>Waits for the signal. If it is already set and the consumer is running as a follow-up, the consumer
+    /// continues on the thread pool, so that a steady flow of signals cannot occupy the borrowed thread.</summary>
     public ValueTask WaitAsync()
     {
         _wake.Reset();

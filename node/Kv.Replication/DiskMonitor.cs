@@ -28,7 +28,8 @@ internal sealed class DiskMonitor(ReplicaOptions options)
             ? new DiskStall(call.Name, call.Path, (call.Samples - 1) * options.TickInterval)
             : null;
 
-        // A disk is slow before it stalls. If all disks hang together, the leader then knows it before it hands over.
+        // Report Slow before Stalled. If all disks hang at once, the leader then learns that the followers are slow
+        // before it would transfer leadership.
         _slowTicksLeft = call.Samples > _stallTicks * 3 / 4 ? _probationTicks : Math.Max(0, _slowTicksLeft - 1);
         if (Stall is not null)
             return DiskState.Stalled;

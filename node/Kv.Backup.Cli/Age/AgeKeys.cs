@@ -24,7 +24,8 @@ internal static class AgeKeys
                 $"the recipient '{text}' is mistyped, or is not an X25519 public key of age (age1 and 58 characters)");
     }
 
-    /// <summary>Reads the keys of an identity file, and skips those of plugins. Errors never quote it.</summary>
+    /// <summary>Parses the keys of an identity file, and skips plugin and post-quantum keys. Errors never quote the
+    /// file, because it is secret.</summary>
     public static IReadOnlyList<byte[]> ParseIdentities(string? text)
     {
         (int Index, string Item)[] lines =

@@ -2,7 +2,7 @@ using Kv.Primitives;
 
 namespace Kv.Backup.Cli.Age;
 
-/// <summary>Reads an age file. It returns only authenticated bytes, and ends only where the writer ended.</summary>
+/// <summary>Decrypts an age file. It returns only authenticated bytes, and fails if the file is truncated.</summary>
 internal sealed class AgeReader(Stream content, string name, AgePayload payload) : ForwardStream
 {
     private const int SealedBytes = AgePayload.ChunkBytes + AgePayload.TagBytes;
@@ -17,7 +17,7 @@ internal sealed class AgeReader(Stream content, string name, AgePayload payload)
     {
         byte[] fileKey = await AgeHeader.ReadAsync(content, name, identities, cancellationToken);
 
-        // If the salt is cut, the first chunk is missing, which is reported as such.
+        // A truncated salt needs no check here: the first chunk is then missing, and reading it fails.
         byte[] salt = new byte[AgePayload.SaltBytes];
         await content.ReadAtLeastAsync(salt, salt.Length, throwOnEndOfStream: false, cancellationToken);
         return new AgeReader(content, name, new AgePayload(fileKey, salt));

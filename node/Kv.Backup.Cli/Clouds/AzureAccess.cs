@@ -9,8 +9,8 @@ using Kv.Primitives;
 
 namespace Kv.Backup.Cli.Clouds;
 
-/// <summary>Connects to a container with an account key, a SAS token, or a workload identity. The SDK's own search is
-/// not used, because it falls back to the host's identity.</summary>
+/// <summary>Connects to a container with an account key, a SAS token, or a workload identity. The SDK's default
+/// credential chain is not used, because it falls back to the host's identity.</summary>
 internal static class AzureAccess
 {
     public static BlobContainerClient Connect(string container, StoreSettings settings, HttpClient http)

@@ -111,7 +111,7 @@ public sealed class AzureStore : IObjectStore
         }
         catch (StoreDeniedException)
         {
-            // The account's lifecycle rules must then remove it.
+            // Without the permission to delete versions, the account's lifecycle rules must remove the version.
         }
     }
 
@@ -196,7 +196,7 @@ public sealed class AzureStore : IObjectStore
         }
     }
 
-    // The SDK's messages go on to list all headers of the response.
+    // Keeps only the first line of the SDK's message, because the rest lists all headers of the response.
     private static string CauseOf(Exception fault) => fault switch
     {
         AggregateException attempts => CauseOf(attempts.InnerExceptions[^1]),

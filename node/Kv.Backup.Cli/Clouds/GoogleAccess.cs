@@ -36,7 +36,7 @@ internal static class GoogleAccess
             // Other kinds of credentials can name files and URLs to read, so a Secret may hold only this kind.
             if (settings.Variable(KeyVariable) is { } json)
             {
-                // The key then signs its own tokens, so no token service has to be reachable.
+                // With self-signed JWTs, Google's token service does not have to be reachable.
                 return CredentialFactory.FromJson<ServiceAccountCredential>(json)
                     .WithUseJwtAccessWithScopes(true).ToGoogleCredential();
             }

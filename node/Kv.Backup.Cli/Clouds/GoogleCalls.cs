@@ -37,7 +37,7 @@ internal sealed class GoogleCalls(string bucket, StoreSettings settings)
     }
 
     /// <param name="verb">As in the name of the permission: get, list, create or delete.</param>
-    /// <param name="progress">If this number has changed, the count of failures starts again.</param>
+    /// <param name="progress">Returns the bytes stored so far. Any progress resets the count of failures.</param>
     public async Task<T> RunAsync<T>(
         string verb, string key, Func<Task<T>> call, CancellationToken cancellationToken, Func<long>? progress = null)
     {

@@ -50,7 +50,7 @@ public sealed class GoogleStore(string bucket, StoreSettings settings) : IObject
         return new GoogleUpload(_service, _calls, target).RunAsync(content, cancellationToken);
     }
 
-    /// <summary>Naming the generation also frees its space in a versioned bucket.</summary>
+    /// <summary>Deletes the object by its generation, so that a versioned bucket frees the space too.</summary>
     public async Task DeleteAsync(StoredObject stored, CancellationToken cancellationToken)
     {
         ObjectLockedException.ThrowIfLocked(UrlOf(stored.Key), stored);
@@ -88,7 +88,7 @@ public sealed class GoogleStore(string bucket, StoreSettings settings) : IObject
         }
     }
 
-    // The package can only push a download into a stream, and has no limit on silence.
+    // Sends the request directly, because the SDK can only push a download into a stream and has no idle timeout.
     private async Task<Stream> DownloadAsync(StoredObject stored, long offset, CancellationToken cancellationToken)
     {
         ObjectsResource.GetRequest get = _service.Objects.Get(bucket, stored.Key);
@@ -106,7 +106,7 @@ public sealed class GoogleStore(string bucket, StoreSettings settings) : IObject
 
     private static long GenerationOf(StoredObject stored) => long.Parse(stored.Version!, CultureInfo.InvariantCulture);
 
-    // The package's own properties accept only some forms of RFC 3339.
+    // Parses the raw text, because the SDK's time properties accept only some forms of RFC 3339.
     private static DateTime? TimeOf(string? text) =>
         DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out DateTimeOffset time) ? time.UtcDateTime : null;
 

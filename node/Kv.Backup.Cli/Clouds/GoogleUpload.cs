@@ -11,14 +11,14 @@ namespace Kv.Backup.Cli.Clouds;
 
 /// <summary>One resumable upload. The object appears with the request that states its total size, and the service
 /// discards an unfinished upload after a week.
-/// <para>The package starts the session, and the parts are sent here. That gives them the retries of all other
-/// requests, and keeps a failure of the content apart from one of the network.</para></summary>
+/// <para>The SDK only starts the session. This class sends the parts, so that they are retried like all other requests,
+/// and a failure to read the content is not mistaken for a network error.</para></summary>
 internal sealed class GoogleUpload(StorageService service, GoogleCalls calls, GoogleObject target)
 {
     private const HttpStatusCode Incomplete = (HttpStatusCode)308;
 
     private long _stored; // as confirmed by the service
-    private bool _isOver;
+    private bool _isFinished;
     private bool _isTaken;
 
     /// <returns>False if the key is taken.</returns>
@@ -32,7 +32,7 @@ internal sealed class GoogleUpload(StorageService service, GoogleCalls calls, Go
 
         using var parts = new UploadParts(content);
         uint crc = 0;
-        while (!_isOver)
+        while (!_isFinished)
         {
             bool isLast = !await parts.MoveNextAsync(cancellationToken) || parts.IsLast;
             long start = _stored;
@@ -47,9 +47,9 @@ internal sealed class GoogleUpload(StorageService service, GoogleCalls calls, Go
                     await SendAsync(session, default, total: null, crc, cancellationToken);
                 mustAsk = true;
                 long end = start + parts.Bytes.Length;
-                if (!_isOver && (_stored < end || isLast))
+                if (!_isFinished && (_stored < end || isLast))
                     await SendAsync(session, Rest(start), isLast ? end : null, crc, cancellationToken);
-                return _isOver || (_stored == end && !isLast)
+                return _isFinished || (_stored == end && !isLast)
                     ? true
                     : throw new HttpRequestException($"the service stored only {_stored} of {end} bytes");
             }
@@ -103,8 +103,8 @@ internal sealed class GoogleUpload(StorageService service, GoogleCalls calls, Go
         }
 
         _isTaken = response.StatusCode == HttpStatusCode.PreconditionFailed;
-        _isOver = _isTaken || response.IsSuccessStatusCode;
-        if (!_isOver)
+        _isFinished = _isTaken || response.IsSuccessStatusCode;
+        if (!_isFinished)
             throw await GoogleCalls.ErrorOfAsync(service, response);
     }
 }

@@ -21,7 +21,7 @@ public interface IObjectStore : IDisposable
 
     /// <summary>Stores the content durably once it has ended. If reading it fails, that error is passed on and no
     /// object appears.</summary>
-    /// <returns>False if the key exists. A request that was repeated may find its own result.</returns>
+    /// <returns>False if the key exists. After an internal retry, the existing object may be this call's own.</returns>
     Task<bool> CreateAsync(
         string key, IReadOnlyDictionary<string, string> metadata, Stream content, CancellationToken cancellationToken);
 
@@ -29,6 +29,6 @@ public interface IObjectStore : IDisposable
     /// <exception cref="ObjectLockedException">The bucket protects it.</exception>
     Task DeleteAsync(StoredObject stored, CancellationToken cancellationToken);
 
-    /// <summary>Frees what interrupted attempts to create or delete the object have left, as far as allowed.</summary>
+    /// <summary>Deletes the leftovers of interrupted attempts to create or delete the object, if permitted.</summary>
     Task CleanAsync(string key, CancellationToken cancellationToken);
 }

@@ -23,7 +23,7 @@ internal sealed class S3Listing(S3Bucket bucket, string prefix)
             request.ContinuationToken = page.NextContinuationToken;
         }
 
-        // The service knows only the first version of the call, which continues after a key.
+        // The service sent no usable continuation token. Fall back to version 1 of ListObjects, which pages by key.
         for (bool hasMore = true; hasMore;)
         {
             string marker = _last;

@@ -101,7 +101,7 @@ public sealed class S3Store(string name, StoreSettings settings) : IObjectStore
             }
         });
 
-    // The error codes are the general AccessDenied on AWS, and InvalidRequest on MinIO.
+    // Only the message identifies a lock: the error code is a generic AccessDenied on AWS, and InvalidRequest on MinIO.
     private static bool IsAboutLock(string message) =>
         message.Contains("object lock", StringComparison.OrdinalIgnoreCase)
         || message.Contains("WORM protected", StringComparison.Ordinal);
@@ -130,7 +130,8 @@ public sealed class S3Store(string name, StoreSettings settings) : IObjectStore
         }
         catch (AmazonS3Exception fault) when ((int)fault.StatusCode is 301 or 400 or 401 or 403)
         {
-            // A HEAD response has no body, so only a GET names the cause. If that is the clock, the SDK corrects it.
+            // A HEAD response has no body, so send a GET to learn the cause. If the cause is clock skew, the SDK
+            // compensates for it, and the second HEAD succeeds.
             var request = new GetObjectRequest { BucketName = name, Key = key, ByteRange = new ByteRange(0, 0) };
             (await _bucket.Client.GetObjectAsync(request, cancellationToken)).Dispose();
             return await _bucket.Client.GetObjectMetadataAsync(name, key, cancellationToken);

@@ -10,8 +10,8 @@ internal sealed class S3Upload(S3Bucket bucket, string key, IReadOnlyDictionary<
     private ServerSideEncryptionMethod? Encryption =>
         bucket.Settings.KmsKey is null ? null : ServerSideEncryptionMethod.AWSKMS;
 
-    /// <param name="isFree">Checks the key just before the object appears. That is the best protection on services
-    /// that reject or ignore the condition.</param>
+    /// <param name="isFree">Checks that the key is unused just before the object is committed. It is the only
+    /// protection on services that reject or ignore If-None-Match.</param>
     /// <returns>False if the key is taken.</returns>
     public async Task<bool> RunAsync(Stream content, Func<Task<bool>> isFree, CancellationToken cancellationToken)
     {

@@ -18,7 +18,8 @@ public sealed class StoreConnections
     private readonly TimeSpan _callLimit;
     private readonly string _variable;
 
-    /// <param name="fileVariable">Names a file with CAs. It counts if the other variable is unset.</param>
+    /// <param name="fileVariable">A variable with the path of a CA bundle. It is used if <c>variable</c> is
+    /// unset.</param>
     public StoreConnections(StoreSettings settings, string variable, string? fileVariable = null)
     {
         (_callLimit, _variable) = (settings.CallLimit, variable);
@@ -70,8 +71,8 @@ public sealed class StoreConnections
         }
     }
 
-    /// <summary>Reports a rejected certificate or a login page at once. The SDKs would retry the first like a network
-    /// error, and take the second for a success.</summary>
+    /// <summary>Turns a rejected certificate or a proxy's login page into an error that is not retried. The SDKs would
+    /// retry the certificate error like a network error, and treat the page as a success.</summary>
     private sealed class FinalErrors(HttpMessageHandler inner, string variable) : DelegatingHandler(inner)
     {
         protected override async Task<HttpResponseMessage> SendAsync(
@@ -94,7 +95,7 @@ public sealed class StoreConnections
             }
         }
 
-        // The stores' own answers have the ID of the request, and some call an empty body HTML.
+        // Some stores label an empty body as HTML. A real response from a store has a request ID header.
         private static bool IsWebPage(HttpResponseMessage response) =>
             response is { StatusCode: HttpStatusCode.OK, Content.Headers: var content }
             && content is { ContentType.MediaType: "text/html", ContentLength: not 0 }

@@ -12,7 +12,7 @@ public sealed record StoreSettings
     /// <summary>The S3 region; null for the one that the AWS CLI would use, or else us-east-1.</summary>
     public string? Region { get; init; }
 
-    /// <summary>Whether an S3 bucket is part of the host name; null if only on AWS.</summary>
+    /// <summary>Whether to use virtual-host addressing for S3; null to use it only if no endpoint is set.</summary>
     public bool? IsVirtualHost { get; init; }
 
     /// <summary>The key for S3's SSE-KMS; null for the bucket's default.</summary>
@@ -30,7 +30,7 @@ public sealed record StoreSettings
     /// always comes from its environment.</summary>
     public Func<string, string?> Variables { get; init; } = Environment.GetEnvironmentVariable;
 
-    /// <summary>Null if the variable is unset or empty. A Secret made from a file usually ends with a line break.
-    /// </summary>
+    /// <summary>Returns the trimmed value, or null if it is unset or empty. It is trimmed because a Secret made from a
+    /// file usually ends with a line break.</summary>
     public string? Variable(string name) => Variables(name)?.Trim() is { Length: > 0 } value ? value : null;
 }

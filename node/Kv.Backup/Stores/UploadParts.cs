@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace Kv.Backup;
 
-/// <summary>Content that knows about how large it is, once its first bytes have been read.</summary>
+/// <summary>Content that can estimate its total size once its first bytes have been read.</summary>
 public interface ISizedContent
 {
     long ExpectedBytes { get; }
@@ -14,7 +14,7 @@ public interface ISizedContent
 /// again.</summary>
 public sealed class UploadParts(Stream content) : IDisposable
 {
-    // The rest is room for what encryption adds.
+    // Below the limit of 1,000 parts, to leave room for the overhead of encryption.
     private const int PartsPlanned = 990;
 
     private readonly byte[] _rented = ArrayPool<byte>.Shared.Rent(StoreSettings.PartBytes);
@@ -31,7 +31,8 @@ public sealed class UploadParts(Stream content) : IDisposable
 
     private Memory<byte> Buffer => _larger ?? _rented.AsMemory(0, StoreSettings.PartBytes);
 
-    /// <summary>In whole MiB, because Google takes only multiples of 256 KiB.</summary>
+    /// <summary>Returns the part size for content of this size. It is in whole MiB, because Google accepts only
+    /// multiples of 256 KiB.</summary>
     public static int SizeFor(long bytes) =>
         (int)Math.Clamp((((bytes / PartsPlanned) >> 20) + 1) << 20, StoreSettings.PartBytes, 1 << 30);
 

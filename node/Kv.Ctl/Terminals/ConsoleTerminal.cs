@@ -58,7 +58,7 @@ internal sealed class ConsoleTerminal(
         return 1;
     }
 
-    // The console's stream ignores a closed pipe, so that "watch | head" would never end.
+    // Console's stream ignores a broken pipe, so "watch | head" would never exit. Write to a pipe directly instead.
     private static Stream OpenOutput()
     {
         if (OperatingSystem.IsWindows() || !Console.IsOutputRedirected)

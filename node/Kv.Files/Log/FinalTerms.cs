@@ -1,11 +1,12 @@
 namespace Kv.Files.Log;
 
-/// <summary>Works out from a WAL's records which term each applied entry has in the end.</summary>
+/// <summary>Determines the final term of each applied entry from a WAL's records. The WAL can hold several entries with
+/// the same index, because a new leader may overwrite uncommitted ones.</summary>
 /// <param name="first">The index of the first record. Earlier entries are of no interest.</param>
 internal sealed class FinalTerms(ulong first, ulong applied, ulong appliedTerm)
 {
-    /// <summary>After this much log, a commit index ends the search, so that a long backlog is sent as it is read.
-    /// </summary>
+    /// <summary>After this many bytes, the search stops at the next usable commit index, so that a long backlog can be
+    /// streamed without being scanned to its end first.</summary>
     private const long EnoughBytes = 256 * 1024;
 
     private readonly List<(ulong Index, ulong Term)> _runs = [];
@@ -15,10 +16,10 @@ internal sealed class FinalTerms(ulong first, ulong applied, ulong appliedTerm)
     private ulong? _searched;
     private long _bytes;
 
-    // A snapshot from the leader replaces the entries before it. Only the committed ones of those are right.
+    // A snapshot from the leader replaces the entries before it. Of those, only the committed ones can be trusted.
     private (ulong Index, ulong Commit)? _snapshot;
 
-    /// <summary>The last index for which the search need not be repeated.</summary>
+    /// <summary>The last index that this search covers. Later entries need a new search.</summary>
     public ulong Searched => _searched ?? applied;
 
     /// <summary>Returns 0 if the WAL has no entry at this index that is known to be committed.</summary>
@@ -50,14 +51,15 @@ internal sealed class FinalTerms(ulong first, ulong applied, ulong appliedTerm)
     /// <summary>Call after the last record.</summary>
     public void Finish()
     {
-        // Without the applied entry, which vouches for all before it, only the commit index is evidence.
+        // If the WAL has the applied entry, all earlier entries are final. Otherwise only the committed ones are.
         bool isWhole = _snapshot is null && TermAt(applied) == appliedTerm;
         _known = isWhole ? applied : Math.Min(applied, _snapshot?.Commit ?? _commit);
     }
 
     private bool AddEntry(in LogEntry entry)
     {
-        // An entry that the snapshot covers shows that a crash kept the snapshot from taking effect.
+        // An entry after the snapshot ends the search. An entry at or below the snapshot's index shows that the member
+        // crashed before installing the snapshot, which is then ignored.
         if (entry.Index > _snapshot?.Index)
             return false;
         _snapshot = null;

@@ -13,7 +13,7 @@ public static class LogCreation
     /// <summary>Deletes the WAL of an interrupted first start, and keeps its directory.</summary>
     public static void Discard(IDisk disk, string directory)
     {
-        // In reverse order, a segment's backup goes before the segment, and a crash leaves a WAL without gaps.
+        // Delete in reverse order: a segment's backup is removed before the segment, and a crash leaves no gap.
         foreach (string name in disk.List(directory).Reverse())
         {
             if (!SegmentName.TryParse(name.Replace(LogRecovery.BackupSuffix, "", StringComparison.Ordinal), out _))

@@ -73,7 +73,7 @@ public sealed class LogScrub
             if (item != SegmentItem.Record || (_offset > 0 && !Continues(frame)))
                 CorruptDataException.Throw(new LogPosition(file.Path, _offset).ToString(), "the record is damaged");
 
-            // A segment begins with the checksum of the one before, which shows a lost end of that one.
+            // A segment begins with the previous segment's last checksum, so a mismatch reveals that its end was lost.
             if (_offset == 0 && _checksum is { } before && before != frame.Checksum)
                 CorruptDataException.Throw(file.Path, "the segment does not continue the previous one");
             (_offset, _checksum) = (reader.End, frame.Checksum);

@@ -79,7 +79,8 @@ public sealed class LogTail(IDisk disk, string directory, ulong first)
         return terms;
     }
 
-    // When a segment was begun, the log ended before its first index. Later entries are therefore in it or after it.
+    // A segment's name has the index that followed the log's end when the segment was created. The final entries from
+    // that index on are therefore in that segment or a later one.
     private Place? Seek() => SegmentName.In(disk, directory).Where(name => name.FirstIndex <= Next)
         .Select(name => (Place?)new Place(name)).LastOrDefault();
 

@@ -2,8 +2,8 @@ using System.Collections;
 
 namespace Kv.Files.Pages;
 
-/// <summary>Finds a page whose damaged length covers another page of the same commit. Its rows are still right, but the
-/// file would not open. A page may be added more than once.</summary>
+/// <summary>Detects a page whose damaged overflow count makes it overlap another page of the same commit. The row
+/// checksum would still match, but the file would not open. A page may be added more than once.</summary>
 internal sealed class PageClaims(CommittedState state)
 {
     private readonly BitArray _first = new(checked((int)state.Meta.HighWater));

@@ -35,7 +35,7 @@ internal sealed class RowCheck
 
     public bool IsComplete => _unread.Count == 0;
 
-    /// <summary>Whether a slice was taken and not read to its end, so that the sum cannot come out right.</summary>
+    /// <summary>Whether a slice was taken but not read completely. The sum then cannot match the checksum.</summary>
     public bool HasGap { get; private set; }
 
     public uint Sum { get; private set; }
@@ -66,11 +66,12 @@ internal sealed class RowCheck
         return null;
     }
 
-    /// <summary>Takes a commit's change to the sum of the unread rows; null if the change is not known.</summary>
+    /// <summary>Adds a commit's change in the unread rows to the expected sum. Null makes the expected sum
+    /// unknown.</summary>
     public void Expect(uint? change) => _expected = unchecked(_expected + change);
 
-    /// <summary>Reads the next slice of a pass that stays with one commit, which also shows pages that overlap.
-    /// </summary>
+    /// <summary>Reads the next slice of a pass that uses a single commit. Such a pass also detects overlapping
+    /// pages.</summary>
     public void Step(CommittedState state) => Read(state, Take(state), (_claims ??= new PageClaims(state)).Add);
 
     /// <summary>Marks the next slice as read. Call between commits, and read it from the same state.</summary>
@@ -94,7 +95,7 @@ internal sealed class RowCheck
         Bytes += scan.Bytes;
         HasGap = false;
 
-        // A leaf with large values has megabytes, and its size is not known before it is read.
+        // Adapt the number of leaves per slice: a leaf can hold megabytes, and its size is unknown until it is read.
         _leaves = (int)Math.Clamp(_leaves * SliceBytes / Math.Max(scan.Bytes, 1), 1, Math.Min(2 * _leaves, LeavesMax));
         if (IsComplete)
             Compare(state);
@@ -113,7 +114,7 @@ internal sealed class RowCheck
             _unread.Add(new RowSlice(name, From: [], End: [.. rows.Key, 0]));
     }
 
-    // Returns the first key of the leaf after the slice's last, as the branches above it have that key.
+    // Returns the exclusive end of the next slice: the branch key of the first leaf after the slice.
     private byte[] FindEnd(CommittedState state, RowSlice rest)
     {
         ReadOnlySpan<byte> end = rest.End;

@@ -40,7 +40,7 @@ public sealed class ScrubStep
         }
     }
 
-    // A commit may be writing one of the two, and a start needs only one.
+    // One valid meta page is enough: a commit may be writing the other, and opening the file needs only one.
     private void CheckMetaPages()
     {
         int pageSize = _read.State.Meta.PageSize;

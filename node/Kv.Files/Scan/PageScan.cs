@@ -5,10 +5,10 @@ using static Kv.Files.Pages.PageLayout;
 
 namespace Kv.Files.Scan;
 
-/// <summary>Verifies a database file that passes by once, in order, without keeping it.
-/// <para>Only the tree tells which pages are in use, and it is known only at the end. So every page that starts with
-/// its own ID is reduced to an outline of about 20 bytes per element, even if it is free or lies inside another page.
-/// <see cref="ScannedTree"/> then follows the outlines from the root.</para>
+/// <summary>Verifies a database file that is streamed once, in order, without storing it.
+/// <para>Which pages are in use is known only at the end, when the whole tree has been seen. So every page that starts
+/// with its own ID is reduced to an outline of about 20 bytes per element, even if it is free or lies inside another
+/// page. <see cref="ScannedTree"/> then follows the outlines from the root.</para>
 /// <para>Damage is reported as <see cref="CorruptDataException"/>.</para></summary>
 /// <param name="name">The file's name in error messages.</param>
 public sealed class PageScan(string name, ScanLog log, ValueDigest digest)

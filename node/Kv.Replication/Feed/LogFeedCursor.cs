@@ -8,11 +8,22 @@ using Kvoperator;
 
 namespace Kv.Replication;
 
-/// <summary>Cuts a member's applied entries and their time marks into batches for one archiver. It reads the WAL's
-/// files, so the write path does no work for it. Not thread-safe.</summary>
+/// <summary>Splits a member's applied entries and their time marks into batches for one archiver. Not
+/// thread-safe.</summary>
+/// <remarks>The archiver calls <c>LogFeed.Follow</c> with the first index that it wants, and <c>LogFeedGrpcService</c>
+/// creates one cursor for the stream. The member first tries a linearizable read, and each batch says whether it
+/// succeeded. A member without a quorum still sends its log, because it may have the cluster's last writes. At the pace
+/// of <see cref="LogFeedPace"/>, the cursor then reads the WAL files up to the applied index, so the write path does no
+/// work for the feed. Login tokens are blanked. Entries have no timestamps, so batches also carry
+/// <see cref="TimeMarks"/>, which are kept only in memory. Batches are sent even if they are empty, so the archiver can
+/// treat silence as a failure.
+/// <para>The member stores nothing about the stream. After a crash or a timeout, the archiver opens a new stream on any
+/// member, and <see cref="LogHolds"/> keeps the entries available until then. If the WAL lacks the next entry, the last
+/// batch has <c>IsMissing</c> set, and the archiver tries the other members.</para></remarks>
 public sealed class LogFeedCursor(IDisk disk, MemberFiles files, ulong first, TimeMarks marks)
 {
-    /// <summary>A batch ends with the entry that exceeds this. Most then stay out of the large object heap.</summary>
+    /// <summary>A batch ends with the entry that reaches this size, which keeps most batches off the large object
+    /// heap.</summary>
     public const int BatchBytes = 48 * 1024;
 
     private const int MarksMax = 512;

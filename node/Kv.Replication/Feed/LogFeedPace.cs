@@ -7,7 +7,7 @@ public static class LogFeedPace
     public static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(10);
     public static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(250);
 
-    /// <param name="bytes">What the log gained during the last pause.</param>
+    /// <param name="bytes">The number of bytes appended to the log during the last pause.</param>
     public static TimeSpan PauseAfter(TimeSpan last, long bytes) => TimeSpan.FromTicks(Math.Clamp(
         last.Ticks * LogFeedCursor.BatchBytes / Math.Max(1, bytes), PauseMin.Ticks, PauseMax.Ticks));
 }

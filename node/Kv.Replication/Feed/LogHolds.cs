@@ -4,12 +4,19 @@ using Kv.Files.Log;
 
 namespace Kv.Replication;
 
-/// <summary>The archivers for which this member keeps its log. Holds outlast a restart, so that a rolling update during
-/// an archiver's outage leaves no gap. Thread-safe.
+/// <summary>The holds with which archivers keep this member from purging its WAL. Thread-safe.
 /// <code>
 /// the file, per hold    | holder, 8 | index, 8 | bytes at most, 8 | end in Unix seconds, 8 |    little-endian
 /// </code>
-/// The file is rewritten only hourly. An old index merely keeps more log, and a lost file less.</summary>
+/// </summary>
+/// <remarks>Every five seconds, an archiver calls <c>LogFeed.Hold</c> on every member with its ID, the first index that
+/// it still needs, and a size limit. All members hold the log, so that any of them can feed it after a failure
+/// (<see cref="LogFeedCursor"/>). The WAL purge keeps the segments from the lowest held index on. It deletes them
+/// anyway if they exceed the size limit or the disk runs short, because an archiver's outage must not fill the disk.
+/// The archive then gets a gap. A hold is never released, but expires a day after its last renewal.
+/// <para>Holds are saved in a file, so that a rolling restart during an archiver's outage leaves no gap. A renewal that
+/// only advances the index is saved at most hourly: after a crash, the older index merely keeps more log. If the file
+/// is lost, the member holds nothing until the next renewal.</para></remarks>
 public sealed class LogHolds(IDisk disk, MemberFiles files)
 {
     public const long BytesMax = 1L << 40;

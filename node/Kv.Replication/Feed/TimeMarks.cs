@@ -6,7 +6,7 @@ namespace Kv.Replication;
 /// <param name="Time">In Unix milliseconds.</param>
 public readonly record struct TimeMark(ulong Index, long Revision, long Time)
 {
-    /// <summary>Times that differ by no more milliseconds count as the same.</summary>
+    /// <summary>Times that differ by at most this many milliseconds are treated as equal.</summary>
     public const long Tolerance = 1000;
 
     /// <summary>Appends this mark. An entry needs only its first and its last mark.</summary>
@@ -19,7 +19,7 @@ public readonly record struct TimeMark(ulong Index, long Revision, long Time)
     }
 }
 
-/// <summary>Remembers when the entries were applied that are not archived yet, because entries carry no time.
+/// <summary>Records when each entry that is not archived yet was applied, because log entries have no timestamps.
 /// Thread-safe.</summary>
 /// <param name="countMax">At this number, marks are thinned out evenly.</param>
 public sealed class TimeMarks(int countMax = 32_768)
@@ -29,18 +29,18 @@ public sealed class TimeMarks(int countMax = 32_768)
     private long _offset;
 
     /// <param name="firstNeeded">Marks of earlier entries are dropped.</param>
-    /// <param name="stopwatch">The reading of a clock that cannot be set.</param>
+    /// <param name="stopwatch">The reading of a monotonic clock, to detect jumps of the wall clock.</param>
     public void Add(TimeMark mark, ulong firstNeeded, TimeSpan stopwatch)
     {
         lock (_lock)
         {
-            // A clock that was set may have been wrong before, so its earlier marks are no evidence.
+            // If the wall clock has jumped, it may have been wrong before, so the earlier marks are dropped.
             long offset = mark.Time - (long)stopwatch.TotalMilliseconds;
             if (Math.Abs(offset - _offset) > TimeMark.Tolerance)
                 _marks.Clear();
             _offset = offset;
 
-            // Readers continue by time, so it must rise.
+            // Times must increase strictly, because a reader resumes after the time of its last mark.
             if (_marks.Count > 0)
                 mark = mark with { Time = Math.Max(mark.Time, _marks[^1].Time + 1) };
             mark.AddTo(_marks);
@@ -67,7 +67,7 @@ public sealed class TimeMarks(int countMax = 32_768)
     internal static LogMark ToMessage(TimeMark mark) =>
         new() { Index = mark.Index, Revision = mark.Revision, UnixMilliseconds = mark.Time };
 
-    // Both ends of a long pause stay.
+    // Drops marks that are closer than the spacing, but keeps the marks at both ends of a longer pause.
     private List<TimeMark> Thin(long spacing)
     {
         List<TimeMark> kept = [_marks[0]];

@@ -5,20 +5,20 @@ using Kv.Files;
 namespace Kv.Replication;
 
 /// <summary>Why a member's database file must be replaced.</summary>
-/// <param name="Finding">What was found, for a person.</param>
+/// <param name="Finding">A human-readable description of the damage.</param>
 public sealed record DatabaseDamage(string Finding)
 {
     /// <inheritdoc cref="CorruptDataException.MayBeCached"/>
     public bool MayBeCached { get; init; }
 
-    /// <summary>The majority that has other data. Empty if the member has its own evidence.</summary>
+    /// <summary>The IDs of the majority whose hash differs. Empty if the member detected the damage itself.</summary>
     public IReadOnlyList<ulong> OutvotedBy { get; init; } = [];
 
     public static DatabaseDamage Of(CorruptDataException damage) =>
         new(damage.Message) { MayBeCached = damage.MayBeCached };
 }
 
-/// <summary>What a member knows about its database file that the file cannot tell. Thread-safe.
+/// <summary>Marker files that record whether a member's database is damaged or an unconfirmed copy. Thread-safe.
 /// <code>
 /// member/damaged              line 1: "rows", "disk", or "outvoted" and the majority's IDs; line 2: the finding
 /// member/unconfirmed-INDEX    empty; the file came from a peer at that index, and has not been compared since
@@ -30,8 +30,8 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
 
     private static readonly Lock Changing = new();
 
-    /// <summary>Whether the database is a copy of a peer's. It may share that peer's damage, so it is no second vote.
-    /// Also true if the marks cannot be read just now.</summary>
+    /// <summary>Whether the database is an unconfirmed copy of a peer's. It may share that peer's damage, so its hash
+    /// does not count as an independent vote. Also true if the marker files cannot be read.</summary>
     public bool IsCopy
     {
         get
@@ -133,7 +133,7 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
         .Where(static name => name.StartsWith(CopyPrefix, StringComparison.Ordinal))
         .Select(name => new CopyMark(Path.Combine(files.Member, name), ParseNumber(name[CopyPrefix.Length..])));
 
-    // No member has the ID 0, and any comparison confirms a copy at that index.
+    // Malformed text yields 0, which is harmless: no member has that ID, and any comparison confirms a copy at index 0.
     private static ulong ParseNumber(string text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong number)
             ? number

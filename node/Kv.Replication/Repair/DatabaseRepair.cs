@@ -41,7 +41,8 @@ public sealed class DatabaseRepair : IDisposable
     /// <summary>The name under which the damaged file is kept.</summary>
     public string SetAside => _damage.OutvotedBy.Count > 0 ? _files.OutvotedPageFile : _files.DamagedPageFile;
 
-    /// <summary>Whether the repair would overwrite a file that nothing has proved wrong.</summary>
+    /// <summary>Whether the repair would overwrite the file that an earlier lost hash vote set aside. That file was
+    /// never proved to be damaged.</summary>
     public bool IsOutvotedAgain =>
         _damage.OutvotedBy.Count > 0 && _disk.FileExists(_files.OutvotedPageFile) && _disk.FileExists(_files.PageFile);
 
@@ -74,12 +75,13 @@ public sealed class DatabaseRepair : IDisposable
         return [.. members.Values];
     }
 
-    /// <summary>Whether a copy from this member is good enough.</summary>
+    /// <summary>Whether this peer may supply the copy. After a lost hash vote, it must belong to the
+    /// majority.</summary>
     public bool MayCopyFrom(ulong member) =>
         member != Identity.NodeId && (_damage.OutvotedBy.Count == 0 || _damage.OutvotedBy.Contains(member));
 
-    /// <summary>Writes the file again from the page cache or from the disk, in case only the other one is wrong. Only
-    /// the checksum can tell, so other findings are not tried.</summary>
+    /// <summary>Tries to repair the file without a peer, by rewriting it from the page cache or from the disk, in case
+    /// only one of the two is damaged. It is tried only for damage that the row checksum can verify.</summary>
     public bool TryRewrite(bool isFromCache)
     {
         bool isWorthTrying = _damage.MayBeCached
@@ -114,7 +116,7 @@ public sealed class DatabaseRepair : IDisposable
         Snapshot? snapshot = null;
         try
         {
-            finding = StoreSnapshot.Read(_disk, copy, store => Judge(store, out snapshot));
+            finding = StoreSnapshot.Read(_disk, copy, store => FindFault(store, out snapshot));
         }
         catch (CorruptDataException damage)
         {
@@ -135,7 +137,7 @@ public sealed class DatabaseRepair : IDisposable
         return true;
     }
 
-    private string? Judge(StoreSnapshot store, out Snapshot snapshot)
+    private string? FindFault(StoreSnapshot store, out Snapshot snapshot)
     {
         bool hasChecksum = store.CheckRows();
         var id = new EntryId(store.Term, store.Index);
@@ -180,7 +182,8 @@ public sealed class DatabaseRepair : IDisposable
         _disk.SyncDirectory(_files.Snapshots);
     }
 
-    // As for a snapshot from the leader. Entries that the copy does not cover or contradicts were never committed.
+    // Records the copy in the WAL like a snapshot from the leader. Any entry that this discards is either in the copy
+    // or was never committed.
     private void Record(Snapshot snapshot)
     {
         new SnapshotFiles(_disk, _files).RecordReceived(_log, snapshot);

@@ -39,11 +39,12 @@ public sealed class HashVote(IReadOnlyList<MemberHash> members)
     public IEnumerable<MemberHash> Outvoted =>
         Majority is [var right, ..] ? Compared.Where(member => member.Hash != right.Hash) : [];
 
-    /// <summary>Whether a copy is now as good as any: the majority has its hash, or no voter has another.</summary>
+    /// <summary>Whether a copied database can be trusted: the majority has its hash, or all voters do.</summary>
     public bool Confirms(ulong member) => HashOf(member) is { } hash
         && ((Majority is [var right, ..] && right.Hash == hash) || _voters.All(voter => voter.Hash == hash));
 
-    /// <summary>Whether a learner may vote. If two voters agree with it, one did not supply its file.</summary>
+    /// <summary>Whether a learner may be promoted. Two matching voters suffice if no voter disagrees, because at least
+    /// one of them is not the source of the learner's file.</summary>
     public bool Admits(ulong learner) => Confirms(learner) || (HashOf(learner) is { } hash
         && _voters.All(voter => voter.Hash is null || voter.Hash == hash)
         && _voters.Count(voter => voter.Hash == hash) >= WitnessesMin);

@@ -100,7 +100,7 @@ public sealed class ArchiveCommands
         var staged = new StagedRestore(_disk, options, decoding, DiskSpaceCheck.FreeBytesAt);
         RestorePoint? point = null;
 
-        // A member that restarts needs neither the store nor its credentials.
+        // Open the store only if there is something to restore, so that a restarted member does not depend on it.
         await staged.BuildAsync(restore => _source.UseAsync(parsed, async folder =>
         {
             ArchiveReader archive = await _source.OpenAsync(parsed, folder, target, access, token);
@@ -115,7 +115,8 @@ public sealed class ArchiveCommands
         if (point is not null)
             return SnapshotJson.Of(point);
 
-        // A pod runs this at every start. By hand, an old directory must not pass for the restored one.
+        // The directory exists. A pod, which passes --data-marker, runs this at every start, so that is no error. A
+        // manual run must fail, or the user would mistake the old directory for the restored one.
         return _member.HasMarkerFlag(parsed)
             ? $"{options.DataDirectory} already exists: nothing to restore"
             : throw new CommandFailedException($"data-dir \"{options.DataDirectory}\" not empty");

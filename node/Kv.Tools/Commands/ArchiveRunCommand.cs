@@ -54,7 +54,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        // A member on the same machine goes first. It keeps its log while the archiver is behind.
+        // Yield the CPU to any member on the same machine. The members hold their log while the archiver is behind.
         ThreadPriorities.LowerProcessPriority();
         var options = new ArchiverOptions
         {
@@ -81,7 +81,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
         var location = StoreLocation.OfFolder(parsed.GetRequiredValue(_to));
         StoreSettings settings = _store.Read(parsed, location);
 
-        // The archiver repeats a failed request itself, and reports the cause in the meantime.
+        // Use few retries in the store: the archiver retries by itself, and reports the cause between attempts.
         using IObjectStore store = location.Open(settings with { RetryMax = 2 }, formats);
         var folder = new ArchiveFolder(store, location.Key);
         byte[] holder = SHA256.HashData(Encoding.UTF8.GetBytes($"{settings.Endpoint} {folder.Url}"));

@@ -9,8 +9,8 @@ namespace Kv.Tools.Commands;
 /// <summary>The flags that name an archive to read, and what the commands that read one have in common.</summary>
 internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
 {
-    /// <summary>The operator's way to name the cluster's revision. It is not a flag, because earlier releases must
-    /// ignore it.</summary>
+    /// <summary>The environment variable in which the operator passes the cluster's revision. It is not a flag, because
+    /// earlier releases would reject an unknown flag.</summary>
     private const string RevisionVariable = "KV_CLUSTER_REVISION";
 
     private readonly StoreOptions _store = new();
@@ -46,7 +46,8 @@ internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
     public TimeSpan ReadWait(ParseResult parsed) => TimeText.ParseSpan(parsed.GetRequiredValue(_wait))
         ?? throw new CommandFailedException("--wait must be a duration, such as 2m");
 
-    /// <summary>Adds what the cluster says of itself.</summary>
+    /// <summary>Adds the running cluster's ID and revision to the target. Without endpoints, only the revision is
+    /// added, from the environment.</summary>
     public static async Task<RestoreTarget> AskAsync(
         ClusterAccess access, RestoreTarget target, CancellationToken token)
     {
@@ -62,7 +63,7 @@ internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
         return target with { ClusterId = $"{header.ClusterId:x}", ClusterRevision = header.Revision };
     }
 
-    /// <summary>Reads the archive once it has the target, or once waiting for that is over.</summary>
+    /// <summary>Opens the archive, after waiting up to --wait for it to reach the target.</summary>
     /// <param name="cluster">If it has endpoints, the cluster must still have the archive's history.</param>
     public async Task<ArchiveReader> OpenAsync(
         ParseResult parsed, ArchiveFolder folder, RestoreTarget target, ClusterAccess cluster, CancellationToken token)
@@ -81,7 +82,8 @@ internal sealed class ArchiveSource(IDisk disk, IBackupFormats? formats)
         return await use(new ArchiveFolder(store, location.Key));
     }
 
-    /// <summary>Offers a replay whose file is deleted afterwards.</summary>
+    /// <summary>Runs <paramref name="use"/> with a replay into a scratch file, and deletes the file
+    /// afterwards.</summary>
     public Task<T> TryOutAsync<T>(ParseResult parsed, Func<ArchiveFolder, Replay, Task<T>> use) =>
         UseAsync(parsed, async folder =>
         {

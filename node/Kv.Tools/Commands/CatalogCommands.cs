@@ -69,7 +69,7 @@ internal sealed class CatalogCommands(JobCommand job, IBackupFormats? formats)
             using IObjectStore store = Open(parsed, out string folder);
             AccessCheck check = await AccessCheck.RunAsync(store, folder, cancellationToken);
 
-            // The operator decides by itself which rights a cluster needs.
+            // With --message-file, missing rights are a result and not an error: the operator decides which it needs.
             return check.Missing().Any() && parsed.GetValue(job.MessageFile) is null
                 ? throw new CommandFailedException($"the credentials lack {string.Join("; ", check.Missing())}")
                 : SnapshotJson.Of(check);

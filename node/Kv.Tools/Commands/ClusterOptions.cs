@@ -6,7 +6,8 @@ using Kv.Primitives;
 namespace Kv.Tools.Commands;
 
 /// <summary>The flags that say how to reach a running cluster.</summary>
-/// <param name="purpose">Why a command that needs no cluster may be given one.</param>
+/// <param name="purpose">Makes --endpoints optional, and says in its help text what it is for; null if it is
+/// required.</param>
 internal sealed class ClusterOptions(string? purpose = null)
 {
     private readonly Option<string> _endpoints = new("--endpoints")

@@ -71,7 +71,8 @@ public static class GoCommandLine
         return new Flag(option.Name[2..], kind, Description: "", Letter: letter);
     }
 
-    // All switches are off by default. An empty value must be a word of its own.
+    // Formats a flag for System.CommandLine. A switch that is off is omitted, because all default to off. An empty
+    // value must be a separate argument.
     private static string[] Spell(Flag flag, Arguments flags) => flag.Kind switch
     {
         FlagKind.Switch => flags.IsOn(flag) ? [$"--{flag.Name}"] : [],

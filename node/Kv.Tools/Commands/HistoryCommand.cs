@@ -83,7 +83,7 @@ internal sealed class HistoryCommand(
         return damage is null;
     }
 
-    // The history is most needed when something is wrong, so it does not depend on the cluster.
+    // An unreachable cluster only causes a warning, because the history is most needed during an outage.
     private async Task<RestoreTarget> AskClusterAsync(ParseResult parsed, CancellationToken token)
     {
         ClusterAccess access = _cluster.Read(parsed);

@@ -5,7 +5,7 @@ using Kv.Primitives;
 namespace Kv.Tools.Commands;
 
 /// <summary>The flags that say how to reach a store.</summary>
-/// <param name="role">For a command's second store, the word that precedes its flags and its variables.</param>
+/// <param name="role">For a command's second store, the prefix of its flags and environment variables.</param>
 internal sealed class StoreOptions(string? role = null)
 {
     private readonly Option<string?> _s3Endpoint = Text(

@@ -57,7 +57,7 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         (MemberSession first, Etcdserverpb.ResponseHeader header) = await MemberSession.OpenAsync(access, token);
         first.Dispose();
 
-        // The listing and the writing must find the same deletion, so both search up to the revision that they compare.
+        // Search for the deletion only up to the compared revision, so that --apply finds the same one as the listing.
         RestoreTarget target = _targets.Read(parsed, header.ClusterId);
         long known = Math.Min(applied ?? long.MaxValue, header.Revision);
         target = target with { ClusterRevision = known, DeletedBy = known };
@@ -68,7 +68,7 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
             RestorePoint point = await archive.ReplayAsync(target, replay, token);
             report.Begin(point);
 
-            // The replay may have taken longer than the cluster keeps its history.
+            // Read the revision again: the cluster may have compacted the first one during the replay.
             (MemberSession session, header) = await MemberSession.OpenAsync(access, token);
             using (session)
             {

@@ -14,7 +14,8 @@ namespace Kv.Tools.Commands;
 /// </code></summary>
 internal sealed class UndoReport(TextWriter output, string? format)
 {
-    /// <summary>It is not a flag, because earlier releases must ignore it.</summary>
+    /// <summary>The environment variable that selects the format. It is not a flag, because earlier releases would
+    /// reject an unknown flag.</summary>
     public const string FormatVariable = "KV_UNDO_OUTPUT";
 
     private readonly SortedDictionary<UndoAction, long> _counts = [];

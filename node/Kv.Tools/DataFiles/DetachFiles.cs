@@ -36,11 +36,12 @@ internal sealed class DetachFiles(IDisk disk, MemberFiles files)
 
     private string Placeholder => Path.Combine(files.Log, PlaceholderName);
 
-    /// <summary>Keeps servers out until the result is disposed. Returns null if there is no database file.</summary>
+    /// <summary>Locks the database file, so that no server can start until the result is disposed. Returns null if
+    /// there is no such file.</summary>
     /// <exception cref="IOException">The directory is in use or cannot be read.</exception>
     public IFile? LockDatabase()
     {
-        // A directory that may not be read must not pass for an empty one, so each level is listed.
+        // List each level of the path, so that an unreadable directory fails instead of looking empty.
         if (!disk.DirectoryExists(files.Root))
         {
             RequireMissing(files.Root);

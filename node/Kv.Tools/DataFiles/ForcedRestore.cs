@@ -27,7 +27,8 @@ public sealed class ForcedRestore(IDisk disk, MemberFiles files, IReadOnlyList<s
 
     public PageFileOptions Pages { get; init; } = new();
 
-    /// <summary>Called before any change, and may throw. The keys are lost otherwise.</summary>
+    /// <summary>Called with the etcd v2 keys before anything is changed. It may throw to keep them from being
+    /// dropped.</summary>
     public Action<V2Keys>? CheckV2Keys { get; init; }
 
     /// <summary>Call after <see cref="MemberLog.Find"/> has found a WAL, and force the member as usual afterwards.
@@ -87,7 +88,7 @@ public sealed class ForcedRestore(IDisk disk, MemberFiles files, IReadOnlyList<s
         }
     }
 
-    // A member that is already alone gets a change without effect, because an archiver must see one.
+    // If the member is already alone, write a no-op change: an archiver detects the recovery by a forced entry.
     private static IEnumerable<ConfChange> ChangesOf(MemberList members, ClusterMember self)
     {
         ConfState conf = ConfState.Empty with

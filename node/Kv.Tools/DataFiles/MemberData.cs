@@ -94,7 +94,7 @@ internal sealed record MemberData(
             disk, path, store => new StoredState(new EntryId(store.Term, store.Index), store.Members, revision));
     }
 
-    // The .snap file comes first, because etcd may have left the database's member list wrong; see MembershipRecovery.
+    // Prefer the .snap file, because etcd may have left a wrong member list in the database; see MembershipRecovery.
     private static MembershipReplay ReplayMembership(
         IDisk disk, MemberFiles files, LogContents contents, StoredState stored)
     {

@@ -21,7 +21,7 @@ internal sealed class OfflineStore(IDisk disk, MemberFiles files, PageFileOption
         return Backend.Open(disk, files.PageFile, options);
     }
 
-    /// <summary>A compaction is only recorded in this store. The member deletes the rows when it starts.</summary>
+    /// <summary>Loads the store. It only records compactions, and the member deletes the rows when it starts.</summary>
     public static StoreParts Load(Backend backend)
     {
         var leases = new LeaseStore(backend, ttlMin: 1);

@@ -10,7 +10,7 @@ namespace Kv.Tools.DataFiles;
 internal static class RowAcceptance
 {
     /// <param name="path">A data directory or a file.</param>
-    /// <returns>What was done, for a person.</returns>
+    /// <returns>A message for the user that says what was done.</returns>
     public static string Run(IDisk disk, string path)
     {
         MemberFiles? files = disk.DirectoryExists(path) ? new MemberFiles(path) : null;

@@ -23,7 +23,7 @@ public sealed partial class ArchiveContents
     /// <summary>The timelines that have a record and a base, oldest first.</summary>
     public IReadOnlyList<Timeline> Restorable { get; private set; } = [];
 
-    /// <summary>Also has the folders of attempts that never became a timeline.</summary>
+    /// <summary>All timelines, including the folders of failed attempts to begin one.</summary>
     public IEnumerable<Timeline> All => _timelines.Values;
 
     /// <summary>Why the newest timeline is not among the restorable ones; null if it is.</summary>
@@ -44,7 +44,8 @@ public sealed partial class ArchiveContents
         foreach (int number in contents._numbers.ToList())
             await contents.ReadRecordAsync(number, cancellationToken);
 
-        // The listing may lack the newest timelines, or may have passed a folder just before its first base appeared.
+        // A listing may be stale, so look up the next timeline numbers directly. The newest timeline's bases are listed
+        // again below if none was seen, because the first one may have appeared during the listing.
         for (int next = 0; next != contents.NextNumber && contents._timelines.Count <= RecordsMax;)
         {
             await contents.ReadRecordAsync(next = contents.NextNumber, cancellationToken);
@@ -175,7 +176,8 @@ public sealed partial class ArchiveContents
         timeline.Bases = [.. bases.OrderBy(each => (each.Index, each.Time))];
     }
 
-    // A base without a copy of the record still has the cluster's ID in its label.
+    // Recovers a lost timeline record from its copy in a base record. If no base has a copy, the record is rebuilt from
+    // the cluster ID in a base's label.
     private async Task<TimelineRecord?> FindCopyAsync(Timeline timeline, CancellationToken cancellationToken)
     {
         if (timeline.Bases.LastOrDefault(each => each.Of?.Id == timeline.Id) is { } copy)
@@ -214,7 +216,7 @@ public sealed partial class ArchiveContents
         + @"bases/(?<name>[0-9TZ]{16}-[0-9a-f]{8})(\.json|\.begun|\.base(\.[0-9a-f]{12})?(\.label)?)))\z")]
     private static partial Regex FileName();
 
-    // Stores with real folders list them as objects, with or without a slash.
+    // Keys that are not stray files: access checks, and folders, which some stores list as objects.
     [GeneratedRegex(@"(\.access-check|/|(\A|/)(timelines|[0-9]{8}-[0-9a-f]{8}(/log|/bases)?))\z")]
     private static partial Regex Harmless();
 }

@@ -88,8 +88,8 @@ public sealed class ArchiveFolder(IObjectStore store, string prefix)
             await store.DeleteAsync(found, cancellationToken);
     }
 
-    /// <summary>Deletes all files of a base. Its record goes first, so that it is never offered without its data, and
-    /// the mark of its attempt goes last.</summary>
+    /// <summary>Deletes all files of a base. The record is deleted first, so that a base is never listed without its
+    /// snapshot. The <c>.begun</c> file is deleted last, so that retention can find any leftovers.</summary>
     public async Task DeleteBaseAsync(string timeline, string name, CancellationToken cancellationToken)
     {
         await DeleteAsync(BaseKey(timeline, name, RecordEnding), cancellationToken);

@@ -15,7 +15,7 @@ public enum TimelineCause
     /// <summary>The cluster has a new ID, as after a restore, or it has come back without its data.</summary>
     NewCluster,
 
-    /// <summary>The cluster's log stopped being the archived one, as after --force-new-cluster.</summary>
+    /// <summary>The cluster's log diverged from the archived log, as after --force-new-cluster.</summary>
     QuorumRecovery,
 
     /// <summary>No member had the next entry any more, or the leader's clock was set back.</summary>
@@ -27,7 +27,8 @@ public enum TimelineCause
 
 /// <summary>One unbroken log of one cluster.</summary>
 /// <param name="ClusterId">In hexadecimal.</param>
-/// <param name="Owner">Shared by clusters that continue each other; null if none was given.</param>
+/// <param name="Owner">The value of --owner, which links a restored cluster to its predecessor; null if none was
+/// given.</param>
 /// <param name="Parent">The timeline before it, of the same cluster ID or owner.</param>
 public sealed record TimelineRecord(
     int Version,
@@ -39,8 +40,8 @@ public sealed record TimelineRecord(
     TimelineCause Cause,
     DateTime Began) : IArchiveRecord
 {
-    /// <summary>The number of the last timeline up to this one that began without its parent's data; 0 if there is
-    /// none. A timeline replaces only those of the same origin.</summary>
+    /// <summary>The number of the most recent timeline, this one included, whose cluster began without its parent's
+    /// data; 0 if there is none. Retention deletes an old timeline only in favor of one with the same origin.</summary>
     public int Origin { get; init; }
 
     public ulong ParseClusterId() => Convert.ToUInt64(ClusterId, fromBase: 16);
@@ -51,10 +52,11 @@ public sealed record TimelineRecord(
 
 /// <summary>A snapshot from which a timeline's log can be replayed.</summary>
 /// <param name="Index">The last entry that the snapshot contains.</param>
-/// <param name="Time">A time at which the cluster had all that the snapshot has.</param>
+/// <param name="Time">A time by which the cluster had applied every entry in the snapshot.</param>
 /// <param name="Sha256">The hash of the stored snapshot.</param>
 /// <param name="PlainSize">Its size before compression and encryption.</param>
-/// <param name="Segment">The first segment that a restore from it reads. No later entry is in an earlier one.</param>
+/// <param name="Segment">The first segment that a restore from this base reads. Earlier segments hold no entry after
+/// <paramref name="Index"/>.</param>
 public sealed record BaseRecord(
     int Version,
     string Timeline,
@@ -84,8 +86,8 @@ public sealed record BaseRecord(
     public TimeMark Mark => new(Index, Revision, ArchiveTime.ToMark(Time));
 }
 
-/// <summary>An entry by which a member's log is recognized. Index and term are not enough, because
-/// --force-new-cluster can use them again.</summary>
+/// <summary>The entry that is compared to check that a member's log continues the archive. Index and term are not
+/// enough, because --force-new-cluster can reuse them.</summary>
 /// <param name="Request">The ID of the entry's request; 0 if it is not known.</param>
 public sealed record LogAnchor(ulong Index, ulong Term, ulong Request);
 
@@ -113,8 +115,8 @@ public sealed record SegmentHeader(
     /// <summary>See <see cref="LogEnd.Watched"/>.</summary>
     public long Watched { get; init; }
 
-    /// <summary>How many milliseconds another clock was ahead of the one that made the marks; 0 if they agreed.
-    /// </summary>
+    /// <summary>How many milliseconds another member's or the archiver's clock was ahead of the clock that dated the
+    /// marks; negative if it was behind, and 0 if they agreed.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Skew { get; init; }
 }
@@ -124,8 +126,8 @@ public sealed record SegmentHeader(
 /// <param name="Sha256">That segment's checksum.</param>
 public sealed record LogEnd(long Segment, string Sha256, ulong Last, ulong Term, LogAnchor Anchor, TimeMark Mark)
 {
-    /// <summary>For how many milliseconds archivers have followed this timeline and its parents. A stopwatch measures
-    /// that, so it never exceeds the true age.</summary>
+    /// <summary>For how many milliseconds archivers have followed this timeline and its parents. It is measured with a
+    /// monotonic clock, so it never exceeds the true age, even if a wall clock jumps.</summary>
     public long Watched { get; init; }
 
     public static LogEnd Of(BaseRecord first) =>

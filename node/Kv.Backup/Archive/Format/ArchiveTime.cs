@@ -12,12 +12,12 @@ public static class ArchiveTime
 
     public static DateTime Now(TimeProvider clock) => ToTime(clock.GetUtcNow().ToUnixTimeMilliseconds());
 
-    /// <summary>For example "5s ahead of".</summary>
+    /// <summary>Describes a clock skew for a message, for example "5s ahead of".</summary>
     public static string SkewText(long milliseconds) =>
         GoDuration.Format(TimeSpan.FromSeconds(Math.Round(Math.Abs(milliseconds) / 1000.0)))
         + (milliseconds > 0 ? " ahead of" : " behind");
 
-    /// <summary>The text can be given to --to-time.</summary>
+    /// <summary>Formats a time in a form that --to-time accepts.</summary>
     public static string ToText(long mark) =>
         ToTime(mark).ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
 }

@@ -1,7 +1,7 @@
 namespace Kv.Backup;
 
-/// <summary>What a listing showed of one timeline. A listing may be cut or stale, so whatever it lacks is looked up
-/// before it counts as missing.</summary>
+/// <summary>One timeline as a listing of the archive showed it. A listing may be truncated or stale, so a file that it
+/// lacks is looked up directly before it counts as missing.</summary>
 public sealed class Timeline(string id)
 {
     private const int ProbesMax = 128;
@@ -39,8 +39,9 @@ public sealed class Timeline(string id)
         return end.Last >= Bases[^1].Index ? end : throw folder.Damage(folder.SegmentKey(id, last + 1), "is missing");
     }
 
-    /// <summary>Finds the bases from which no file is missing up to a segment.</summary>
-    /// <returns>Those bases, and a loss that rules out the others.</returns>
+    /// <summary>Finds the bases that can be replayed up to the segment <paramref name="last"/>, because neither their
+    /// snapshot nor a segment is missing.</summary>
+    /// <returns>Those bases, and the error for a missing file that makes another base unusable.</returns>
     public async Task<(IReadOnlyList<BaseRecord> Whole, ArchiveDamagedException? Loss)> SurveyAsync(
         ArchiveFolder folder, long last, CancellationToken cancellationToken)
     {
@@ -75,7 +76,8 @@ public sealed class Timeline(string id)
             (Segments.First == 0 ? sequence : Math.Min(Segments.First, sequence), Math.Max(Segments.Last, sequence));
     }
 
-    // The steps grow while they find segments. Looking two ahead bridges a lost one.
+    // Probes for segments after the listed ones, doubling the step while it finds them. Before it stops, it also probes
+    // two ahead, so that a single lost segment is not mistaken for the end.
     private async Task<long> FindLastAsync(ArchiveFolder folder, CancellationToken cancellationToken)
     {
         long last = Math.Max(Segments.Last, Bases.Max(each => each.Segment) - 1);

@@ -14,7 +14,7 @@ public sealed class ArchiveReader
 
     private const int WarningLengthMax = 1000;
 
-    /// <summary>A time further ahead is a mistake, and not worth waiting for.</summary>
+    /// <summary>A target further in the future is treated as a mistake, and the restore does not wait for it.</summary>
     private static readonly TimeSpan FutureMax = TimeSpan.FromMinutes(1);
 
     private readonly ArchiveFolder _folder;
@@ -36,7 +36,8 @@ public sealed class ArchiveReader
         return new ArchiveReader(folder, contents, windows);
     }
 
-    /// <summary>The same archive with the segments that its newest timeline has got since.</summary>
+    /// <summary>Returns a reader that also has the segments added to the newest timeline since this one was
+    /// opened.</summary>
     public async Task<ArchiveReader> ExtendAsync(CancellationToken cancellationToken)
     {
         if (Windows is not [.., { Damage: null } last])
@@ -50,7 +51,8 @@ public sealed class ArchiveReader
     public TimelineWindow? CurrentOf(RestoreTarget target) =>
         Windows.LastOrDefault(each => target.ClusterId is null || target.ClusterId == each.Timeline.Record!.ClusterId);
 
-    /// <summary>Whether the target may be in log that the cluster has, and the archive does not have yet.</summary>
+    /// <summary>Whether the target may be in entries that the cluster has applied but that are not archived
+    /// yet.</summary>
     public bool IsBehind(RestoreTarget target)
     {
         if (target.ClusterRevision is not { } revision || Windows.Count == 0)
@@ -124,7 +126,8 @@ public sealed class ArchiveReader
     private IEnumerable<TimelineWindow> RelatedTo(string clusterId, string? owner) =>
         Windows.IntersectBy(Contents.RelatedTo(clusterId, owner), each => each.Timeline);
 
-    /// <summary>The latest moment and the last deletion depend on where the log really ends.</summary>
+    /// <summary>Fails or warns if the archive may end before the cluster's log does. That would change which moment is
+    /// the latest, and which deletion is the last.</summary>
     private void CheckEnd(RestoreTarget target, TimelineWindow window, Action<string> warn)
     {
         if (window.Damage is not null)
@@ -140,7 +143,7 @@ public sealed class ArchiveReader
         warn($"The {behind}.");
     }
 
-    /// <returns>The timelines that have the target and continue each other. A revision is in only one.</returns>
+    /// <returns>The timelines that contain the target and continue each other. For a revision, exactly one.</returns>
     private TimelineWindow[] Choose(RestoreTarget target)
     {
         if (target is { Timeline: null, IsFixed: false } && Contents.NewestLoss is { } damage)
@@ -168,7 +171,8 @@ public sealed class ArchiveReader
             : line;
     }
 
-    /// <summary>After a clock was set back, several timelines have the same time. The best evidence counts.</summary>
+    /// <summary>Finds the timeline and the entry for a time. After a clock was set back, several timelines contain the
+    /// same time, and the one with the lowest <see cref="TimeDoubt"/> is chosen.</summary>
     private async Task<(TimelineWindow, ulong?)> FindTimeAsync(
         TimelineWindow[] choices, RestoreTarget target, Action<string> warn, CancellationToken cancellationToken)
     {
@@ -178,7 +182,7 @@ public sealed class ArchiveReader
             rated.Add((each, await new TimeSearch(_folder, each, warn).RateAsync(time, cancellationToken)));
         (TimelineWindow best, TimeDoubt doubt) = rated.MinBy(each => each.Doubt);
 
-        // A clock that jumped ahead has left a span that the cluster has yet to live through.
+        // A clock that jumped ahead and was set back makes the old timeline cover times that it never observed.
         if (doubt == TimeDoubt.Unwatched && target.Timeline is null
             && Windows.Except(choices).Any(later => later.Follows(best) && later.Timeline.Record!.Began <= time))
         {
@@ -190,7 +194,8 @@ public sealed class ArchiveReader
         return (best, await new TimeSearch(_folder, best, warn).FindAsync(time, cancellationToken));
     }
 
-    // A timeline that was not considered may hold another cluster's data, so it is only offered.
+    // The error names any other timeline that has the target. Such a timeline is never chosen automatically, because it
+    // may hold another cluster's data.
     private CommandFailedException NotFound(RestoreTarget target)
     {
         TimelineWindow[] others = [.. Windows.Where(each => each.Covers(target))];

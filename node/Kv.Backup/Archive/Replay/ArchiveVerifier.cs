@@ -15,7 +15,7 @@ public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
 
     public async Task<RestorePoint> RunAsync(Replay replay, CancellationToken cancellationToken)
     {
-        // A base that is recorded by now precedes the hash.
+        // List the bases before asking for the hash, so that none of them is newer than the hashed state.
         HashSet<string> earlier =
         [
             .. (await ArchiveContents.ReadAsync(folder, cancellationToken)).All
@@ -24,7 +24,7 @@ public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
         (HashKVResponse live, ulong applied) = await AskAsync(cancellationToken);
         TimelineWindow window = await WaitAsync($"{live.Header.ClusterId:x}", applied, cancellationToken);
 
-        // The base before the newest is used if there is one, so that a whole interval of log is proven too.
+        // Start from the second newest base if there is one, so that a whole base interval of log is verified too.
         BaseRecord[] bases = [.. window.Whole.Where(each => earlier.Contains(each.Name))];
         if (window is { Whole.Count: 0, Loss: { } loss })
             throw loss;
@@ -49,7 +49,7 @@ public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
                 + $"but the cluster has {live.Hash} at revision {live.HashRevision}");
     }
 
-    /// <returns>The hash, and an entry that is not before the hashed state.</returns>
+    /// <returns>The hash, and a log index at or after the hashed state.</returns>
     private async Task<(HashKVResponse Hash, ulong Applied)> AskAsync(CancellationToken cancellationToken)
     {
         using MemberSession session = (await MemberSession.OpenAsync(cluster, cancellationToken)).Session;

@@ -1,10 +1,10 @@
 namespace Kv.Backup;
 
-/// <summary>Waits for an archiver to store what its cluster is known to have.</summary>
+/// <summary>Waits until the archive has caught up with the cluster.</summary>
 public static class ArchiveWait
 {
-    /// <summary>Only a listing shows a new timeline, and it costs much more than a look for the next segment.
-    /// </summary>
+    /// <summary>Most polls only look up the next segment, which is cheap. Every so often the archive is listed instead,
+    /// because only a listing shows a new timeline.</summary>
     private const int LooksPerListing = 30;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);

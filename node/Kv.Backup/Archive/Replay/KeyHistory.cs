@@ -27,7 +27,7 @@ public sealed record KeyChange(
 
 /// <summary>Finds the changes to a key or a prefix by replaying the archive. Only a replay shows which entries took
 /// effect, and which keys a transaction, a range or a lease deleted.</summary>
-/// <param name="changesMax">Only the newest are kept.</param>
+/// <param name="changesMax">The number of changes to keep. Older ones are dropped.</param>
 public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int changesMax)
     : IChangeSink, IRevisionSink
 {
@@ -93,7 +93,8 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
         }
     }
 
-    /// <summary>A revision with very many changes is not published, but must be read.</summary>
+    /// <summary>The store calls this instead of <see cref="Publish"/> for a revision with very many changes, so the
+    /// changes are read from the store.</summary>
     public void Restore(long revision) => _replayed.Store!.ReadRevision(new Revision(revision, 0), this);
 
     public bool Wants(ReadOnlySpan<byte> key, bool isDelete) =>

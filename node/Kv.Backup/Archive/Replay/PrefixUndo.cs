@@ -15,7 +15,7 @@ public enum UndoAction
     Update,
     Delete,
 
-    /// <summary>The key did not exist then, and deleting was not asked for.</summary>
+    /// <summary>The key did not exist at the target moment, and --delete-new was not given.</summary>
     KeepNew,
 
     /// <summary>The key had a lease that has ended. Without the lease it would stay forever.</summary>
@@ -24,7 +24,8 @@ public enum UndoAction
     /// <summary>The key has changed since the revision that was compared.</summary>
     Conflict,
 
-    /// <summary>The cluster does not accept the old value, as after its limit was lowered.</summary>
+    /// <summary>The cluster rejects the old value as too large, for example because its request limit was
+    /// lowered.</summary>
     TooLarge,
 }
 
@@ -37,7 +38,7 @@ public sealed record UndoOptions(ByteString Prefix, long Revision)
 
     public bool DeletesNew { get; init; }
 
-    /// <summary>False only lists the changes.</summary>
+    /// <summary>If false, the changes are only listed.</summary>
     public bool Writes { get; init; }
 }
 
@@ -193,7 +194,8 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
         }
         catch (RpcException fault) when (IsTooLarge(fault))
         {
-            // A write at the cluster's limit leaves no room for a guard, so the key is read before and after it.
+            // The value fits in a Put but not in a Txn. Write it without the comparison, and detect a concurrent write
+            // by reading the key before and after.
         }
 
         if (((await GetAsync(key, revision: 0, token))?.ModRevision ?? 0) != expected)
@@ -207,7 +209,7 @@ public sealed class PrefixUndo(MvccStore old, MemberSession cluster, UndoOptions
             if ((replaced?.ModRevision ?? 0) == expected)
                 return true;
 
-            // Another client was faster, and gets its write back unless it has written again.
+            // Another client wrote between the read and our write. Restore its write, unless the key has changed again.
             if (isWritten)
                 await WriteAsync(key, replaced, wanted is null ? 0 : revision, CancellationToken.None);
             return false;

@@ -8,8 +8,8 @@ namespace Kv.Backup;
 /// <param name="time">The entry had been applied by this time, in Unix milliseconds.</param>
 public delegate void EntryObserver(ReadOnlySpan<byte> entry, long time);
 
-/// <summary>Fetches a base into a page file, and applies the log after it. Wherever the archive has a mark, the store
-/// must have that mark's revision.</summary>
+/// <summary>Downloads a base into a database file, and applies the log after it. At each time mark in the archive, it
+/// checks that the store has reached the mark's revision.</summary>
 public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDisk disk, string pageFile) : IDisposable
 {
     private ReplayStore? _store;
@@ -24,8 +24,8 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
 
     public ReplayStore Store => _store ?? throw new InvalidOperationException("Nothing has been replayed.");
 
-    /// <summary>Opens the newest of some bases that can be used. The log after an older one leads to the same state.
-    /// </summary>
+    /// <summary>Opens the newest usable base. Falling back to an older base is safe, because replaying the log from it
+    /// leads to the same state.</summary>
     /// <param name="bases">Oldest first.</param>
     public async Task<BaseRecord> BeginAsync(
         Timeline timeline, IReadOnlyList<BaseRecord> bases, Action<string> warn, CancellationToken cancellationToken)
@@ -76,7 +76,7 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
             throw folder.Damage(key, $"is foreign: it ends with entry {Store.Index} instead of {start.Index}");
     }
 
-    /// <summary>Applies entries until the store is as wanted.</summary>
+    /// <summary>Applies entries until <paramref name="isReached"/> returns true.</summary>
     /// <returns>False if the log ends before that.</returns>
     /// <exception cref="IOException">A segment cannot be used. The message says how far a restore can get.</exception>
     public async Task<bool> RunAsync(

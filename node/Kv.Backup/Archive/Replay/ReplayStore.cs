@@ -14,7 +14,7 @@ public sealed class ReplayStore : IDisposable
     private readonly Applier _applier;
     private Task _committing = Task.CompletedTask;
 
-    /// <param name="clusterId">The archived cluster's, because some passwords are salted with it.</param>
+    /// <param name="clusterId">The ID of the archived cluster, because some passwords are salted with it.</param>
     public ReplayStore(IDisk disk, string path, ulong clusterId)
     {
         var backend = Backend.Open(disk, path, new BackendOptions { CommitLane = new Lane(BeginCommit) });
@@ -46,7 +46,7 @@ public sealed class ReplayStore : IDisposable
 
     public long Revision => Parts.Kv.CurrentRevision;
 
-    /// <summary>Applies the next entry. If the cluster refused its request, so does this.</summary>
+    /// <summary>Applies the next entry. A request that failed in the cluster fails here in the same way.</summary>
     public void Apply(in PackedEntries entry)
     {
         ulong index = Index + 1;
@@ -60,7 +60,7 @@ public sealed class ReplayStore : IDisposable
     /// <summary>Finishes any compaction, and writes everything to the file.</summary>
     public void Commit()
     {
-        // A commit may add a step when it ends.
+        // Repeat, because a finished commit may enqueue another compaction step.
         do
         {
             for (EndCommit(); _compactionSteps.TryDequeue(out Action? step); EndCommit())

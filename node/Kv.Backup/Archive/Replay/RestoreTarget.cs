@@ -1,6 +1,7 @@
 namespace Kv.Backup;
 
-/// <summary>The moment to restore. At most one of the first four is set; none means the latest.</summary>
+/// <summary>The moment to restore. At most one of <see cref="Time"/>, <see cref="Revision"/>, <see cref="Index"/> and
+/// <see cref="DeletedKey"/> is set. If none is, the latest moment is restored.</summary>
 public sealed record RestoreTarget
 {
     /// <summary>In UTC. No write after it is restored.</summary>
@@ -14,7 +15,7 @@ public sealed record RestoreTarget
     /// <summary>Means the moment just before the last deletion of this key.</summary>
     public ReadOnlyMemory<byte>? DeletedKey { get; init; }
 
-    /// <summary>Null if the target decides.</summary>
+    /// <summary>The number of the timeline to restore from; null to choose the one that contains the target.</summary>
     public int? Timeline { get; init; }
 
     /// <summary>Limits the choice to the timelines that are related to this cluster.</summary>
@@ -24,10 +25,12 @@ public sealed record RestoreTarget
     /// show that nothing follows its end.</summary>
     public long? ClusterRevision { get; init; }
 
-    /// <summary>Deletions after this revision of the newest timeline are not meant.</summary>
+    /// <summary>The search for <see cref="DeletedKey"/> ignores deletions after this revision of the newest
+    /// timeline.</summary>
     public long DeletedBy { get; init; } = long.MaxValue;
 
-    /// <summary>Whether the moment is named, and not found from the end of the log.</summary>
+    /// <summary>Whether the target is a time, revision or index, and so does not depend on where the log
+    /// ends.</summary>
     public bool IsFixed => this is not { Time: null, Revision: null, Index: null };
 }
 
@@ -45,6 +48,6 @@ public sealed record RestorePoint(
     uint Hash,
     long CompactRevision)
 {
-    /// <summary>Sentences about how the result may differ from what was meant; null if it cannot.</summary>
+    /// <summary>Tells the user how the result may differ from the requested moment; null if it cannot differ.</summary>
     public string? Warning { get; init; }
 }

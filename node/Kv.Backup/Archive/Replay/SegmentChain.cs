@@ -78,7 +78,7 @@ internal sealed class SegmentChain(ArchiveFolder folder, SnapshotDecoding decodi
         await Task.Yield(); // Checksums and decoding then run beside the replay.
         SealedFile<SegmentHeader> file = await folder.ReadSegmentAsync(start.Timeline, sequence, token);
 
-        // What the base has already may be encrypted for an earlier key.
+        // Do not decode a segment that the base already covers: it may be encrypted for an earlier key.
         if (!file.Header.IsEncoded || file.Header.Last <= start.Index)
             return file;
         if (file.Header.Bytes is < 0 or > (int)SealedFile.BytesMax)
@@ -86,7 +86,7 @@ internal sealed class SegmentChain(ArchiveFolder folder, SnapshotDecoding decodi
         using var stored = new MemoryStream(file.Payload.Array!, file.Payload.Offset, file.Payload.Count);
         await using Stream plain = await decoding.OpenAsync(stored, file.Url, token);
 
-        // One more byte makes the decoders read to their end, where they check it.
+        // Asking for one extra byte makes the decoders read to the end of the stream, where they verify it.
         byte[] entries = GC.AllocateUninitializedArray<byte>(file.Header.Bytes + 1);
         int length = await plain.ReadAtLeastAsync(entries, entries.Length, throwOnEndOfStream: false, token);
         return length == file.Header.Bytes

@@ -3,7 +3,7 @@ using Kv.Replication;
 
 namespace Kv.Backup;
 
-/// <summary>How well a timeline knows a time, from best to worst.</summary>
+/// <summary>How reliable a timeline's marks are around a given time, from best to worst.</summary>
 internal enum TimeDoubt
 {
     None,
@@ -16,7 +16,8 @@ internal enum TimeDoubt
 /// <summary>Finds the last entry that is known to have been applied by a time.</summary>
 internal sealed class TimeSearch(ArchiveFolder folder, TimelineWindow window, Action<string> warn)
 {
-    /// <summary>Clocks that differ by more are not both plausible.</summary>
+    /// <summary>In milliseconds. A larger skew means that one clock is plainly wrong, so the search does not compensate
+    /// for it.</summary>
     private const long PlausibleSkew = 60_000;
 
     private const long WatchedMax = 600_000;
@@ -39,7 +40,8 @@ internal sealed class TimeSearch(ArchiveFolder folder, TimelineWindow window, Ac
         (TimeMark before, TimeMark after, long skew) = await FindMarksAsync(time, cancellationToken);
         if (skew != 0)
         {
-            // If the other clock was the right one, the leader has dated later writes before the time.
+            // If the other clock was right, the leader's marks are too early, and writes after the target would be
+            // restored. So search for an earlier time.
             bool goesBack = skew is > 0 and <= PlausibleSkew && time - skew >= window.From.Time;
             warn($"At that time, another clock was {ArchiveTime.SkewText(skew)} the leader's, which counts. "
                 + (goesBack ? "To leave out later writes, the restore stops that much earlier." : "Check the result."));
@@ -79,13 +81,14 @@ internal sealed class TimeSearch(ArchiveFolder folder, TimelineWindow window, Ac
                 (high, passing) = (middle - 1, header ?? passing);
         }
 
-        // The segment that passes the time has the marks on both sides of it, unless the one before it is lost.
+        // The first segment that ends after the time has marks on both sides of it, unless its predecessor is lost.
         before = (passing?.Marks ?? []).LastOrDefault(each => each.Time <= time, before);
         TimeMark after = (passing?.Marks ?? []).FirstOrDefault(each => each.Time > time, window.Until);
         return (before, after, passing?.Skew ?? skew);
     }
 
-    /// <returns>The first segment from this one on that can be read, if one is near.</returns>
+    /// <returns>The header of the first readable segment from <paramref name="first"/> on; null if too many in a row
+    /// are damaged.</returns>
     private async Task<SegmentHeader?> ReadFromAsync(long first, long last, CancellationToken token)
     {
         for (long sequence = first; sequence <= Math.Min(last, first + SegmentChain.SkippedMax); sequence++)

@@ -15,7 +15,7 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
     /// <summary>The bases from which no file is missing up to the end, oldest first.</summary>
     public IReadOnlyList<BaseRecord> Whole { get; private init; } = [];
 
-    /// <summary>A lost file that rules out some base; null if there is none.</summary>
+    /// <summary>The error for a missing or unreadable file that makes a base unusable; null if there is none.</summary>
     public ArchiveDamagedException? Loss { get; private init; }
 
     public static async Task<TimelineWindow> ReadAsync(

@@ -2,14 +2,16 @@ using System.Security.Cryptography;
 
 namespace Kv.Backup;
 
-/// <summary>Deletes what precedes a base that is old enough, reads back with its hash, and has all the log after it.
-/// It touches only timelines with the running cluster's data: others may be all that is left of a lost one. Ages come
-/// from <see cref="LogEnd.Watched"/>, so no wrong clock can delete anything.</summary>
+/// <summary>Deletes the bases and segments that precede the retention window. The window starts at a base that is old
+/// enough, matches its hash when read back, and has all later segments. Only timelines with the running cluster's data
+/// are trimmed, because the others may be the last copy of a lost cluster. Ages come from <see cref="LogEnd.Watched"/>,
+/// so a wrong wall clock cannot shorten the window.</summary>
 internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions options)
 {
     private const int BufferBytes = 128 << 10;
 
-    /// <summary>An attempt to take a base is over by then, and a base is read again after it.</summary>
+    /// <summary>The longest that taking a base is assumed to last, and how long a base's verification stays
+    /// valid.</summary>
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     private readonly HashSet<string> _damaged = [];
@@ -51,14 +53,15 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
             }
         }
 
-        // An attempt whose number another timeline has got never became one.
+        // Delete the leftovers of attempts to begin a timeline that lost the number to another archiver, or that never
+        // recorded a base.
         foreach (Timeline attempt in contents.All.Where(each => each is { Record: null, Segments.Last: 0 }))
         {
             if (contents.Restorable.Any(each => each.Number == attempt.Number) || attempt.Bases.Count == 0)
                 await DeleteAttemptsAsync(attempt, options.KeepFor + Day);
         }
 
-        // Two clocks must agree that the files are old.
+        // Deletes unfinished bases. Their files must be old by both the store's clock and the cluster's.
         async Task DeleteAttemptsAsync(Timeline timeline, TimeSpan age)
         {
             DateTime now = new[] { contents.NewestFile, ArchiveTime.ToTime(progress.End.Mark.Time) }.Min();
@@ -85,15 +88,15 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
             ArchiveDamagedException? loss = window.Loss;
             IReadOnlyList<BaseRecord> bases = window.Whole;
 
-            // Only the archiver knows of a last segment that is gone.
+            // If the last segment is lost, the archive only looks shorter. The archiver's progress reveals the loss.
             if (timeline.Id == progress.Timeline.Id && window.End.Segment < progress.End.Segment)
                 (bases, loss) = ([], folder.Damage(folder.SegmentKey(timeline.Id, progress.End.Segment), "is lost"));
             if (loss is not null && timeline.Id == progress.Timeline.Id && progress.Bases.Except(bases).Any())
                 options.Log($"some moments cannot be restored: {loss.Message}");
             whole.AddRange(bases);
 
-            // A base is no older than what precedes it. Its own count is too low if an earlier release wrote it, or
-            // if a stale listing hid its parent.
+            // Use the running maximum, because a base cannot be older than the log before it. A base's own Watched is
+            // too low if an earlier release wrote it, or if a stale listing hid its parent timeline.
             foreach (BaseRecord start in timeline.Bases)
             {
                 watched = Math.Max(watched, start.Watched);
@@ -155,7 +158,7 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
         foreach (string name in expired)
             await folder.DeleteBaseAsync(timeline.Id, name, cancellationToken);
 
-        // The segment before a base's stays too, because it may be the last.
+        // Also keep the segment before a base's first one: it may be the timeline's last, which records the log's end.
         long last = isReplaced ? timeline.Segments.Last : kept.Min(each => each.Segment) - 2;
         for (long sequence = timeline.Segments.First; sequence > 0 && sequence <= last; sequence++)
             await folder.DeleteAsync(folder.SegmentKey(timeline.Id, sequence), cancellationToken);

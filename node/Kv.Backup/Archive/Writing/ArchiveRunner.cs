@@ -24,8 +24,8 @@ public sealed class ArchiveRunner : IAsyncDisposable
         _timelines = new TimelineList(folder);
     }
 
-    /// <summary>If set, the run fails when nothing could be stored for this long. A supervisor then starts it again
-    /// with the current credentials.</summary>
+    /// <summary>If set, the run fails once archiving has failed for this long. A supervisor such as the kubelet then
+    /// restarts the process, which picks up the current credentials.</summary>
     public TimeSpan? FailureLimit { get; init; }
 
     /// <summary>Thread-safe.</summary>
@@ -45,8 +45,8 @@ public sealed class ArchiveRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs until it is cancelled, and then stores what it has read.</summary>
-    /// <param name="beside">Another job, which runs as long as these.</param>
+    /// <summary>Runs until it is cancelled, and then tries to store the entries that it has already read.</summary>
+    /// <param name="beside">An additional job that runs and stops with the others, such as the status server.</param>
     public async Task RunAsync(Func<CancellationToken, Task>? beside, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -92,7 +92,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
         }
     }
 
-    // The archiver reports the same failures, once they matter.
+    // Failed renewals are ignored here. If the members stay unreachable, ArchiveAsync fails too and reports the cause.
     private async Task HoldAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(5), _options.Clock);
@@ -100,19 +100,19 @@ public sealed class ArchiveRunner : IAsyncDisposable
             await TryAsync(_archiver.RenewHoldsAsync, cancellationToken);
     }
 
-    // A step that hangs cannot report itself.
+    // Logs delays and clock skew. This is a separate job, because a step that hangs cannot log its own delay.
     private async Task WatchAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), _options.Clock);
-        (string? Delay, string? Clocks) told = default;
+        (string? Delay, string? Clocks) logged = default;
         while (await timer.WaitForNextTickAsync(cancellationToken))
         {
             (string? delay, string? clocks) = (_archiver.Delay, _archiver.ClockProblem);
-            if (delay is not null && delay != told.Delay)
+            if (delay is not null && delay != logged.Delay)
                 _options.Log(delay);
-            if ((clocks is null) != (told.Clocks is null))
+            if ((clocks is null) != (logged.Clocks is null))
                 _options.Log(clocks is null ? "the clocks agree again" : $"the clocks differ: {clocks}");
-            told = (delay, clocks);
+            logged = (delay, clocks);
         }
     }
 
@@ -125,7 +125,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
             if (_upkeepProblem is { } problem)
                 _options.Log($"cannot take a base or apply retention: {problem}");
 
-            // Each attempt may make a member send its whole database.
+            // Back off after a failure, because each attempt may make a member send its whole database.
             pause = _upkeepProblem is null ? _options.Interval : new[] { pause * 2, TimeSpan.FromMinutes(30) }.Min();
         }
     }

@@ -11,8 +11,8 @@ public sealed record ArchiveStatus
 
     public string? ClusterId { get; init; }
 
-    /// <summary>The moment from which no file of the timeline is known to be missing. Null while a lost file keeps
-    /// the end from being restored.</summary>
+    /// <summary>The earliest restorable moment from which the timeline has no known missing file. Null while a lost
+    /// file prevents restoring the latest moment.</summary>
     public DateTime? From { get; init; }
 
     public long? FromRevision { get; init; }

@@ -13,7 +13,7 @@ public sealed class ArchiveUpkeep(
     private long _steps;
     private int _trimCount;
 
-    /// <summary>How often retention has ended, even with a failure. Thread-safe.</summary>
+    /// <summary>The number of finished retention passes, including failed ones. Thread-safe.</summary>
     public int TrimCount => Volatile.Read(ref _trimCount);
 
     // Each pass lists the archive, and listings cost money.
@@ -25,14 +25,15 @@ public sealed class ArchiveUpkeep(
         if (archiver.Progress is not { } progress)
             return;
 
-        // The snapshot may come from a follower, which can be behind the newest segment.
+        // Use the log's end as of the previous step: the snapshot may come from a follower that is behind the newest
+        // segment, and a base must not be older than the end that it is paired with.
         LogEnd before = (_earlier?.Timeline.Id == progress.Timeline.Id ? _earlier : progress).End;
         _earlier = progress;
         if (_taken is not null)
             await RecordAsync(_taken, progress, cancellationToken);
         try
         {
-            // This comes first, because it also frees space in a full destination, and finds other archivers' bases.
+            // Run retention before taking a base: it frees space in a full store, and finds other archivers' bases.
             if (_trimmedAt is not { } last || options.Clock.GetElapsedTime(last) >= TrimInterval
                 || await HasLostNewestAsync(progress, cancellationToken))
             {
@@ -47,7 +48,8 @@ public sealed class ArchiveUpkeep(
         }
     }
 
-    // If the folder was emptied or unmounted, segments are still written, and nothing can be restored.
+    // Checks now and then that the newest base still exists. If the folder was emptied or unmounted, writing segments
+    // still succeeds, but nothing can be restored.
     private async Task<bool> HasLostNewestAsync(ArchiveProgress progress, CancellationToken cancellationToken)
     {
         if (progress.Bases is not [.., var newest] || ++_steps % ArchiverOptions.IdleIntervals != 0)
@@ -78,7 +80,8 @@ public sealed class ArchiveUpkeep(
             await _retention.RunAsync(
                 contents, progress, bases => archiver.NoteBases(timeline.Id, _ => bases), cancellationToken);
 
-            // A rule of the bucket may have expired it. Earlier releases read no copy of it.
+            // A lifecycle rule may have expired the timeline's record. Write it again, because earlier releases do not
+            // read its copy in the base records.
             if (await folder.Store.FindAsync(folder.TimelineKey(timeline.Number), cancellationToken) is null)
                 await folder.CreateAsync(folder.TimelineKey(timeline.Number), timeline, cancellationToken);
         }
@@ -100,8 +103,8 @@ public sealed class ArchiveUpkeep(
             await BaseTaker.TryDeleteAsync(folder, taken.Timeline, taken.Name, cancellationToken);
     }
 
-    // A quorum recovery during the snapshot would make it one of another history. So it counts only once the log has
-    // reached it, and the cluster is seen to have that log afterwards.
+    // After a quorum recovery, the snapshot could belong to another history. So the base is recorded only once the
+    // archived log has reached its index, and a later check shows that the cluster still continues that log.
     private async Task RecordAsync(BaseRecord taken, ArchiveProgress progress, CancellationToken cancellationToken)
     {
         LogEnd end = progress.End;

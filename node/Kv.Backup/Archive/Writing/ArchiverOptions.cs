@@ -25,7 +25,8 @@ public sealed record ArchiverOptions
     /// taken, so that the new keys alone can restore.</summary>
     public string Recipients { get; init; } = "";
 
-    /// <summary>With an entry of etcd's largest size, a segment still fits in one part of an upload.</summary>
+    /// <summary>The size at which a segment is stored early. Even with one more entry of etcd's largest size, the
+    /// segment fits in one part of an upload.</summary>
     public int SegmentBytes { get; init; } = 6 << 20;
 
     public TimeProvider Clock { get; init; } = TimeProvider.System;

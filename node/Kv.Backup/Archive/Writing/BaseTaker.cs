@@ -43,7 +43,7 @@ internal sealed class BaseTaker(ArchiveFolder folder, IArchiveSource source, Arc
     public Task RecordAsync(BaseRecord taken, CancellationToken cancellationToken) => folder.CreateAsync(
         folder.BaseKey(taken.Timeline, taken.Name, ArchiveFolder.RecordEnding), taken, cancellationToken);
 
-    /// <summary>Deletes a snapshot that no timeline uses, as far as that is possible now.</summary>
+    /// <summary>Deletes a snapshot that no timeline uses, and ignores storage errors.</summary>
     public static async Task TryDeleteAsync(
         ArchiveFolder folder, string timeline, string name, CancellationToken cancellationToken)
     {
@@ -53,7 +53,7 @@ internal sealed class BaseTaker(ArchiveFolder folder, IArchiveSource source, Arc
         }
         catch (IOException)
         {
-            // Retention finds what is left.
+            // Retention deletes the leftovers later.
         }
     }
 

@@ -2,23 +2,25 @@ using Kv.Replication;
 
 namespace Kv.Backup;
 
-/// <summary>Compares the clocks of the archiver and the other members with the one that counts, which is the leader's.
-/// </summary>
+/// <summary>Compares the clocks of the archiver and the other members with the leader's clock, which dates the
+/// archive's entries.</summary>
 internal static class ClockCheck
 {
-    /// <param name="sent">A member's time. An earlier release sends 0, and the archiver's clock then stands in.</param>
+    /// <param name="sent">The time that a member sent. Earlier releases send 0, and the archiver's clock is then
+    /// used.</param>
     public static long TimeOf(long sent, TimeProvider clock) =>
         sent != 0 ? sent : clock.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>How many milliseconds another clock is ahead of a member's, or else behind it. 0 if all agree.
-    /// </summary>
+    /// <summary>The <see cref="Worse">worst</see> skew of any other clock against a member's, in milliseconds. It is
+    /// positive if the other clock is ahead, and 0 if all clocks agree.</summary>
     /// <param name="offsets">See <see cref="IArchiveSource.ClockOffsets"/>.</param>
     public static long SkewAround(ulong member, IReadOnlyDictionary<ulong, long> offsets) =>
         offsets.TryGetValue(member, out long own)
             ? offsets.Values.Append(0).Select(each => each - own).Where(Differs).Aggregate(0L, Worse)
             : 0;
 
-    /// <summary>A clock that is ahead is worse, because the one that counts may then date a write too early.</summary>
+    /// <summary>Returns the worse of two skews. A positive skew is worse than a negative one: the leader may then date
+    /// writes too early, so a restore could include writes made after its target.</summary>
     public static long Worse(long first, long second) =>
         first > 0 || second > 0 ? Math.Max(first, second) : Math.Min(first, second);
 

@@ -4,10 +4,11 @@ using Kv.Store;
 
 namespace Kv.Backup;
 
-/// <summary>Reads what tells a log entry from another one at the same index and term.</summary>
+/// <summary>Distinguishes log entries that have the same index and term.</summary>
 internal static class EntryIdentity
 {
-    /// <summary>0 for the empty entry that begins a term, and for a forced change.</summary>
+    /// <summary>Returns the ID of the entry's request; 0 for the empty entry that begins a term, and for a membership
+    /// change from --force-new-cluster.</summary>
     public static ulong RequestOf(in PackedEntries entry) => entry.Type switch
     {
         EntryType.Normal => LoggedRequest.TryParse(entry.Data, out LoggedRequest request) ? request.Id : 0,

@@ -6,16 +6,18 @@ namespace Kv.Backup;
 /// <see cref="Primitives.CommandFailedException"/>. Thread-safe.</summary>
 public interface IArchiveSource
 {
-    /// <summary>How many milliseconds each member's clock was ahead of the archiver's when it was last asked. A member
-    /// is left out if it answered too slowly to tell.</summary>
+    /// <summary>How many milliseconds each member's clock was ahead of the archiver's at the last hold request. A
+    /// member is omitted if its response was too slow for an accurate measurement.</summary>
     IReadOnlyDictionary<ulong, long> ClockOffsets { get; }
 
-    /// <summary>Asks all members to keep their log from an index on.</summary>
-    /// <returns>The members that answered, the leader first. They are at least one, all of one cluster.</returns>
+    /// <summary>Asks all members to keep their log from an index on; see
+    /// <see cref="Kv.Replication.LogHolds"/>.</summary>
+    /// <returns>The responses, the leader's first. There is at least one, and all are from the same cluster.</returns>
     Task<IReadOnlyList<HoldResponse>> HoldAsync(ulong index, bool wantsMarks, CancellationToken cancellationToken);
 
-    /// <summary>The batches of a member that has answered. A silent member is a failure. Each is valid until the next
-    /// is read. They end if a new login is needed.</summary>
+    /// <summary>Streams the log of a member that <see cref="HoldAsync"/> returned; see
+    /// <see cref="Kv.Replication.LogFeedCursor"/>. Each batch is valid until the next is read. The stream fails if the
+    /// member sends nothing for too long, and ends if a new login is needed.</summary>
     IAsyncEnumerable<LogBatch> FollowAsync(HoldResponse member, ulong index, CancellationToken cancellationToken);
 
     /// <summary>Stores a verified snapshot, with a label that has its index and term.</summary>

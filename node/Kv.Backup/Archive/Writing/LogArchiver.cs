@@ -4,8 +4,20 @@ using Kvoperator;
 
 namespace Kv.Backup;
 
-/// <summary>Continues a cluster's newest timeline, and begins another when that is impossible. It has no state of its
-/// own: the archive says where to continue, and the members keep everything after that.</summary>
+/// <summary>Appends a cluster's log to its newest timeline, and begins a new timeline if that is impossible. It keeps
+/// no local files: the archive records where to continue, and the members hold their log from there on.</summary>
+/// <remarks>At the start, <see cref="TimelineOpener"/> lists the archive and returns the end of the cluster's newest
+/// timeline. The archiver asks all members to hold their log (<see cref="LogHolds"/>), and streams it from one of them,
+/// preferably the leader (<see cref="LogFeedCursor"/>). The stream starts at an archived entry, the anchor, so that
+/// <see cref="LogFollower"/> can check that the member has the same history. New entries are stored as the next
+/// numbered segment once per interval, or sooner if the segment is full. Only then does the hold advance, so after a
+/// crash the archiver can read the unstored entries again. Files are created only if absent. If the name is taken, by
+/// another archiver or by a write that timed out, the archiver drops its buffer and continues after the stored
+/// segments. So archivers need no lock.
+/// <para>A timeline ends if the cluster ID changes, the log diverges or shows --force-new-cluster, no member has the
+/// next entry for three intervals, the leader's clock is set back, or the timeline's end is damaged. The archiver then
+/// reads the archive again, in case another archiver got further. Otherwise it takes a base and writes the new
+/// timeline's record last, so a crash leaves no timeline without a base.</para></remarks>
 public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, ArchiverOptions options) : IAsyncDisposable
 {
     private const int GapIntervals = 3;
@@ -40,7 +52,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     /// <summary>Null until the archive has been read. Thread-safe.</summary>
     public ArchiveProgress? Progress => _progress;
 
-    /// <summary>What has been taking too long; null if nothing has. Thread-safe.</summary>
+    /// <summary>Describes the current step if it has run for too long; otherwise null. Thread-safe.</summary>
     public string? Delay =>
         _doing is var (what, since) && _clock.GetElapsedTime(since) > options.Interval * DelayIntervals
             ? $"the archiver has been {what} for more than {DelayIntervals} intervals"
@@ -49,8 +61,8 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     /// <summary>Null if all clocks agree. Thread-safe.</summary>
     public string? ClockProblem => _clockProblem;
 
-    /// <summary>Does the next piece of work, which mostly is to wait for one batch. After a failure, call it again.
-    /// </summary>
+    /// <summary>Does one step: opens the timeline, stores a segment, connects to a member, or reads a batch. After a
+    /// failure, call it again.</summary>
     public async Task StepAsync(CancellationToken cancellationToken)
     {
         try
@@ -125,7 +137,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         return members;
     }
 
-    // Without a member, what was read may be the last of the cluster, so it is stored at once.
+    // Without a stream, new entries are stored at once: the cluster may be lost, and they may be its last writes.
     private bool IsDue()
     {
         TimeSpan waited = _storedAt is { } last ? _clock.GetElapsedTime(last) : TimeSpan.MaxValue;
@@ -139,7 +151,8 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         await DisconnectAsync();
         (_timeline, _mustReopen) = (null, false);
 
-        // The log may have become shorter, and a new timeline needs what follows its base.
+        // Hold the whole log: a quorum recovery may have shortened it, and a new timeline needs all entries after its
+        // base.
         Volatile.Write(ref _heldIndex, 0);
         var opener = new TimelineOpener(folder, source, options, async token => (await HoldAsync(token))[0], Begin);
         if (await opener.OpenAsync(_deadEnd, cancellationToken) is not { } progress)
@@ -190,7 +203,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         End(TimelineCause.Gap, isSameData: false);
     }
 
-    // A member that has restarted or lagged lacks times that the others may know.
+    // Merges the time marks of all members, because a member that restarted or lagged lacks some of them.
     private void Follow(HoldResponse member, IReadOnlyList<HoldResponse> members)
     {
         (_leader, _heardAt, _missingSince, _timekeeper) = (null, _clock.GetTimestamp(), null, members[0].MemberId);
@@ -201,7 +214,8 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
 
     private bool HasGoodClock(ulong member) => ClockCheck.Agree(member, _timekeeper, source.ClockOffsets);
 
-    // Another archiver may have got further, so the archive is read again before a new timeline begins.
+    // Marks the timeline as ended. Another archiver may have got further, so the archive is read again before a new
+    // timeline begins.
     private void End(TimelineCause cause, bool isSameData) =>
         _deadEnd = new DeadEnd(_timeline!.Id, _segment.Collected.Last, cause, isSameData);
 
@@ -221,7 +235,8 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             now = long.MaxValue;
         }
 
-        // Within a timeline, time only rises. The log so far is still stored, under the last time.
+        // Times within a timeline must not decrease, so a clock that was set back ends it. The entries applied so far
+        // are still stored, with the time of the last mark.
         if (_segment.Collected.Mark.Time - now > TimeMark.Tolerance && follower.MemberId == _timekeeper && !_isSetBack)
         {
             options.Log($"the clock was set back from {ArchiveTime.ToText(_segment.Collected.Mark.Time)}");
@@ -266,7 +281,8 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             _progress = _progress! with { End = end };
     }
 
-    // A request that hangs is soon given up. A link that is only slow gets twice the time for the next attempt.
+    // The timeout is short, so that a hung request is retried soon. It doubles after each expiry, so that a slow link
+    // eventually succeeds.
     private async Task<bool> CreateAsync(string key, CancellationToken cancellationToken)
     {
         Begin($"writing {folder.Store.UrlOf(key)}");

@@ -15,7 +15,7 @@ internal enum Continuity
     /// <summary>The member is up to date, but no longer has the archive's last entry.</summary>
     Missing,
 
-    /// <summary>The member has no quorum, and nothing to add.</summary>
+    /// <summary>The member has no quorum and no new entries, so its log proves nothing.</summary>
     Unknown,
 }
 
@@ -36,7 +36,8 @@ internal sealed class LogFollower(
 
     public ulong MemberId => memberId;
 
-    /// <summary>Call this first.</summary>
+    /// <summary>Compares the member's log with the end of the archive. Call it before
+    /// <see cref="ReadAsync"/>.</summary>
     public async Task<Continuity> CheckAsync()
     {
         ulong next = end.Anchor.Index;
@@ -63,8 +64,8 @@ internal sealed class LogFollower(
     public async Task<LogBatch?> ReadAsync() =>
         Interlocked.Exchange(ref _first, null) ?? (await _batches.MoveNextAsync() ? _batches.Current : null);
 
-    /// <summary>Whether a log that has diverged shows a quorum recovery shortly before the archive's end. A cluster
-    /// that began again without data has none.</summary>
+    /// <summary>Whether the diverged log has an entry from --force-new-cluster shortly before the archive's end. That
+    /// distinguishes a quorum recovery from a cluster that started again without its data.</summary>
     public async Task<bool> WasForcedAsync()
     {
         ulong last = Math.Min(_applied, end.Last + 1);
@@ -73,7 +74,7 @@ internal sealed class LogFollower(
             ulong index = last - Math.Min(back, last - 1);
             await foreach (LogBatch batch in follow(index))
             {
-                // The first term's changes are those that found a cluster.
+                // Skip term 1: the membership changes that bootstrap a cluster have no request ID either.
                 for (var entry = new PackedEntries(batch.Entries.Span); entry.MoveNext(); index++)
                 {
                     if (EntryIdentity.IsForced(entry) && entry.Term > 1)
@@ -90,7 +91,8 @@ internal sealed class LogFollower(
 
     public ValueTask DisposeAsync() => _batches.DisposeAsync();
 
-    /// <summary>Removes the entries that are archived from a batch. Returns false if they are not the same.</summary>
+    /// <summary>Removes the already archived entries from a batch. Returns false if they differ from the
+    /// archive.</summary>
     private bool TrySkipArchived(LogBatch batch, ref ulong next)
     {
         var entry = new PackedEntries(batch.Entries.Span);

@@ -9,10 +9,10 @@ using Kvoperator;
 
 namespace Kv.Backup;
 
-/// <summary>Reaches the members over the network. It starts with the given endpoints, and learns of the other members
-/// from their answers, so it outlasts replacements.</summary>
+/// <summary>Reaches the members over the network. It starts with the given endpoints and learns the other members' URLs
+/// from the responses, so it keeps working when members are replaced.</summary>
 /// <param name="options">How to reach the cluster and take its snapshots.</param>
-/// <param name="holder">Tells this archive's hold from others.</param>
+/// <param name="holder">The ID of this archive's hold on each member.</param>
 /// <param name="heldBytesMax">The most log that each member keeps for this archive.</param>
 public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBytesMax) : IArchiveSource, IDisposable
 {
@@ -22,7 +22,7 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
     private static readonly TimeSpan HoldLimitMax = TimeSpan.FromSeconds(48);
     private static readonly TimeSpan SilenceLimit = TimeSpan.FromSeconds(10);
 
-    /// <summary>An answer that took longer says too little about the member's clock.</summary>
+    /// <summary>A slower response is not used to measure the member's clock offset.</summary>
     private static readonly TimeSpan TimedMax = TimeSpan.FromMilliseconds(500);
 
     private readonly SemaphoreSlim _asking = new(1);
@@ -46,7 +46,7 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
             answers.InsertRange(
                 0, await AskAsync(_learned.Except(answers.Select(each => each.Endpoint)), request, cancellationToken));
 
-            // On a busy machine or a slow link, all members seem silent.
+            // Adapt the timeout, because on a busy machine or a slow link all members could otherwise time out.
             _holdLimit = answers.TrueForAll(each => each.Held is null)
                 ? new[] { _holdLimit * 2, HoldLimitMax }.Min()
                 : new[] { HoldLimitMin, answers.Where(each => each.Held is not null).Max(each => each.Took) * 3 }.Max();
@@ -67,7 +67,8 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
         MemberSession session = _members.GetValueOrDefault(member.MemberId)
             ?? throw new IOException($"the member {member.MemberId:x} has stopped answering");
 
-        // On a connection of its own, a backlog delays no other call, and no other call's failure ends it.
+        // The stream gets its own connection, so that a backlog delays no other call, and another call's failure does
+        // not close it.
         using ClientChannel channel = options.Connect(session.Endpoint);
         var request = new FollowRequest { ClusterId = member.ClusterId, Index = index, TakesPieces = true };
         using AsyncServerStreamingCall<LogBatch> call =
@@ -166,7 +167,7 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
         }
     }
 
-    // Many marks would slow down the call that measures the clocks, so they have their own.
+    // Fetches the marks in a separate call, because a large response would distort the measurement of the clocks.
     private async Task<HoldResponse> WithMarksAsync(HoldResponse member, HoldRequest request, CancellationToken token)
     {
         Uri endpoint = _members[member.MemberId].Endpoint;
@@ -174,13 +175,14 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
         return (held?.ClusterId, held?.MemberId) == (member.ClusterId, member.MemberId) ? held! : member;
     }
 
-    // The address of a former member may now be another cluster's, so the given endpoints count first.
-    private HoldResponse? Decisive(List<Answer> answers) => answers.Where(each => each.Held is not null)
+    // Returns the response that determines the cluster ID. Configured endpoints take priority, because a learned
+    // address may have been reassigned to another cluster.
+    private HoldResponse? FindAuthoritative(List<Answer> answers) => answers.Where(each => each.Held is not null)
         .OrderBy(each => !options.Endpoints.Contains(each.Endpoint)).FirstOrDefault()?.Held;
 
     private void Learn(List<Answer> answers)
     {
-        if (Decisive(answers) is not { } decisive)
+        if (FindAuthoritative(answers) is not { } decisive)
             return;
         static bool HasTls(Uri url) => url.Scheme == Uri.UriSchemeHttps;
         _learned =
@@ -195,7 +197,7 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
 
     private HoldResponse[] Choose(List<Answer> answers)
     {
-        if (Decisive(answers) is not { } decisive)
+        if (FindAuthoritative(answers) is not { } decisive)
             throw new IOException($"no member answers: {string.Join("; ", answers.Select(each => each.Fault))}");
         if (answers.Any(each => options.Endpoints.Contains(each.Endpoint) && each.Held is { } held
             && held.ClusterId != decisive.ClusterId))

@@ -20,7 +20,7 @@ internal sealed class SegmentBuilder(int bytesMax)
     /// <summary>The end of the last stored segment.</summary>
     public LogEnd Stored { get; private set; } = null!;
 
-    /// <summary>The end of what was collected.</summary>
+    /// <summary>Where the timeline's log will end once the buffered entries and marks are stored.</summary>
     public LogEnd Collected { get; private set; } = null!;
 
     public bool IsFull => _entries.WrittenCount >= bytesMax || _marks.Count >= MarksMax;
@@ -30,7 +30,8 @@ internal sealed class SegmentBuilder(int bytesMax)
 
     public bool IsEmpty => Collected == Stored;
 
-    /// <summary>Drops what was collected.</summary>
+    /// <summary>Discards the buffered entries and marks, and begins the segment that follows
+    /// <paramref name="end"/>.</summary>
     public void StartAfter(LogEnd end)
     {
         Stored = Collected = end;
@@ -40,8 +41,8 @@ internal sealed class SegmentBuilder(int bytesMax)
         _skew = 0;
     }
 
-    /// <summary>Takes the marks of several members in place of those that batches have for the same span. Where they
-    /// disagree, the member that was furthest is right.</summary>
+    /// <summary>Merges the marks of several members. They replace the marks that batches carry for the same period. If
+    /// the members disagree about a time, the highest applied index wins.</summary>
     public void Remember(IEnumerable<LogMark> marks)
     {
         (_remembered, _rememberedUntil, ulong index) = ([], 0, 0);
@@ -53,9 +54,10 @@ internal sealed class SegmentBuilder(int bytesMax)
         }
     }
 
-    /// <param name="now">The time of the clock that counts. No mark gets a later one.</param>
+    /// <param name="now">The leader's current time in Unix milliseconds. Later marks are clamped to it.</param>
     /// <param name="skew">See <see cref="SegmentHeader.Skew"/>.</param>
-    /// <returns>False if the batch has a forced entry. Only what precedes it is added.</returns>
+    /// <returns>False if the batch has an entry from --force-new-cluster. Only the entries before it are
+    /// added.</returns>
     public bool Add(LogBatch batch, long now, long skew)
     {
         (_, _, ulong last, ulong term, LogAnchor anchor, _) = Collected;

@@ -23,7 +23,7 @@ public sealed class StatusPort : IDisposable
             _listener = new TcpListener(address);
             if (address.Address.Equals(IPAddress.Any) && Socket.OSSupportsIPv6)
             {
-                // As for a member, 0.0.0.0 includes IPv6.
+                // Listen on IPv6 too, as a member does for 0.0.0.0.
                 _listener.Dispose();
                 _listener = TcpListener.Create(address.Port);
             }

@@ -27,7 +27,7 @@ public sealed class TimelineList(ArchiveFolder folder)
     /// <param name="trimCount">See <see cref="ArchiveUpkeep.TrimCount"/>.</param>
     public async Task StepAsync(ArchiveProgress? progress, int trimCount, CancellationToken cancellationToken)
     {
-        // A timeline that ends must not fall back to what the last listing saw of it.
+        // Save the current progress in the list. Otherwise a timeline that ends would revert to its last listed end.
         _listed = With(progress);
         if (_listed is not null && trimCount == _trimCount && (progress?.Timeline.Number ?? _current) == _current)
             return;

@@ -7,9 +7,11 @@ namespace Kv.Backup;
 /// <param name="IsSameData">Whether the member's log has shown that the cluster still has the timeline's data.</param>
 internal sealed record DeadEnd(string Timeline, ulong Last, TimelineCause Cause, bool IsSameData = false);
 
-/// <summary>Reads the archive to find the timeline that a cluster continues, and begins one if there is none.</summary>
-/// <param name="hold">Returns the member whose clock counts.</param>
-/// <param name="doing">Gets what takes the time, for the middle of a sentence.</param>
+/// <summary>Reads the archive to find the timeline that a cluster continues, and begins one if there is none.
+/// <see cref="LogArchiver"/> describes the protocol.</summary>
+/// <param name="hold">Renews the holds, and returns the leader's response, or another member's if no leader
+/// answers.</param>
+/// <param name="doing">Receives the current activity, such as "reading URL", for the message about a delay.</param>
 internal sealed class TimelineOpener(
     ArchiveFolder folder,
     IArchiveSource source,
@@ -61,12 +63,13 @@ internal sealed class TimelineOpener(
         return await BeginAsync(record, last, dead, cancellationToken);
     }
 
-    // Earlier releases do not count it, and may have written the last segments.
+    // Also considers the bases, because an earlier release, which does not record Watched, may have written the last
+    // segments.
     private static long WatchedOf(TimelineWindow? window) =>
         window is null ? 0 : Math.Max(window.End.Watched, window.Timeline.Bases.Max(each => each.Watched));
 
-    /// <summary>A cluster that comes back empty may have its old ID, so it needs evidence to count as the same.
-    /// </summary>
+    /// <summary>Whether the cluster still has the previous timeline's data. The cluster ID does not prove that, because
+    /// a cluster that is bootstrapped again without data may get the same ID.</summary>
     private static bool HasSameData(BaseRecord first, TimelineWindow? last, DeadEnd? dead)
     {
         // An entry adds one revision at most, so only a restored or recovered cluster has more revisions than entries.

@@ -11,7 +11,7 @@ public sealed record CatalogEntry(string Path, string State, DateTime Time, long
     /// <summary>Another tool wrote it.</summary>
     public const string Unlabeled = "unlabeled";
 
-    /// <summary>Its label is missing, unreadable, or states another size.</summary>
+    /// <summary>The snapshot's label is missing, unreadable, or states another size.</summary>
     public const string Changed = "changed";
 
     public long? Revision { get; init; }

@@ -66,7 +66,8 @@ public sealed class SnapshotCatalog(IObjectStore store, string folder)
                 $"the newest snapshot, {url}, is {newest.State}; to restore it or an older one, give its location");
         }
 
-        // A cluster that started empty beside older snapshots writes to a subfolder.
+        // A cluster that started empty beside older snapshots writes to a subfolder. Its newest snapshot may lack the
+        // data that the user wants, so the user must choose.
         if (clusterId is null && SubfolderOf(newest) is { } separate
             && all.LastOrDefault(each => SubfolderOf(each) != separate) is { } other)
         {

@@ -4,7 +4,7 @@ namespace Kv.Backup;
 /// the missing right, and is null if the operation works or could not be tried.</summary>
 public sealed record AccessCheck(string? List, string? Write, string? Read, string? Delete)
 {
-    // With a fixed name, a bucket that forbids deletions keeps only one.
+    // The name is fixed, so that test objects do not accumulate in a bucket that forbids deletion.
     private const string TestName = ".access-check";
 
     public IEnumerable<string> Missing() => new[] { List, Write, Read, Delete }.OfType<string>().Distinct();
@@ -22,7 +22,7 @@ public sealed record AccessCheck(string? List, string? Write, string? Read, stri
                 break;
         });
 
-        // A test object that could not be deleted would hide that writing has since been forbidden.
+        // Delete any earlier test object first. If it existed, the write test could pass without the permission.
         await TryAsync(async () =>
         {
             if (await store.FindAsync(key, cancellationToken) is { } left)

@@ -140,7 +140,8 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
         return true;
     }
 
-    // A copied bucket has lost its metadata. Only the hash tells the file's label from that of a failed attempt.
+    // Finds the owner of a file that was copied without its metadata. The hashes are compared, because a label of the
+    // same size may be left from a failed attempt.
     private async Task<bool> HasLabelOfAsync(StoredSnapshotInfo info, string ownerUid, CancellationToken token)
     {
         if (info.OwnerUid is not null || !store.KeepsMetadata)
@@ -177,7 +178,7 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
         }
         catch (StoreDeniedException)
         {
-            // The small labels of failed attempts then stay.
+            // Without the permission to list, the labels of failed attempts are left behind. They are small.
         }
 
         return labels;

@@ -28,7 +28,7 @@ public sealed record StoreLocation(string Scheme, string Bucket, string Key)
         _ => formats?.OpenStore(Scheme, Bucket, settings) ?? throw new BackupProgramNeededException($"{Scheme}://"),
     };
 
-    // A URL would lower the bucket's name, and give other meanings to three characters that names may have.
+    // Uri would lower-case the bucket and treat '#', '?' and '\' in the key as syntax, so both are shielded from it.
     private static StoreLocation Parse(string text)
     {
         (string bucket, string escaped) = ("", text);

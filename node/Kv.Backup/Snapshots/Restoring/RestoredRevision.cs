@@ -9,11 +9,11 @@ namespace Kv.Backup;
 /// compacted, so a watcher that has seen a discarded history gets an error and resynchronizes.</summary>
 public static class RestoredRevision
 {
-    /// <summary>Names the lowest revision after a restore. It is not a flag, because earlier releases must ignore it.
-    /// </summary>
+    /// <summary>The environment variable with the minimum revision after a restore. It is not a flag, because earlier
+    /// releases would reject an unknown flag.</summary>
     public const string MinVariable = "KV_RESTORE_MIN_REVISION";
 
-    // Leaves room for later writes.
+    // The highest minimum that is accepted. It leaves room for later writes before the revision overflows.
     private const long MinMax = 1L << 62;
 
     /// <returns>0 if the variable is not set.</returns>

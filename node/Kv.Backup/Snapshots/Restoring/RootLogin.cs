@@ -8,8 +8,8 @@ using Kv.Store;
 
 namespace Kv.Backup;
 
-/// <summary>A user that gets the root role and a password during a restore, so that the one who restores is not locked
-/// out by the users in the snapshot.</summary>
+/// <summary>A user that gets the root role and a password during a restore, so that the administrator can log in
+/// without knowing the passwords in the snapshot.</summary>
 public sealed record RootLogin(string Name, string Password)
 {
     private const string UserVariable = "KV_RESTORE_ROOT_USER";

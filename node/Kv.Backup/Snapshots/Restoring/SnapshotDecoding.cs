@@ -15,7 +15,8 @@ public sealed class SnapshotDecoding(IBackupFormats? formats, Func<string?> iden
 
     public static bool IsEncoded(ReadOnlySpan<byte> start) => IsEncrypted(start) || IsCompressed(start);
 
-    /// <summary>The result reads <paramref name="content"/> to its end, and does not own it.</summary>
+    /// <summary>Returns the decoded stream. It reads <paramref name="content"/> to the end, and does not dispose
+    /// it.</summary>
     public async Task<Stream> OpenAsync(Stream content, string name, CancellationToken cancellationToken)
     {
         (content, byte[] start) = await PeekAsync(content, cancellationToken);
@@ -37,7 +38,7 @@ public sealed class SnapshotDecoding(IBackupFormats? formats, Func<string?> iden
     private static bool IsEncrypted(ReadOnlySpan<byte> start) =>
         start.StartsWith("age-"u8) || start.StartsWith("----"u8);
 
-    // zstd, which may begin with a frame to skip as pzstd's files do, then gzip, xz and bzip2.
+    // The magic numbers of zstd, a skippable zstd frame (which pzstd writes first), gzip, xz and bzip2.
     private static bool IsCompressed(ReadOnlySpan<byte> start) =>
         start is [0x28, 0xB5, 0x2F, 0xFD, ..] or [>= 0x50 and <= 0x5F, 0x2A, 0x4D, 0x18, ..] or [0x1F, 0x8B, ..]
         || start is [0xFD, (byte)'7', (byte)'z', ..] || start.StartsWith("BZh"u8);

@@ -7,9 +7,17 @@ using Kv.Replication;
 
 namespace Kv.Backup;
 
-/// <summary>Restores a fetched snapshot in a way that is safe to interrupt and retry. It builds a sibling
-/// <c>.partial</c> directory and renames it once it is complete and synced. An existing data directory is never
-/// changed, so a restarted member keeps its data.</summary>
+/// <summary>Restores a snapshot or an archive into a data directory, in a way that is safe to interrupt and
+/// retry.</summary>
+/// <remarks><c>snapshot restore --from</c> and <c>archive restore</c> use this class. A pod may run them at every
+/// start, so an existing data directory that is not empty is never changed. In that case the source is not even opened,
+/// and a restarted member keeps its data without needing the store or its credentials.
+/// <para>Otherwise the restore deletes any sibling <c>.partial</c> directory of an earlier attempt, checks the free
+/// space, and builds the database and the WAL in a new one. If a hash was requested, the download must match it. The
+/// restore then writes <see cref="MarkerName"/>, syncs the directories, and renames <c>.partial</c> to the data
+/// directory. That rename is the commit point: after a crash or a failure before it, the next run starts over, so a
+/// member never starts on partly restored data. A separate WAL directory is refused, because one rename could not cover
+/// both directories.</para></remarks>
 public sealed class StagedRestore(
     IDisk disk, RestoreOptions options, SnapshotDecoding decoding, Func<string, long> freeBytesAt)
 {

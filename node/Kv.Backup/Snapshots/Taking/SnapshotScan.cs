@@ -5,8 +5,8 @@ using Kv.Store;
 
 namespace Kv.Backup;
 
-/// <summary>Checks the checksum and the pages of a snapshot as it passes by, and computes the hash of its history.
-/// </summary>
+/// <summary>Verifies the checksum and the pages of a snapshot while it is streamed, and computes its HashKV
+/// hash.</summary>
 internal sealed class SnapshotScan : IDisposable
 {
     private const int HashBytes = 32;

@@ -4,8 +4,8 @@ using Kv.Store;
 
 namespace Kv.Backup;
 
-/// <summary>Compares the key hash of a snapshot with a live member's. If one has another hash, most members must
-/// have the snapshot's.</summary>
+/// <summary>Compares the key hash of a snapshot with that of a live member. One match is enough, unless a member
+/// reports a different hash: then a majority must match the snapshot.</summary>
 /// <param name="members">Tried in order. The member that sends the snapshot comes last.</param>
 internal sealed class SnapshotVerifier(IReadOnlyList<SnapshotSourceMember> members)
 {
@@ -15,8 +15,8 @@ internal sealed class SnapshotVerifier(IReadOnlyList<SnapshotSourceMember> membe
     private string? _difference;
     private (Uri Endpoint, KeyValueHash Hash)? _early;
 
-    /// <summary>Gets a hash just before the snapshot begins. If every transfer outlasts the time between compactions,
-    /// this is the only one that can be compared. It leaves out only the last moment's writes.</summary>
+    /// <summary>Gets a member's hash just before the transfer begins. If the cluster compacts during every transfer, no
+    /// later hash can be compared. This hash misses only the writes between it and the snapshot.</summary>
     public async Task AskEarlyAsync(CancellationToken cancellationToken)
     {
         if (await AskAsync(members[0], revision: 0, cancellationToken) is { } hash)
