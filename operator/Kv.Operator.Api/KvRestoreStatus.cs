@@ -99,7 +99,7 @@ public sealed class KvOldVolume : ApiModel
     public int? Recovery { get; set; }
 }
 
-/// <summary>What became of the annotation <c>kvoperator.io/recover</c>.</summary>
+/// <summary>The outcome of the request in the annotation <c>kvoperator.io/recover</c>.</summary>
 public sealed class KvRecoverRequestStatus : ApiModel
 {
     [Description("Value of the annotation.")]

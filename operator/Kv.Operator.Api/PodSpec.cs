@@ -5,7 +5,8 @@ using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 
-/// <summary>The lists are raw JSON, so that they can have fields that are newer than the operator.</summary>
+/// <summary>User additions to the members' pods. The lists are raw JSON, so that they can use Kubernetes fields that
+/// this operator does not know.</summary>
 public sealed class PodSpec : ApiModel
 {
     [ItemsMaximum(8)]

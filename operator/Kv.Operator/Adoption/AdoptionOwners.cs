@@ -6,8 +6,9 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Adoption;
 
-/// <summary>Keeps an adoption from removing the members of another KvCluster. Their peer URLs name that KvCluster,
-/// whatever address led to them. An etcd can have such URLs too, so the API server decides.</summary>
+/// <summary>Prevents an adoption from removing the members of another KvCluster. The peer URLs of such members contain
+/// that KvCluster's name and namespace, whichever endpoint was used to reach them. A plain etcd can have URLs of the
+/// same form, so the API server is asked whether the KvCluster exists.</summary>
 internal static partial class AdoptionOwners
 {
     /// <param name="others">The members that the adoption would remove.</param>

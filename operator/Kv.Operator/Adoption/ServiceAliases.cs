@@ -9,9 +9,9 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Adoption;
 
-/// <summary>Keeps the Services in <c>spec.clientService.aliases</c>. A missing one is created. An existing one gets
-/// only a new selector, so its address stays. That Service is never deleted, and gets its selector back when the
-/// spec no longer lists it.</summary>
+/// <summary>Reconciles the Services in <c>spec.clientService.aliases</c>. A missing Service is created. An existing
+/// Service only gets a new selector, so that it keeps its IP address. Such a Service is never deleted: when the spec
+/// stops listing it, its original selector is restored.</summary>
 internal sealed class ServiceAliases(IKubernetesClient client)
 {
     private const string FormerSelector = "kvoperator.io/former-selector";
@@ -50,7 +50,7 @@ internal sealed class ServiceAliases(IKubernetesClient client)
         IList<string> names = Of(layout);
         string listed = string.Join(',', names);
 
-        // The list may also have changed while the operator was down.
+        // After an operator restart nothing is cached, so this also catches changes made while it was down.
         if (applied.GetValueOrDefault(MemoryKey) != listed)
         {
             await ReleaseOthersAsync(layout, cancellationToken);

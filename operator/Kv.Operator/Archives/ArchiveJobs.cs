@@ -18,8 +18,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <param name="status">Gets the result.</param>
-    /// <param name="isArchiving">A trial needs an archive that keeps up.</param>
+    /// <param name="status">Updated with the result of the trial restore.</param>
+    /// <param name="isArchiving">Whether the archive is up to date. If not, no trial restore runs.</param>
     public async Task<FolderStep> VerifyAsync(
         ClusterLayout layout, KvArchiveStatus status, bool isArchiving, CancellationToken cancellationToken)
     {
@@ -27,7 +27,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
             return new FolderStep(null);
         DateTime now = clock.GetUtcNow().UtcDateTime;
         V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, ConditionType);
-        FolderStep Say(string truth, string reason, string text) =>
+        FolderStep Report(string truth, string reason, string text) =>
             new(StatusWriter.Condition(layout.Cluster, ConditionType, (truth, reason, text), now));
         bool isDue = known?.Status == "False"
             ? !(now - status.TriedAt < new[] { every, RetryAfter }.Min())
@@ -35,9 +35,10 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         if (!isDue || !isArchiving)
             return new FolderStep(known);
         if (await FindMissingIdentityAsync(layout, cancellationToken) is { } missing)
-            return Say("Unknown", "IdentityMissing", missing);
+            return Report("Unknown", "IdentityMissing", missing);
 
-        // A trial that a recovery has overtaken compares two histories, so its result is never read.
+        // The Job's name depends on the recovery number. A trial that spans a recovery would compare two different
+        // histories, so its result must never be read.
         string attempt = $"{status.TriedAt:s} {status.Timeline} {layout.Cluster.Status.LastRecovery?.Number}";
         string wait = $"--wait={120 + (2 * layout.Spec.Archive.IntervalSeconds)}s";
         V1Job job =
@@ -47,22 +48,23 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
         if (outcome.Failure is var (reason, cause))
         {
             status.TriedAt = now;
-            return Say("False", reason, $"The trial restore failed: {cause}") with { Finished = outcome.Job };
+            return Report("False", reason, $"The trial restore failed: {cause}") with { Finished = outcome.Job };
         }
 
         if (JobResult.Parse<Moment>(outcome.Output) is not { } reached)
         {
-            FolderStep waiting =
-                known is { Status: not "Unknown" } ? new(known) : Say("Unknown", "Checking", "A trial restore runs.");
+            FolderStep waiting = known is { Status: not "Unknown" }
+                ? new(known)
+                : Report("Unknown", "Checking", "A trial restore runs.");
             return waiting with { Recheck = outcome.Recheck };
         }
 
         (status.TriedAt, status.VerifiedAt, status.VerifiedTimeline) = (now, now, reached.Timeline);
         string result = $"A trial restore had the cluster's hash at revision {reached.Revision}.";
-        return Say("True", "HashMatches", result) with { Finished = outcome.Job };
+        return Report("True", "HashMatches", result) with { Finished = outcome.Job };
     }
 
-    /// <param name="attempt">Tells this Job from earlier ones with the same settings.</param>
+    /// <param name="attempt">Distinguishes this Job from earlier Jobs with the same settings.</param>
     private static V1Job Build(ClusterLayout layout, string attempt, string[] command)
     {
         BackupFolder folder = ArchiverPod.FolderOf(layout);

@@ -9,6 +9,15 @@ namespace Kv.Operator.Archives;
 
 /// <summary>Runs a cluster's archiver and its trial restores, and reports from when until when the cluster can be
 /// restored. It never deletes anything in the archive, not even when the archive is turned off.</summary>
+/// <remarks>The archiver (<c>kv-node archive run</c>) has no access to the Kubernetes API, so the operator polls it.
+/// Each pass requests /status from the pod's IP address on port 2381, every ten seconds, or every two while the
+/// archiver starts. The response, an <see cref="ArchiverReport"/>, has the restorable time range and any problems. The
+/// range is stored in status.archive; to limit API writes, its end advances only about every 30 seconds. The
+/// ArchiveReady condition is derived from the report, the state of the pod and the age of the range's end. If a request
+/// fails or times out, the stored range stays. A missing response alone makes the condition false only if nothing is
+/// archived yet, or the end is older than six archive intervals plus a minute, so a short restart of the archiver
+/// raises no alert. The operator keeps none of this in memory, and after a restart it continues from the stored
+/// status.</remarks>
 public sealed class ArchiveReconciler(
     IKubernetesClient client,
     IArchiverClient archivers,
@@ -25,7 +34,8 @@ public sealed class ArchiveReconciler(
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WhileStarting = TimeSpan.FromSeconds(2);
 
-    /// <summary>The status is itself a write to Kubernetes, so it does not follow every segment.</summary>
+    /// <summary>How often status.archive.until advances. Updating it for every segment would cause too many writes to
+    /// the Kubernetes API.</summary>
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
 
     private readonly ArchiverKeeper _pods = new(client, clock);
@@ -41,7 +51,8 @@ public sealed class ArchiveReconciler(
         var layout = new ClusterLayout(cluster, defaults);
         if (layout.ArchiveDestination is not null && cluster.Status.Archive is null)
         {
-            // The status shows that there may be a pod, also once the spec no longer does.
+            // Write status.archive before creating the pod. If spec.archive is removed later, the status shows that
+            // there may still be a pod to delete.
             await SaveAsync(cluster, new KvArchiveStatus(), [], cancellationToken);
             return TimeSpan.FromMilliseconds(50);
         }
@@ -58,7 +69,7 @@ public sealed class ArchiveReconciler(
             ? await archivers.AskAsync(address, cancellationToken)
             : null;
         KvArchiveStatus status = Merge(cluster, report);
-        (string Status, string Reason, string Message) finding = Judge(cluster, report, problem, status.Until);
+        (string Status, string Reason, string Message) finding = Assess(cluster, report, problem, status.Until);
         bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing" or "ClocksDiffer" &&
             !layout.IsAsleep && cluster.Status is { Recovery: null, QuorumLostSince: null };
         FolderStep trial = cluster.Spec.Paused == true
@@ -69,7 +80,7 @@ public sealed class ArchiveReconciler(
             ? null
             : StatusWriter.Condition(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
         await SaveAsync(cluster, status, [ready, trial.Condition], cancellationToken);
-        Announce(cluster, status);
+        PublishGap(cluster, status);
         if (trial.Finished is { } job)
             await client.DeleteAsync(job, "Background", cancellationToken);
         TimeSpan pause = finding.Reason == "Starting" && !layout.IsAsleep ? WhileStarting : Heartbeat;
@@ -82,7 +93,7 @@ public sealed class ArchiveReconciler(
         if (report is not { Until: { } until })
             return status;
 
-        // The status has whole seconds, and both ends must be restorable.
+        // Times in the status have whole seconds. Ranges are rounded inward, so that both ends are restorable.
         static DateTime Floor(DateTime time) => time.AddTicks(-(time.Ticks % TimeSpan.TicksPerSecond));
         bool isRecent =
             (clock.GetUtcNow().UtcDateTime - status.Until)?.Duration() < ReportInterval && status.Until > status.From;
@@ -99,7 +110,7 @@ public sealed class ArchiveReconciler(
         return status;
     }
 
-    private (string, string, string) Judge(
+    private (string, string, string) Assess(
         V1KvCluster cluster, ArchiverReport? report, (string Reason, string Message)? problem, DateTime? until)
     {
         // An idle archiver stores a segment every six intervals.
@@ -131,7 +142,7 @@ public sealed class ArchiveReconciler(
         };
     }
 
-    private void Announce(V1KvCluster cluster, KvArchiveStatus status)
+    private void PublishGap(V1KvCluster cluster, KvArchiveStatus status)
     {
         KvArchiveStatus? before = cluster.Status?.Archive;
         if (status.GapEndedAt != before?.GapEndedAt)

@@ -6,14 +6,16 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Archives;
 
-/// <summary>Keeps one current archiver pod for a cluster with an archive, and none for any other. Two may overlap,
-/// because they cannot harm the archive.</summary>
+/// <summary>Ensures that a cluster with an archive has one up-to-date archiver pod, and other clusters have none. An
+/// old and a new pod may overlap, because concurrent archivers cannot damage the archive.</summary>
 internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider clock)
 {
-    /// <summary>On the pod: a short hash of the bucket's credentials, which it reads only when it starts.</summary>
+    /// <summary>Pod annotation with a short hash of the bucket's credentials. The archiver reads them only at startup,
+    /// so the pod is replaced when the hash changes.</summary>
     private const string BucketKey = "kvoperator.io/credentials-hash";
 
-    /// <summary>The pod has no probe, so a running container in an unready pod means that the node is silent.</summary>
+    /// <summary>How long a pod may be unready while its container runs. The pod has no readiness probe, so this state
+    /// means that its node has stopped responding.</summary>
     private static readonly TimeSpan SilentNodeLimit = TimeSpan.FromSeconds(30);
 
     private readonly SnapshotPrerequisites _obstacles = new(client);
@@ -30,7 +32,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
                 .OrderBy(pod => pod.CreationTimestamp()),
         ];
 
-        // While a cluster is restored it has no ID, and the old pod may still have something to store.
+        // A cluster has no ID during a restore. Keep the old pod, which may still have log entries to upload.
         bool isWanted = layout.ArchiveDestination is not null && !HasSlept(layout);
         if (layout.Spec.Paused == true || (isWanted && layout.Cluster.Status?.ClusterId is null))
             return (pods.FirstOrDefault(), null);
@@ -72,7 +74,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             '\n', data.Keys.Order(StringComparer.Ordinal).Select(key => $"{key}={secret.Text(key)}")));
     }
 
-    // The archiver first gets the time to store what it has read.
+    // After the members have stopped, the archiver gets two intervals to upload the entries that it has read.
     private bool HasSlept(ClusterLayout layout) =>
         layout.Cluster.Status?.Hibernation is { Step: nameof(Planning.HibernationStep.Asleep), Since: { } since } &&
         (clock.GetUtcNow().UtcDateTime - since).TotalSeconds > 2 * layout.Spec.Archive!.IntervalSeconds;

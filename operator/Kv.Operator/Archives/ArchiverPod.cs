@@ -8,11 +8,11 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Archives;
 
-/// <summary>Builds the pod that archives a cluster's log. It has the settings of a snapshot's Job, and finds the
-/// members by itself, so it runs on while they change.</summary>
+/// <summary>Builds the pod that archives a cluster's log, from the pod template of a backup Job. The archiver discovers
+/// the members itself, so a membership change does not restart it.</summary>
 public static class ArchiverPod
 {
-    /// <summary>On the pod: the name of the cluster.</summary>
+    /// <summary>Pod label whose value is the name of the cluster.</summary>
     public const string Label = "kvoperator.io/archiver";
 
     public const string Container = "archiver";
@@ -76,13 +76,13 @@ public static class ArchiverPod
             $"--listen={layout.ListenAddress}:{ClusterLayout.MetricsPort}",
             $"--scratch={SnapshotJob.ScratchFolder}",
 
-            // Variables get the values of a changed Secret only when the container starts.
+            // Exiting restarts the container, which is the only way to load a changed Secret into its environment.
             "--exit-after-failing=5m",
             .. SnapshotJob.EncodingFlags(layout.ArchiveDestination!),
         ];
     }
 
-    // A quota that requires a CPU limit requires it of the members too.
+    // The defaults follow the members' resources: if a ResourceQuota requires a CPU limit, the members have one too.
     private static V1ResourceRequirements DefaultResources(ClusterLayout layout)
     {
         V1ResourceRequirements resources = JobResources.DefaultsFor(layout.Spec.Resources)[0];

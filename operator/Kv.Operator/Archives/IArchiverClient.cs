@@ -2,15 +2,16 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Archives;
 
-/// <summary>Asks an archiver how far it is.</summary>
+/// <summary>Fetches an archiver's status. <see cref="ArchiveReconciler"/> describes how it is polled and
+/// used.</summary>
 public interface IArchiverClient
 {
-    /// <returns>Null if it does not answer.</returns>
+    /// <returns>Null if the archiver does not respond with a valid report.</returns>
     Task<ArchiverReport?> AskAsync(string address, CancellationToken cancellationToken);
 }
 
-/// <summary>The answer of <c>kv-node archive run</c> at /status. Until it has read the archive, only the problems are
-/// set.</summary>
+/// <summary>The response of <c>kv-node archive run</c> at /status. Until the archiver has read the archive, only the
+/// problem fields are set.</summary>
 public sealed record ArchiverReport
 {
     public int? Timeline { get; init; }

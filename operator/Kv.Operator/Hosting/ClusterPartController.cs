@@ -5,8 +5,9 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>The controller for an optional part of clusters, which has its own piece of their status.</summary>
-/// <param name="hasPart">Other clusters are skipped, to save API requests.</param>
+/// <summary>The controller for an optional feature of a cluster, such as its archive. The feature owns its own fields
+/// in the cluster's status.</summary>
+/// <param name="hasPart">Whether a cluster uses the feature. Other clusters are skipped, to save API requests.</param>
 /// <param name="reconcile">Gets the namespace and the name, and returns the requeue delay.</param>
 public class ClusterPartController(
     Func<V1KvCluster, bool> hasPart, Func<string, string, CancellationToken, Task<TimeSpan?>> reconcile)

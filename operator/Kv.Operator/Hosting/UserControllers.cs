@@ -14,14 +14,15 @@ using Microsoft.Extensions.Options;
 
 namespace Kv.Operator.Hosting;
 
-/// <summary>The controllers for KvUsers. The users of a cluster are reconciled together, under the cluster's key. A
-/// KvUser's own controller only does what needs no cluster.</summary>
+/// <summary>The controllers for KvUsers. All users of a cluster are reconciled together, under the cluster's queue key.
+/// The per-KvUser controller only reports a missing cluster and runs the finalizer.</summary>
 internal sealed class UserControllers
     : IEntityController<V1KvCluster>, IEntityController<V1KvUser>, IEntityFinalizer<V1KvUser>, IDisposable
 {
     private const string ByCluster = "cluster";
 
-    /// <summary>A new user takes three requests. With a limit of their own, many users delay no repair.</summary>
+    /// <summary>Multiplies the operator's API rate limit, because a new user takes three requests. These controllers
+    /// have a separate rate limiter, so that many new users cannot delay a cluster's repair.</summary>
     private const int RateFactor = 3;
 
     private readonly KubernetesApiClient _client;

@@ -5,7 +5,8 @@ namespace Kv.Operator.Members;
 /// <summary>Makes any call to a member, with the operator's login.</summary>
 public interface IMemberCalls
 {
-    /// <param name="what">Completes "could not" in the error.</param>
+    /// <param name="what">The operation, as it follows "could not" in the error message, such as "list the
+    /// users".</param>
     /// <exception cref="MemberCallException">The call failed.</exception>
     Task<T> CallAsync<T>(
         MemberEndpoint member,

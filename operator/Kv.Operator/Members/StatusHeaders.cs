@@ -5,8 +5,8 @@ using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Operator.Members;
 
-/// <summary>The facts that kv-node adds to its status if it is asked. etcd and earlier releases send fewer or none.
-/// </summary>
+/// <summary>The gRPC headers that kv-node adds to its Status response if the request names them. Earlier releases send
+/// only some of them, and etcd sends none.</summary>
 internal static class StatusHeaders
 {
     private const string Release = "kv-release";

@@ -13,7 +13,7 @@ public sealed record FaultTolerance(bool IsTolerant, string Reason, string Messa
 
     private const string TooFewMembers = nameof(TooFewMembers);
 
-    /// <summary>Whether a move could help.</summary>
+    /// <summary>Whether too many voters share a node or zone, so that moving a member could help.</summary>
     internal bool IsCrowded => !IsTolerant && Reason != TooFewMembers;
 
     /// <returns>Null if the placement is not known.</returns>
@@ -37,7 +37,7 @@ public sealed record FaultTolerance(bool IsTolerant, string Reason, string Messa
         if (voters.All(member => member.Place is not null))
             return new FaultTolerance(true, "Spread", "");
 
-        // A restart says nothing about the placement, and must not reset an alert's timer.
+        // A restarting member has no node for a moment. Keep the last condition, so that an alert's timer is not reset.
         return ConditionOf(before) is { Reason: not TooFewMembers } last
             ? new FaultTolerance(last.Status == "True", last.Reason ?? "", last.Message ?? "")
             : null;

@@ -6,8 +6,8 @@ using Kv.Operator.Planning.Rules;
 
 namespace Kv.Operator.Nodes;
 
-/// <summary>Adds what the placement rules need to an observation. Nodes are listed only for a crowded cluster.
-/// </summary>
+/// <summary>Adds the inputs of the placement rules to an observation. Nodes are listed only if too many voters share a
+/// node or zone.</summary>
 internal static class PlacementReader
 {
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(2);
@@ -38,7 +38,8 @@ internal static class PlacementReader
             UsableNodes = await nodes.ForAsync(sample.Spec, ageMax, cancellationToken),
         };
 
-        // An old list is good enough to do nothing, but a move that fails is not retried for hours.
+        // A stale node list is good enough for deciding not to move. Before a move it is refreshed, because a failed
+        // move is not retried for hours.
         (_, ClusterAction next) = ClusterPlan.Explain(context.Desired, observed);
         return next is ClusterAction.EnterPhase { Cause: ReplacementCause.Placement }
             ? observed with { UsableNodes = await nodes.ForAsync(sample.Spec, Fresh, cancellationToken) }

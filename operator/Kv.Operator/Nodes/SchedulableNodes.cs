@@ -6,8 +6,8 @@ using Kv.Operator.Planning;
 namespace Kv.Operator.Nodes;
 
 /// <summary>Finds the nodes that would accept a pod, judging by their state, taints and labels. Only the scheduler
-/// knows whether they have room. One list serves all clusters, because a Kubernetes may have thousands of nodes.
-/// </summary>
+/// knows whether they have room. All KvClusters share one cached list, because there may be thousands of
+/// nodes.</summary>
 internal sealed class SchedulableNodes(IKubernetesClient client, TimeProvider clock)
 {
     private const int PageSize = 100;

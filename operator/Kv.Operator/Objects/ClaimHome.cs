@@ -12,7 +12,7 @@ namespace Kv.Operator.Objects;
 /// </code></summary>
 public sealed record ClaimHome(string Claim, string Uid, string Volume, string Kubernetes, string Bootstrap)
 {
-    /// <summary>Where the claim is now.</summary>
+    /// <summary>The claim's current identity, to compare with the identity in its annotation.</summary>
     public static ClaimHome Of(ClusterLayout layout, V1PersistentVolumeClaim claim) => new(
         $"{layout.Namespace}/{claim.Name()}",
         claim.Uid(),

@@ -6,9 +6,9 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>Passwords for the operator and for snapshot Jobs. With <c>spec.auth.enabled</c>, the operator adds their
-/// users. Otherwise they are made for a cluster that has TLS but does not ask clients for certificates, and grant
-/// nothing until the cluster's owner adds the users.</summary>
+/// <summary>Generates the passwords of the operator and of snapshot Jobs. With <c>spec.auth.enabled</c>, the operator
+/// also creates the etcd users. Without it, passwords are generated only if the cluster has TLS but requires no client
+/// certificates, and they grant nothing until the cluster's owner creates the users.</summary>
 internal static class GeneratedLogins
 {
     private const int PasswordLength = 48;
@@ -36,7 +36,8 @@ internal static class GeneratedLogins
         if (!AreUsed(layout))
             return;
 
-        // Where certificates identify users, the plain names may belong to users that cannot have a password.
+        // If certificates identify users, kv-operator and kv-snapshot may already exist as etcd users without a
+        // password, and such users can never get one.
         string suffix = layout.Tls?.Client is { RequireClientCertificate: true } ? "-login" : "";
         try
         {

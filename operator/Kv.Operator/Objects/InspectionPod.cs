@@ -7,7 +7,8 @@ using Kv.Operator.Planning;
 namespace Kv.Operator.Objects;
 
 /// <summary>The pod that reads a restored volume without starting a member on it. It has the member's name and
-/// placement, and reports in its termination message.</summary>
+/// placement, and returns its result in its termination message. See <see cref="Kv.Operator.Planning.Rules.CopyRules"/>
+/// for the whole procedure.</summary>
 public static class InspectionPod
 {
     private const string ResultFile = "/dev/termination-log";

@@ -12,7 +12,7 @@ internal sealed record LoginSecret(string Name)
 
     public string PasswordKey { get; private init; } = AuthSpec.DefaultPasswordKey;
 
-    /// <summary>Null if the name is in the Secret.</summary>
+    /// <summary>The user name from the spec; null if it is read from the Secret.</summary>
     public string? User { get; private init; }
 
     public bool IsGenerated { get; private init; }

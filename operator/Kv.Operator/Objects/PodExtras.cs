@@ -8,7 +8,8 @@ namespace Kv.Operator.Objects;
 /// <summary>Adds spec.pod to a member's pod.</summary>
 internal static class PodExtras
 {
-    /// <summary>The operator's init containers, which only some pods have.</summary>
+    /// <summary>The container names that the operator reserves: the main container, and the init containers that only
+    /// some pods have.</summary>
     public static readonly string[] OwnContainers =
         [MemberPod.Container, "restore", "detach", "keep-data", "keep-log", "place-log"];
 
@@ -37,7 +38,7 @@ internal static class PodExtras
         pod.Volumes = [.. pod.Volumes!, .. Read<V1Volume>(extras.Volumes)];
     }
 
-    /// <summary>Null if spec.pod is valid, as far as the API server cannot tell.</summary>
+    /// <summary>Checks spec.pod for errors that the API server cannot detect. Returns null if there are none.</summary>
     public static string? ProblemOf(ClusterLayout layout)
     {
         if (layout.Spec.Pod is not { } extras)

@@ -5,8 +5,8 @@ namespace Kv.Operator.Objects;
 
 internal static class RestoreList
 {
-    /// <summary>An installation with the CRDs or the roles of an earlier release has no KvRestores, and must still be
-    /// maintained.</summary>
+    /// <summary>Returns an empty list if the KvRestore CRD or the permission to list it is missing. An installation
+    /// with the CRDs or roles of an earlier release must keep working.</summary>
     public static async Task<IList<V1KvRestore>> ListAsync(
         IKubernetesClient client, string? @namespace, CancellationToken cancellationToken)
     {

@@ -5,7 +5,8 @@ namespace Kv.Operator.Objects;
 
 internal static class ShortHash
 {
-    /// <summary>Eight hexadecimal digits. Names and annotations of existing objects have them.</summary>
+    /// <summary>Returns eight hexadecimal digits. The algorithm must not change, because the names and annotations of
+    /// existing objects contain its results.</summary>
     public static string Of(string text) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 4);
 }

@@ -5,8 +5,9 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>The only writer of a cluster's status, and the builder of all conditions. Several controllers share that
-/// status. Each changes its own part of the version that it has read, so a concurrent write is a conflict.</summary>
+/// <summary>The only writer of a cluster's status, and the builder of all conditions. Several controllers share the
+/// status. Each patches its own fields against the resource version that it read, so a concurrent write fails with a
+/// conflict.</summary>
 internal static class StatusWriter
 {
     /// <summary>Saves a change of the status, and preserves the rest.</summary>
@@ -22,7 +23,7 @@ internal static class StatusWriter
         return isSame ? cluster : await client.PatchStatusAsync(cluster, changed, cancellationToken);
     }
 
-    /// <param name="own">All of the controller's conditions. A null stands for none.</param>
+    /// <param name="own">All conditions that the controller owns. Null elements are skipped.</param>
     public static Task SaveAsync(
         IKubernetesClient client,
         V1KvCluster cluster,
@@ -50,7 +51,7 @@ internal static class StatusWriter
         V1KvCluster cluster, string type, (string Status, string Reason, string Message) finding, DateTime now) =>
         Condition(cluster.Status?.Conditions, type, finding, now, generation: null);
 
-    /// <param name="before">The stored conditions. One that keeps its status also keeps its time.</param>
+    /// <param name="before">The stored conditions. If the status is unchanged, lastTransitionTime is kept.</param>
     public static V1Condition Condition(
         IEnumerable<V1Condition>? before,
         string type,

@@ -25,7 +25,8 @@ public sealed class StoreAccess
     /// <summary>The bucket's URL with a trailing slash; null for a claim.</summary>
     public string? Root { get; private init; }
 
-    /// <summary>Tells buckets of the same name apart. Snapshot records contain it.</summary>
+    /// <summary>The endpoint or provider, which distinguishes buckets of the same name. It is stored in snapshot
+    /// records.</summary>
     public string? Service { get; private init; }
 
     /// <summary>The Secret with the credentials; null for a claim or with workload identity.</summary>
@@ -55,7 +56,7 @@ public sealed class StoreAccess
             .Select(key => _alternativeKey is null ? key : $"{key} or {_alternativeKey}")];
     }
 
-    /// <param name="prefix">Marks the second store of a command.</param>
+    /// <param name="prefix">Prepended to each name, for the second store of a command that uses two.</param>
     public IEnumerable<string> Flags(string prefix = "") =>
         _flags.Where(each => each.Value is not null).Select(each => $"--{prefix}{each.Flag}={each.Value}");
 

@@ -3,7 +3,8 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>Combines a cluster's spec.tls with its status, because a change of TLS takes several steps.</summary>
+/// <summary>Computes the TLS settings in effect from spec.tls and status.tls. They lag behind the spec, because a
+/// change takes several steps, which <see cref="Kv.Operator.Planning.Rules.TlsRules"/> describes.</summary>
 internal static class TlsInForce
 {
     /// <summary>The state that the spec asks for.</summary>

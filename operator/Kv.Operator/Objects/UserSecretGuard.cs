@@ -4,8 +4,9 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Objects;
 
-/// <summary>Keeps a KvUser's Secret from becoming one of a cluster's own, which would give its holder the rights of
-/// root or of a member. The Secret may be older than the cluster, or come from a KvUser of another one.</summary>
+/// <summary>Prevents a cluster from using a KvUser's Secret as one of its own Secrets, which would give the Secret's
+/// holder the rights of root or of a member. The names can collide if the Secret is older than the cluster, or belongs
+/// to a KvUser of another cluster.</summary>
 internal static class UserSecretGuard
 {
     /// <returns>Null unless the Secret is a KvUser's.</returns>

@@ -9,8 +9,8 @@ namespace Kv.Operator.Observing;
 public readonly record struct ClusterSample(
     DateTimeOffset At, long Bytes, double? WritesPerSecond, double? WriteSeconds);
 
-/// <summary>The last hour of a cluster, from the answers that the reconciler gets anyway. Any thread may read it.
-/// </summary>
+/// <summary>The last hour of a cluster, sampled from the Status responses that the reconciler already receives. Any
+/// thread may read it.</summary>
 public sealed class ClusterHistory
 {
     public static readonly TimeSpan Length = TimeSpan.FromHours(1);
@@ -27,7 +27,8 @@ public sealed class ClusterHistory
         if (now - _last.At < Interval || answers.Count == 0)
             return;
 
-        // A restore raises the revision, but also changes the IDs. A restart resets a member's counters.
+        // Samples are paired by cluster and member ID, so that the revision jump of a restore is not counted as writes.
+        // A restart resets a member's counters, so only counters that grew count for the latency.
         (ObservedMemberStatus Now, ObservedMemberStatus Then)[] pairs = now - _last.At > 2 * Interval
             ? []
             : [.. answers.Join(_last.Answers, each => (each.ClusterId, each.Id), each => (each.ClusterId, each.Id),

@@ -14,12 +14,14 @@ internal static class RestoreReader
         restore.Status is { Plan.Id: { } id } && restore.Spec.Confirm == id &&
         restore.Status.ObservedUid == restore.Uid();
 
-    /// <summary>The annotation for which the operator has created it; null if a person has.</summary>
+    /// <summary>The recover annotation for which the operator created this KvRestore; null if a user created
+    /// it.</summary>
     public static RecoveryRequest? RequestOf(V1KvRestore restore) =>
         RecoveryRequest.Read(restore.GetAnnotation(Names.Recover));
 
-    /// <summary>An annotation withdraws its KvRestore when it is removed or changed. A value that was handled before
-    /// comes from an old manifest, and has no such effect.</summary>
+    /// <summary>Whether the restore is still requested. Deleting the KvRestore withdraws it, and so does removing or
+    /// changing the recover annotation that created it. A change to a value that was already handled does not, because
+    /// such a value comes from an old manifest.</summary>
     public static bool IsAsked(V1KvRestore restore, ClusterLayout layout) =>
         restore.DeletionTimestamp() is null &&
         (RequestOf(restore) is not { } own || (layout.RecoveryRequest is { } request && (request.Text == own.Text ||
@@ -37,19 +39,20 @@ internal static class RestoreReader
         _ => RecoverySource.OldVolumes,
     };
 
-    /// <summary>An annotation that names a snapshot is confirmed without a look at its plan.</summary>
+    /// <summary>Whether the restore may run only while the cluster has no quorum. This includes a snapshot named in the
+    /// recover annotation, because that request is confirmed before the user has seen a plan.</summary>
     public static bool NeedsQuorumLoss(V1KvRestore restore) =>
         restore.Spec.From.Survivor is not null || RequestOf(restore)?.From.Snapshot is not null;
 
-    /// <summary>A confirmation counts once the KvRestore's status shows that it was seen, and the last checks passed.
-    /// </summary>
+    /// <summary>The restores that the planner may begin. A confirmation counts only once observedGeneration shows that
+    /// the restore controller has seen it and its final checks have passed.</summary>
     public static ObservedRestore[] Confirmed(IEnumerable<V1KvRestore> restores, ClusterLayout layout) =>
     [
         .. restores.Where(each => each.Status.Basis is not null && !IsOver(each) && IsConfirmed(each))
             .Where(each => each.Status.ObservedGeneration == each.Generation() && IsAsked(each, layout)).Select(Read),
     ];
 
-    /// <param name="restore">It must have a basis.</param>
+    /// <param name="restore">A KvRestore whose status.basis is set.</param>
     public static ObservedRestore Read(V1KvRestore restore)
     {
         KvRestoreBasis basis = restore.Status.Basis!;

@@ -26,7 +26,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             { Request: var request } => FindInArchiveAsync(layout, TriedMomentOf(layout, request), cancellationToken),
         });
 
-        // A user who sets another bump wants exactly that.
+        // The clock-based revision applies only with the default bump. An explicit bumpRevision is used exactly.
         return source?.BumpRevision == SnapshotSource.DefaultBump
             ? (source with { NewRevision = RevisionFloor.At(now) }, null)
             : (source, problem);

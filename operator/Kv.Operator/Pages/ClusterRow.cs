@@ -11,7 +11,8 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
 {
     private const int CauseLengthMax = 140;
 
-    /// <summary>Conditions that deserve a warning although the cluster serves, the most urgent first.</summary>
+    /// <summary>Conditions that are shown as warnings even if the cluster is available, the most urgent
+    /// first.</summary>
     private static readonly (string Type, string Status, string Label)[] Standing =
     [
         (SchedulePlan.ConditionType, "False", "Backup missing"),

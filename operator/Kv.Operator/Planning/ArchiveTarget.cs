@@ -23,7 +23,8 @@ public sealed record ArchiveTarget
         Timeline = moment.Timeline?.ToString(CultureInfo.InvariantCulture),
     };
 
-    /// <summary>Kubernetes would expand <c>$(NAME)</c> in a key, and an error could then show a Secret.</summary>
+    /// <summary>The flags for the container. Dollar signs are escaped: Kubernetes would expand <c>$(NAME)</c> in a key,
+    /// and an error message could then reveal a Secret.</summary>
     public IEnumerable<string> Flags() => new (string Flag, string? Value)[]
         {
             ("to-time", Time), ("to-revision", Revision), ("before-deletion-of", DeletedKey), ("timeline", Timeline),

@@ -8,7 +8,7 @@ public enum HibernationStep
     Waking,
 }
 
-/// <param name="Snapshot">The KvSnapshot that precedes the sleep; empty if there is none.</param>
+/// <param name="Snapshot">The KvSnapshot taken before the members stop; empty if there is none.</param>
 public sealed record HibernationRecord(HibernationStep Step, DateTimeOffset Since, string Snapshot)
 {
     /// <summary>Whether members are down on purpose, which is neither a fault nor a loss of quorum.</summary>

@@ -1,29 +1,31 @@
 namespace Kv.Operator.Planning;
 
 /// <summary>A KvRestore, with the state of the cluster for which it was prepared.</summary>
-/// <param name="Recovery">The record that it would begin.</param>
-/// <param name="ClusterId">The cluster's ID at that time.</param>
+/// <param name="Recovery">The recovery record that is stored when the restore begins.</param>
+/// <param name="ClusterId">The cluster's ID when the restore was prepared.</param>
 public sealed record ObservedRestore(RecoveryRecord Recovery, ulong ClusterId)
 {
-    /// <summary>Since when the cluster had no quorum at that time; null if it had one.</summary>
+    /// <summary>When the cluster lost its quorum; null if it had a quorum when the restore was prepared.</summary>
     public DateTimeOffset? QuorumLostSince { get; init; }
 
-    /// <summary>Whether it must never stop members that have a quorum.</summary>
+    /// <summary>Whether the restore may run only while the cluster has no quorum.</summary>
     public bool NeedsQuorumLoss { get; init; }
 
-    /// <summary>Whether the operator has chosen the survivor.</summary>
+    /// <summary>Whether the request names no survivor, so that the member with the most recent log must be
+    /// used.</summary>
     public bool WantsBestSurvivor { get; init; }
 
-    /// <summary>Null until it has a plan.</summary>
+    /// <summary>When the plan expires; null until the restore has a plan.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 }
 
 /// <summary>The recover annotation, as far as the planner needs it. A KvRestore carries it out.</summary>
 public sealed record AnnotatedRequest(string Text)
 {
-    /// <summary>Why it has no effect; null if it may have one.</summary>
+    /// <summary>Why the annotation has no effect; null if no problem is known.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Whether a healthy cluster is ready in spite of it: it is a dry run, or was handled before.</summary>
+    /// <summary>Whether the request is a dry run or was already handled, and so does not keep a healthy cluster from
+    /// being Ready.</summary>
     public bool IsHarmless { get; init; }
 }

@@ -33,7 +33,7 @@ internal sealed class Placement
         _countsNodes = context.Desired.SpreadsOverNodes && Suffice(place => place.Node);
         _countsZones = context.Desired.SpreadsOverZones && hasZones && Suffice(place => place.Zone);
 
-        // The nodes of a zone that have no member are all alike.
+        // Within a zone, all nodes without a member are equivalent, so one of them represents the rest.
         _targets =
         [
             .. usable.Where(place => !(context.Desired.NeedsOwnNodes && IsUsed(place)))

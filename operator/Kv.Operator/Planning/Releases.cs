@@ -4,7 +4,8 @@ namespace Kv.Operator.Planning;
 /// the image reports, such as 3.7.1. The major version tells them apart.</summary>
 public static class Releases
 {
-    // Above etcd's versions, because a chart 3.7.1 exists and Helm takes the highest version for the newest.
+    // Releases are numbered above etcd's versions, because a chart 3.7.1 exists and Helm treats the highest version as
+    // the newest.
     private const int FirstMajor = 10;
 
     /// <summary>The release of this operator.</summary>

@@ -21,8 +21,8 @@ public enum TlsMode
     Tls,
 }
 
-/// <summary>The steps of a change of issuer. Meanwhile the members mount a Secret of the operator's, the bridge.
-/// </summary>
+/// <summary>The steps of a change of issuer. During the change, the members mount a temporary Secret that the operator
+/// writes, called the bridge.</summary>
 public enum IssuerStep
 {
     None,
@@ -68,7 +68,7 @@ public sealed record DesiredTls(TlsPort Port, TlsMode Mode)
     /// <summary>Whether the last step may cut off clients.</summary>
     public bool IsForced { get; init; }
 
-    /// <summary>Whether the operator would have no login in that mode.</summary>
+    /// <summary>Whether the operator would have no way to authenticate in the desired mode.</summary>
     public bool LeavesNoLogin { get; init; }
 
     /// <summary>Whether KvUsers would need certificates that the operator cannot get from the new issuer.</summary>

@@ -9,7 +9,7 @@ public enum VolumeOrigin
     /// <summary>On another volume, or under other addresses. No member may start from it unchanged.</summary>
     Copy,
 
-    /// <summary>The claim does not say. Only the data can tell.</summary>
+    /// <summary>The claim has no record of its origin, so the data must be inspected.</summary>
     Unknown,
 }
 
@@ -37,7 +37,7 @@ public sealed record VolumeContents
     /// <summary>The index of the last log entry.</summary>
     public ulong Index { get; init; }
 
-    /// <summary>Whether the image follows <see cref="RevisionFloor"/>.</summary>
+    /// <summary>Whether the inspecting image can raise the revision to the <see cref="RevisionFloor"/>.</summary>
     public bool RaisesRevision { get; init; }
 
     public int Voters { get; init; }

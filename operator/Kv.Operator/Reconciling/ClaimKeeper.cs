@@ -9,8 +9,9 @@ using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Reconciling;
 
-/// <summary>Keeps two kinds of annotations on a cluster's claims: those that stop Argo CD from deleting them, and
-/// their <see cref="ClaimHome"/>. Neither affects a pod. The claims for logs follow their data claims.</summary>
+/// <summary>Maintains two kinds of annotations on a cluster's claims: those that stop Argo CD from deleting them, and
+/// their <see cref="ClaimHome"/>. Neither affects a pod. It also keeps each log claim in sync with its data
+/// claim.</summary>
 internal sealed class ClaimKeeper(IKubernetesClient client)
 {
     private const string MemoryKey = "refused claim annotations";

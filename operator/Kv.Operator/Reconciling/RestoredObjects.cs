@@ -24,7 +24,7 @@ internal sealed class RestoredObjects(IKubernetesClient client)
         bool hasCertificates = layout.Tls?.Client?.Issuer == CertificateIssuer.CertManager ||
             layout.Tls?.Peer?.Issuer == CertificateIssuer.CertManager;
 
-        // The Services come last. While one is not adopted, the next pass repeats all of this.
+        // The Services come last, because an unadopted Service is what makes the next pass repeat the adoption.
         return
         [
             .. await AdoptAsync<V1Secret>(layout, hasSecrets ? secrets : [], cancellationToken),

@@ -23,7 +23,7 @@ public sealed class UsageKeeper
     private static readonly TimeSpan ReadInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    // An event is deleted after an hour.
+    // Kubernetes deletes events after an hour, so a lasting failure is reported again.
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(30);
 
     private readonly Dictionary<string, (DateTimeOffset At, string Fingerprint, string Why)> _failed = [];
@@ -31,10 +31,10 @@ public sealed class UsageKeeper
     private DateTimeOffset _readAt;
     private volatile IReadOnlyList<PrefixRow> _largest = [];
 
-    /// <summary>Any thread may read it.</summary>
+    /// <summary>The prefixes that use the most space. Any thread may read this property.</summary>
     public IReadOnlyList<PrefixRow> Largest => _largest;
 
-    /// <summary>JSON is also the YAML that members read.</summary>
+    /// <summary>Formats the quotas as JSON. Members parse the text as YAML, of which JSON is a subset.</summary>
     public static string TextOf(IList<PrefixQuotaSpec>? quotas) => quotas is not { Count: > 0 }
         ? ""
         : $"[{string.Join(",\n", quotas.Select(JsonOf))}]";

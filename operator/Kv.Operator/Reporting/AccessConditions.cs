@@ -70,7 +70,7 @@ public static class AccessConditions
     private static V1Condition? Find(KvClusterStatus? status, string type) =>
         status?.Conditions?.FirstOrDefault(each => each.Type == type);
 
-    // A container that is not running has a better explanation than a failed connection.
+    // If the container is not running, its state explains the problem better than the failed connection does.
     private static bool IsExpectedToRespond(string member, ConnectionFailure failure, Observation observation)
     {
         V1Pod? pod = observation.Pods.FirstOrDefault(each => each.Name() == member && each.DeletionTimestamp() is null);

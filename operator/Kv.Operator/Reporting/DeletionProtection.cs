@@ -5,9 +5,9 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Reporting;
 
-/// <summary>Finds out whether the API server enforces spec.deletionProtection. The operator may neither read the
-/// chart's admission policy nor try a deletion, so the policy also rejects a certain annotation, in a dry run.
-/// </summary>
+/// <summary>Checks whether the API server enforces spec.deletionProtection. The operator has no permission to read the
+/// chart's admission policy or to try a deletion. The policy therefore also rejects a test annotation, which the
+/// operator tries to set in a dry run.</summary>
 public sealed class DeletionProtection
 {
     public const string ConditionType = "DeletionProtected";

@@ -11,11 +11,13 @@ internal static class DeploymentTools
     public static IEnumerable<V1Condition> Adapt(
         IReadOnlyList<V1Condition> conditions, Step step, IList<V1Condition>? before, DateTimeOffset now)
     {
-        // A paused cluster is not ready, but waiting for it would time out, and the rollback would end the pause.
+        // Omit Ready for a paused cluster. These tools would wait for it until they time out, and their rollback would
+        // unpause the cluster.
         if (step.Desired is { IsPaused: true, IsDeleting: false })
             return conditions.Where(each => each.Type != "Ready");
 
-        // A stall makes these tools roll back or uninstall, so only a fault of the spec counts as one.
+        // Stalled=True makes these tools roll back or uninstall the release. It is therefore set only for an invalid
+        // spec or an unsupported version, and never for a runtime failure.
         if (step.Action is not ClusterAction.Blocked
             {
                 Obstacle: Obstacle.InvalidSpec or Obstacle.UnsupportedVersion,

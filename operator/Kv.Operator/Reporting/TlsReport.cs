@@ -16,7 +16,7 @@ internal static class TlsReport
             return null;
         TlsSpec settings = KubernetesJson.Clone(TlsInForce.Settings(layout.Cluster, record) ?? new TlsSpec());
 
-        // The spec lost its TLS before the status had recorded it, so only the pods still know it.
+        // If spec.tls was removed before the status recorded its settings, recover them from the running pods.
         if (record.Client.HasCertificates)
         {
             settings.Client ??= new ClientTlsSpec

@@ -9,17 +9,18 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Restores;
 
-/// <summary>Turns the recover annotation into a KvRestore, and confirms its plan on behalf of the annotation's
-/// author. GitOps tools put an annotation back for as long as it is in Git, so each confirmed value works once,
-/// whatever came of it. Two records say that it was used, because either can be lost: its hash in the cluster's status,
-/// and the KvRestore that has the hash in its name.</summary>
+/// <summary>Turns the recover annotation into a KvRestore, and confirms its plan on behalf of the annotation's author.
+/// A dry run is a KvRestore that is never confirmed; see <see cref="RestoreReconciler"/>. GitOps tools reapply an
+/// annotation for as long as it is in Git, so each confirmed value runs at most once, whatever its outcome. Its use is
+/// recorded twice, because either record can be lost: as a hash in the cluster's status, and in the name of the
+/// KvRestore.</summary>
 internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvents events)
 {
     private const int HandledMax = 64;
     private const string Again = "Remove the annotation. To ask again, add another attempt=NUMBER to it.";
 
-    /// <summary>After that, the writes that a plan would discard are more than the annotation's author knew of.
-    /// </summary>
+    /// <summary>How long the annotation's confirmation is valid for a cluster that has a quorum. A later restore would
+    /// discard writes that the annotation's author did not know of.</summary>
     private static readonly TimeSpan ConsentMax = TimeSpan.FromHours(1);
 
     /// <returns>Whether anything was written, so that the objects must be read again.</returns>
@@ -56,7 +57,8 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
 
     private static string NameOf(ClusterLayout layout, RecoveryRequest request) => $"{layout.Name}-{request.Hash}";
 
-    /// <summary>A value that is refused is used up too. Otherwise it would work once its obstacle is gone.</summary>
+    /// <summary>Marks a confirmed value as handled, even if it was refused. Otherwise it would start a restore
+    /// unexpectedly once the cause of the refusal is gone.</summary>
     private static void Record(
         ClusterLayout layout, RecoveryRequest request, V1KvRestore? restore, KvRecoverRequestStatus status)
     {

@@ -16,10 +16,11 @@ internal static class RestoreAdmission
 
     private static readonly TimeSpan PendingMax = TimeSpan.FromMinutes(10);
 
-    /// <summary>An earlier restore's volume may hold the quota. One on a dead node may never go.</summary>
+    /// <summary>How long to wait for the deletion of an earlier restore's volume, which may count against the storage
+    /// quota. The wait is limited, because a volume on a dead node may never be deleted.</summary>
     private static readonly TimeSpan CleanupMax = TimeSpan.FromMinutes(1);
 
-    /// <param name="earlier">The cluster's unfinished KvRestores that have their turn first.</param>
+    /// <param name="earlier">The cluster's unfinished KvRestores that are ahead of this one.</param>
     /// <returns>Null if the restore may be prepared.</returns>
     public static RestoreStep? Check(RestoreContext context, IEnumerable<V1KvRestore> earlier)
     {

@@ -6,17 +6,17 @@ using Kv.Operator.Snapshots;
 
 namespace Kv.Operator.Restores;
 
-/// <summary>Runs the Jobs of a KvRestore, each on the volume of a member that does not run. A Job has the service
-/// account and the labels of the Job that wrote the backup, so a member never needs access to it.</summary>
+/// <summary>Runs the Jobs of a KvRestore, each on the volume of a member that is not running. A Job has the service
+/// account and the labels of the Job that wrote the backup, so members never need access to the backup.</summary>
 internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
 {
-    /// <summary>On a Job: the UID of its KvRestore.</summary>
+    /// <summary>Job label whose value is the UID of the KvRestore.</summary>
     private const string Label = "kvoperator.io/restore";
 
     private const int DeadlineSeconds = 12 * 3600;
     private const int TtlSeconds = 86_400;
 
-    /// <summary>Allows for a node that an autoscaler must add.</summary>
+    /// <summary>How long a Job's pod may take to start. It allows time for an autoscaler to add a node.</summary>
     private static readonly TimeSpan StartMax = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan RejectionMax = TimeSpan.FromMinutes(1);
@@ -37,8 +37,9 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         V1PodTemplateSpec pod = job.Spec.Template;
         VolumePreparation.AddSource(pod.Metadata!, pod.Spec!, pod.Spec!.Containers![0], context.Layout, source);
 
-        // The Job waits until the archive has this revision. That is useless without an archiver, unless a deletion
-        // is sought: an earlier one must not be taken for it.
+        // With this variable, the Job waits until the archive has reached the cluster's revision. Without a working
+        // archiver that wait is pointless, except for beforeDeletionOf: an incomplete archive could make the Job pick
+        // an earlier deletion of the key.
         bool isArchiving = StatusWriter.ConditionOf(context.Layout.Cluster, ArchiveReconciler.ConditionType)
             is { Reason: not ("Behind" or "PodNotRunning") };
         if (context is { From.Archive: { } moment, ClusterRevision: { } revision } &&
@@ -102,7 +103,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         pod.Containers![0].Args = arguments;
         Mount("data", ClusterLayout.VolumeNameOf(member), MemberPod.DataFolder);
 
-        // A restore leaves the log's claim empty. Mounting it makes it bind now, beside the other one.
+        // A restore writes nothing to the log claim. It is mounted so that it binds in the same node or zone as the
+        // data claim.
         if (context.Layout.Spec.Storage.Log is not null)
             Mount("log", ClusterLayout.LogVolumeNameOf(member), MemberPod.LogFolder);
         return job;
@@ -117,7 +119,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
 
 internal abstract record JobState
 {
-    /// <param name="Suffix">What delays it, for the end of a sentence; empty if nothing does.</param>
+    /// <param name="Suffix">The cause of a delay, to append to a sentence; empty if there is none.</param>
     public sealed record Running(string Suffix) : JobState;
 
     public sealed record Done(string? Output) : JobState;

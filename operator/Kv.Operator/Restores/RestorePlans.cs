@@ -106,7 +106,8 @@ internal static class RestorePlans
         ? $"The cluster itself is at revision {revision}."
         : "No member answers, so the cluster's own revision is not known.";
 
-    // Revisions can be counted only within one cluster, because a restore raises them.
+    // Lost revisions can be counted only if the backup has the cluster's current ID, because each restore makes the
+    // revision jump.
     private static string LossOf(RestoreContext context, long? revision, string? clusterId)
     {
         long? lost = context.ClusterRevision - revision;

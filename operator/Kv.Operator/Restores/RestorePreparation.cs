@@ -10,9 +10,9 @@ using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Restores;
 
-/// <summary>Gets the data of a restore ready while the cluster runs on. A snapshot or a moment of the archive is
-/// restored onto the volume of a future member. That volume is fenced from the start, so no rule takes it for a
-/// member's. Old volumes are only read, to find the most recent one.</summary>
+/// <summary>Prepares the data of a restore while the cluster keeps running. A snapshot or a moment of the archive is
+/// restored onto the volume of a future member. That volume is fenced from the start, so no planner rule treats it as a
+/// member's volume. Old volumes are only read, to find the most recent one.</summary>
 internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider clock)
 {
     private readonly RestoreJobs _jobs = new(client, clock);
@@ -38,8 +38,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         }
     }
 
-    /// <summary>If the API server rejects members' pods, the old ones could not come back either. Stopping them frees
-    /// their share of a quota, which is enough unless the new pod differs from them.</summary>
+    /// <summary>Creates the new member's pod in a dry run. If the API server rejects member pods, the old members could
+    /// not restart either once they are stopped. A quota rejection is ignored unless a member's pod is outdated,
+    /// because stopping the old members frees enough quota for a pod like theirs.</summary>
     /// <returns>Null if the pod would be accepted.</returns>
     public async Task<RestoreStep?> TryPodAsync(RestoreContext context, string member, CancellationToken token)
     {
@@ -60,7 +61,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     }
 
     /// <summary>Deletes the volumes on which no member has run, once their restore has ended or is gone.</summary>
-    /// <param name="isNeeded">Gets the UID of a KvRestore.</param>
+    /// <param name="isNeeded">Whether the KvRestore with the given UID still needs its volume.</param>
     public async Task SweepAsync(
         string @namespace, string cluster, Func<string, bool> isNeeded, CancellationToken cancellationToken)
     {
@@ -131,7 +132,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
             return (null, obstacle);
         }
 
-        // An image that ignores the new revision must still get past the cluster's.
+        // An older image ignores NewRevision, so the bump alone must raise the revision above the cluster's.
         long behind = Math.Max(0, context.KnownRevision - (snapshot?.Status.Revision ?? 0));
         return await finder.FindAsync(
             context.Layout, context.From.Snapshot!.Name, behind + SnapshotSource.DefaultBump, token);

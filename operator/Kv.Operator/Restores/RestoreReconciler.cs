@@ -18,6 +18,17 @@ namespace Kv.Operator.Restores;
 /// Pending ─► Preparing ─► AwaitingConfirmation ─► Switching ─► Done
 ///    └───────────┴────────────────┴───────────────────┴──────► Refused, Failed, Expired or Withdrawn
 /// </code></summary>
+/// <remarks>A user, <c>kubectl kv restore</c> or <see cref="RecoverAnnotation"/> creates a KvRestore without
+/// spec.confirm. This controller records the cluster's state in status.basis and does the dry run while the cluster
+/// keeps serving: a Job restores the data onto a new, fenced volume. (Old volumes are only inspected, and a survivor
+/// needs no Job.) The result is status.plan, which has an ID, an expiry time and a summary of what would be lost. The
+/// requester confirms by copying that ID to spec.confirm. A premature confirmation is refused, so a reapplied or
+/// restored manifest cannot start a restore. The controller repeats its checks and updates observedGeneration; only
+/// then does the planner see the confirmation. The planner runs <see cref="RestoreChecks"/> again, stores the recovery
+/// in the cluster's status, and stops the members. This controller copies the progress and the outcome from there to
+/// the KvRestore. All state is in Kubernetes objects, so a restarted operator continues where it stopped. If the plan
+/// has not begun within <see cref="RestoreChecks.PlanLife"/>, or the cluster has departed from the basis, the restore
+/// expires: the cluster is unchanged, and the prepared volume is deleted.</remarks>
 public sealed class RestoreReconciler(
     IKubernetesClient client,
     IClusterObjects cached,
@@ -70,7 +81,8 @@ public sealed class RestoreReconciler(
         return await AdvanceAsync(layout, view, restores, cancellationToken);
     }
 
-    /// <summary>Ends a KvRestore whose cluster does not exist, so that it cannot meet a later one.</summary>
+    /// <summary>Ends a KvRestore whose cluster does not exist, so that it cannot act on a later cluster of the same
+    /// name.</summary>
     public async Task AbandonAsync(V1KvRestore restore, CancellationToken cancellationToken)
     {
         (string space, string name) = (restore.Namespace() ?? "", restore.Spec.Cluster);
@@ -196,7 +208,7 @@ public sealed class RestoreReconciler(
         };
     }
 
-    /// <param name="step">Null for a restore that has ended before.</param>
+    /// <param name="step">Null for a restore that has already ended.</param>
     private async Task SaveAsync(V1KvRestore restore, RestoreStep? step, KvOldVolume[] old, CancellationToken token)
     {
         V1KvRestore changed = KubernetesJson.Clone(restore);

@@ -4,7 +4,8 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>A cluster's place in a destination that its own spec names. Its Jobs belong to the cluster.</summary>
+/// <summary>A cluster's folder in a destination from the cluster's spec. Jobs on this folder are owned by the
+/// KvCluster.</summary>
 internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination Destination)
 {
     /// <summary>Short, because a new cluster's first scheduled snapshot waits for a listing.</summary>
@@ -12,7 +13,7 @@ internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination De
 
     private const int TtlSeconds = 300;
 
-    /// <summary>Null for that of the cluster's snapshots.</summary>
+    /// <summary>Null to use the service account of the cluster's snapshot Jobs.</summary>
     public string? ServiceAccountName { get; init; }
 
     /// <summary>The URL of the folder with the cluster's snapshots.</summary>

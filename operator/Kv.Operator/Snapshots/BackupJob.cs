@@ -5,8 +5,8 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Builds every Job of the operator. Its pod runs the kv-node image on a node that could run a member, meets
-/// the restricted Pod Security Standard, and reports its result in the termination message.</summary>
+/// <summary>Builds every Job of the operator. Its pod runs the kv-node image on a node that could run a member, and
+/// meets the restricted Pod Security Standard. <see cref="JobRunner"/> describes how it returns its result.</summary>
 internal static class BackupJob
 {
     public const string Container = "snapshot";
@@ -17,7 +17,7 @@ internal static class BackupJob
     // CPU cache, which wastes memory on the Job's short-lived allocations.
     private const string YoungGenerationMaxBytes = "400000";
 
-    /// <param name="serviceAccount">Null for that of the cluster's snapshots.</param>
+    /// <param name="serviceAccount">Null to use the service account of the cluster's snapshot Jobs.</param>
     /// <returns>A Job with one attempt, and without a command.</returns>
     public static V1Job Build(
         ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> owner, string name, string? serviceAccount)

@@ -6,8 +6,9 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Tests the rights in a schedule's destinations when they are set or changed, so that a mistake shows at once
-/// and not at the first run. A failed test is repeated. Snapshots never wait for it.</summary>
+/// <summary>Tests the permissions in a schedule's destinations when they are set or changed, so that a mistake is
+/// reported at once and not at the first scheduled run. A failed test is repeated. Snapshots never wait for the
+/// test.</summary>
 internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = "DestinationReady";
@@ -15,7 +16,7 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <param name="status">Gets the settings that have passed.</param>
+    /// <param name="status">Updated with the hashes of the settings that need no further test.</param>
     public async Task<FolderStep[]> CheckAsync(
         ClusterLayout layout, KvScheduleStatus status, CancellationToken cancellationToken)
     {
@@ -39,7 +40,7 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
             FolderOutcome? outcome = wasSettled && known is not null
                 ? null
                 : await _jobs.RunAsync(layout, destination, hash, ["check"], cancellationToken);
-            FolderStep step = outcome is null ? new FolderStep(known) : Judge(layout, type, destination, outcome);
+            FolderStep step = outcome is null ? new FolderStep(known) : ToStep(layout, type, destination, outcome);
             steps.Add(step);
             if (step.Recheck is null)
                 settled.Add(hash);
@@ -49,26 +50,27 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         return [.. steps];
     }
 
-    private FolderStep Judge(ClusterLayout layout, string type, SnapshotDestination destination, FolderOutcome outcome)
+    private FolderStep ToStep(
+        ClusterLayout layout, string type, SnapshotDestination destination, FolderOutcome outcome)
     {
         string place = FolderJobs.PlaceOf(destination);
-        FolderStep Say(string status, string reason, string text) => new(StatusWriter.Condition(
+        FolderStep Report(string status, string reason, string text) => new(StatusWriter.Condition(
             layout.Cluster, type, (status, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
         if (outcome.Failure is var (reason, cause))
         {
             return reason == FolderOutcome.ImageTooOld
-                ? Say("Unknown", reason, $"was not tested. {cause}") with { Finished = outcome.Job }
-                : Say("False", reason, $"cannot be used: {cause}") with { Recheck = outcome.Recheck };
+                ? Report("Unknown", reason, $"was not tested. {cause}") with { Finished = outcome.Job }
+                : Report("False", reason, $"cannot be used: {cause}") with { Recheck = outcome.Recheck };
         }
 
-        if (JobResult.Parse<Rights>(outcome.Output) is not { } missing)
+        if (JobResult.Parse<MissingRights>(outcome.Output) is not { } missing)
         {
             // A known problem stays visible while the test is repeated.
             V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, type);
             bool hasFailed =
                 known is { Status: "False", Message: { } text } && text.StartsWith(place, StringComparison.Ordinal);
-            FolderStep waiting = hasFailed ? new FolderStep(known) : Say("Unknown", "Checking", "is being tested.");
+            FolderStep waiting = hasFailed ? new FolderStep(known) : Report("Unknown", "Checking", "is being tested.");
             return waiting with { Recheck = outcome.Recheck };
         }
 
@@ -79,10 +81,11 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         bool isUsable = missing is { Write: null, Read: null } &&
             (missing.Delete is null || layout.Spec.Snapshots!.Retention is null);
         return isUsable
-            ? Say("True", "AccessTested", $"accepts snapshots.{lacks}") with { Finished = outcome.Job }
-            : Say("False", "RightMissing", $"denies access.{lacks}") with { Recheck = outcome.Recheck };
+            ? Report("True", "AccessTested", $"accepts snapshots.{lacks}") with { Finished = outcome.Job }
+            : Report("False", "RightMissing", $"denies access.{lacks}") with { Recheck = outcome.Recheck };
     }
 
-    /// <summary>The result of <c>snapshot check</c>: the missing right for each operation.</summary>
-    private sealed record Rights(string? List, string? Write, string? Read, string? Delete);
+    /// <summary>The result of <c>snapshot check</c>. Each field names the permission that the operation lacks, and is
+    /// null if the operation is allowed.</summary>
+    private sealed record MissingRights(string? List, string? Write, string? Read, string? Delete);
 }

@@ -5,19 +5,21 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Runs the Jobs that look at a cluster's folder in a destination. They are built like those of a snapshot,
-/// but belong to the cluster. A Job that is left alone expires after five minutes, and is then run again.</summary>
+/// <summary>Runs the Jobs that work on a cluster's folder in a destination. They are built like snapshot Jobs, but are
+/// owned by the KvCluster. A finished Job that the caller does not delete expires after five minutes and is then
+/// started again, which retries a failure.</summary>
 internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
 {
     private readonly SnapshotPrerequisites _obstacles = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
-    /// <summary>The start of every message. It records which destination the condition is about.</summary>
+    /// <summary>The prefix of a condition's message. Callers compare it to learn which destination a stored condition
+    /// is about.</summary>
     public static string PlaceOf(SnapshotDestination destination) =>
         $"The destination {AllowedDestinations.Describe(destination)} ";
 
     /// <summary>Starts the Job, or reads its result.</summary>
-    /// <param name="id">Tells this Job apart from others with the same command.</param>
+    /// <param name="id">Distinguishes this Job from others with the same command.</param>
     public Task<FolderOutcome> RunAsync(
         ClusterLayout layout, SnapshotDestination destination, string id, string[] command, CancellationToken token)
     {
@@ -69,7 +71,7 @@ internal sealed record FolderOutcome
 
     public (string Reason, string Message)? Failure { get; init; }
 
-    /// <summary>Soon while the Job runs, and rarely after it has failed.</summary>
+    /// <summary>The requeue delay: short while the Job runs, and longer after a failure.</summary>
     public TimeSpan Recheck => TimeSpan.FromSeconds((Job, Failure, Output) switch
     {
         (_, null, null) => 2,

@@ -78,7 +78,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             string url = folder.Url;
             DestinationCheck check = listing.Count > 0
                 ? Found(cluster, listing with { Location = SnapshotStorage.LocationOf(listing.Location ?? url) })
-                : Say(cluster, "False", "NoneFound", "holds no snapshots of an earlier cluster.");
+                : Report(cluster, "False", "NoneFound", "holds no snapshots of an earlier cluster.");
             return check with { Finished = job };
         }
 
@@ -117,7 +117,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             ? "holds snapshots of an earlier cluster with this name, but this cluster did not start from them. " +
                 $"{newest} To get that data back, create a KvCluster with spec.bootstrap.fromSnapshot."
             : $"holds snapshots from before this cluster was started from copied volumes. {newest}";
-        return Say(
+        return Report(
             cluster,
             "True",
             "Found",
@@ -129,9 +129,9 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         ConditionOf(cluster) is { Status: "True", Message: { } message } known &&
         message.StartsWith(PlaceOf(cluster.Spec.Snapshots!), StringComparison.Ordinal)
             ? new DestinationCheck(known, clock.GetUtcNow().UtcDateTime)
-            : Say(cluster, "Unknown", "CheckFailed", $"could not be checked for earlier snapshots. {cause}");
+            : Report(cluster, "Unknown", "CheckFailed", $"could not be checked for earlier snapshots. {cause}");
 
-    private DestinationCheck Say(V1KvCluster cluster, string status, string reason, string text)
+    private DestinationCheck Report(V1KvCluster cluster, string status, string reason, string text)
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
         V1Condition condition = StatusWriter.Condition(

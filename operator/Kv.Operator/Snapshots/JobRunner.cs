@@ -6,7 +6,17 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Starts the Jobs of snapshots and reads their progress.</summary>
+/// <summary>Starts the operator's Jobs and reads their progress and results.</summary>
+/// <remarks>A Job has no access to the Kubernetes API, so it returns its result in its termination message. The
+/// operator passes /dev/termination-log in --message-file or --result-file. kv-node writes one JSON object there: the
+/// result with exit code 0, or an "error" field on failure. If it fails without writing the file, the kubelet uses the
+/// end of the log instead. The message is limited to 4 KiB, so long listings take one Job per page. On each pass the
+/// reconciler lists the Job's pods, and <see cref="JobResult"/> reads the state of the kv-node container. The Job's own
+/// status is not enough, because an injected sidecar can keep it from completing. If a pod cannot be created or
+/// started, warning events supply the cause. A Job's name is deterministic, and the reconciler saves the result in a
+/// status before it deletes the Job, so a restarted operator finds the same Job and reads it again. If the Job exceeds
+/// its deadline, or its pod is deleted before it was read, there is no result, and the caller either runs the Job again
+/// or reports a failure.</remarks>
 internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
 {
     /// <summary>Warnings are common while a pod starts, and most resolve themselves within this time.</summary>

@@ -9,7 +9,7 @@ namespace Kv.Operator.Snapshots;
 /// delays no snapshot, and losing one destination leaves the other complete.</summary>
 /// <param name="Condition">The CopyReady condition; null without a second destination or a snapshot.</param>
 /// <param name="Missing">The copy of the newest snapshot, if it has yet to be created.</param>
-/// <param name="Originals">The snapshots that unfinished copies need.</param>
+/// <param name="Originals">The names of the snapshots that unfinished copies still read from.</param>
 internal sealed record ScheduledCopies(
     V1Condition? Condition,
     V1KvSnapshot? Missing,
@@ -48,7 +48,8 @@ internal sealed record ScheduledCopies(
         };
     }
 
-    /// <summary>A copy has its original's ending, and follows it into the subfolder of a cluster ID.</summary>
+    /// <summary>A copy has the file extension of its original. If the original is in a subfolder named after the
+    /// cluster ID, so is the copy.</summary>
     public static string LocationOf(V1KvSnapshot copy, V1KvSnapshot original)
     {
         var source = SnapshotStorage.Of(original);

@@ -10,7 +10,8 @@ namespace Kv.Operator.Snapshots;
 /// <summary>Gives a restored KvSnapshot its status back, without taking it again. The status comes from the
 /// <see cref="SnapshotRecord"/>. If that is missing or unfinished, Jobs read the file: one learns its owner, and one
 /// verifies it. They use only commands that every released kv-node has.</summary>
-internal sealed partial class SnapshotAdoption(IKubernetesClient client, SnapshotStatusWriter writer, TimeProvider clock)
+internal sealed partial class SnapshotAdoption(
+    IKubernetesClient client, SnapshotStatusWriter writer, TimeProvider clock)
 {
     private const string NoMember = "no member responded";
     private const string NoLabel = "has no owner label";
@@ -30,14 +31,16 @@ internal sealed partial class SnapshotAdoption(IKubernetesClient client, Snapsho
             snapshot.Status?.Phase is null or SnapshotReport.Pending or SnapshotReport.Failed &&
             snapshot.GetAnnotation(SnapshotNames.UseExistingFile) == "true");
 
-    /// <summary>Whether a KvSnapshot without a status shows that it existed before.</summary>
+    /// <summary>Whether a KvSnapshot without a status was restored from a backup: it has Velero's label, or the UID of
+    /// another KvCluster.</summary>
     public static bool LooksRestored(V1KvSnapshot snapshot, V1KvCluster? cluster) =>
         snapshot.Status?.Phase is null && (snapshot.GetLabel(Names.VeleroRestore) is not null ||
             (snapshot.GetAnnotation(Names.ClusterUid) is { } uid && uid != cluster?.Uid()));
 
-    /// <summary>Whether the file at an unmarked KvSnapshot's location is its own. Scheduled names are never reused, and
-    /// an object that arrived together with its cluster was restored with it. In any other case the user expects a new
-    /// snapshot, and an old file must not pass for one.</summary>
+    /// <summary>Whether an existing file belongs to a KvSnapshot that has no sign of being restored. That holds for a
+    /// scheduled snapshot, whose name is never reused, and for an object that was created together with its cluster,
+    /// and so restored with it. Otherwise the user expects a new snapshot, and an old file must not be accepted in its
+    /// place.</summary>
     public static bool OwnsExistingFile(V1KvSnapshot snapshot, V1KvCluster? cluster) =>
         snapshot.GetLabel(SnapshotNames.ScheduleLabel) is not null ||
         (cluster is not null && snapshot.CreationTimestamp() < cluster.CreationTimestamp() + RestoreTime &&
@@ -59,7 +62,8 @@ internal sealed partial class SnapshotAdoption(IKubernetesClient client, Snapsho
             StartedAt = RequestTimeOf(snapshot),
         };
 
-        // Users can write a record, even one with this object's UID. It proves neither a file nor a permission.
+        // Users can forge a record, even with this object's UID. The status is therefore marked as restored and not
+        // verified again: a record proves neither that the file exists nor that it may be accessed.
         (status.Restored, status.Reverified) = (true, null);
         (string phase, string reason, string message) = status.Phase switch
         {
@@ -72,8 +76,8 @@ internal sealed partial class SnapshotAdoption(IKubernetesClient client, Snapsho
         return AtOnce;
     }
 
-    /// <summary>Waits for its prerequisites without a deadline, because a restore brings them back in any order.
-    /// </summary>
+    /// <summary>Runs a Job that checks the existing file. It waits for the Job's prerequisites without a deadline,
+    /// because a backup tool restores objects in any order.</summary>
     public async Task<TimeSpan?> CheckFileAsync(
         V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
     {

@@ -18,7 +18,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <param name="status">Gets the progress.</param>
+    /// <param name="status">Updated with the progress of the import.</param>
     public async Task<FolderStep> AdvanceAsync(
         ClusterLayout layout, KvScheduleStatus status, CancellationToken cancellationToken)
     {
@@ -32,7 +32,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         if (hasBegun && known!.Status == "True")
             return new FolderStep(known);
 
-        FolderStep Say(string value, string reason, string text) => new(StatusWriter.Condition(
+        FolderStep Report(string value, string reason, string text) => new(StatusWriter.Condition(
             layout.Cluster, ConditionType, (value, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
         string? after = status.ImportedUpTo = hasBegun ? layout.Cluster.Status.Snapshots?.ImportedUpTo : null;
@@ -43,8 +43,8 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         FolderOutcome outcome =
             await _jobs.RunAsync(layout, destination, ShortHash.Of(place + after), command, cancellationToken);
         if (outcome.Failure is var (why, cause))
-            return Say("False", why, $"could not be listed: {cause}") with { Recheck = outcome.Recheck };
-        FolderStep running = Say("False", "Importing", "is being listed.") with { Recheck = outcome.Recheck };
+            return Report("False", why, $"could not be listed: {cause}") with { Recheck = outcome.Recheck };
+        FolderStep running = Report("False", "Importing", "is being listed.") with { Recheck = outcome.Recheck };
         if (JobResult.Parse<Page>(outcome.Output) is not { Entries: { } entries } page)
             return running;
 
@@ -53,7 +53,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         status.ImportedUpTo = page.More ? entries[^1].Path : null;
         FolderStep step = page.More
             ? running with { Recheck = TimeSpan.FromMilliseconds(50) }
-            : Say("True", "Imported", "was listed, and KvSnapshots were created for its verified snapshots.");
+            : Report("True", "Imported", "was listed, and KvSnapshots were created for its verified snapshots.");
         return step with { Finished = outcome.Job };
     }
 
@@ -106,8 +106,9 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         return snapshot;
     }
 
-    /// <summary>Whether this cluster took the snapshot, or was restored from one beside it. A cluster that started
-    /// empty or from other data must never push the only backups of a lost one out of the retention.</summary>
+    /// <summary>Whether this cluster took the snapshot, or was restored from the same folder or cluster ID. Only such
+    /// snapshots fall under its retention: a cluster that started empty or from other data must never delete the only
+    /// backups of a lost cluster.</summary>
     private static bool IsInherited(ClusterLayout layout, V1KvSnapshot snapshot)
     {
         var site = SnapshotStorage.Of(snapshot);

@@ -31,8 +31,9 @@ internal static class SnapshotLineage
     public static string? OtherNamespaceOf(V1KvSnapshot snapshot) =>
         SnapshotRecord.Read(snapshot)?.Namespace is { } origin && origin != snapshot.Namespace() ? origin : null;
 
-    /// <summary>A restored KvSnapshot may be a copy whose original still needs the file. A copied cluster may show the
-    /// original's ID until it has its own, but does not serve with it.</summary>
+    /// <summary>Finds a reason not to delete a KvSnapshot's file. A restored KvSnapshot may be a copy whose original
+    /// still needs the file. A matching cluster ID counts only if members are ready, because a copied cluster can show
+    /// the original's ID until it gets its own, but never serves with that ID.</summary>
     /// <returns>Null if the file is certainly this KvSnapshot's to delete.</returns>
     public static string? FindDoubt(V1KvSnapshot snapshot, ClusterLayout layout)
     {

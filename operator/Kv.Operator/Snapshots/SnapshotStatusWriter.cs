@@ -21,7 +21,8 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
         return WriteAsync(snapshot, status, cancellationToken);
     }
 
-    /// <summary>Like <see cref="ReportAsync"/>, but starts from other facts than those in the status.</summary>
+    /// <summary>Like <see cref="ReportAsync"/>, but builds on <paramref name="facts"/> instead of the stored
+    /// status.</summary>
     public Task<V1KvSnapshot> ReplaceAsync(
         V1KvSnapshot snapshot,
         KvSnapshotStatus facts,

@@ -4,7 +4,7 @@ namespace Kv.Operator.Trust;
 
 /// <summary>The common name of a certificate. It is also the holder's etcd user, so it must not change once issued.
 /// </summary>
-/// <param name="Usual">Its space keeps it apart from every user in the spec.</param>
+/// <param name="Usual">The default name. It contains a space, so it cannot collide with a user in the spec.</param>
 /// <param name="AsHostName">The name for an issuer that refuses the usual one. Vault's roles accept only host names by
 /// default.</param>
 internal sealed record CommonName(string Usual, string AsHostName)

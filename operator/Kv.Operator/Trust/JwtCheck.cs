@@ -6,7 +6,8 @@ using System.Text.Json.Nodes;
 
 namespace Kv.Operator.Trust;
 
-/// <summary>Tells whether a key fits the tokens that an etcd cluster issues. It grants nothing.</summary>
+/// <summary>Checks before an adoption whether a key is the one with which etcd signs its JWTs. This only diagnoses the
+/// configuration, and must not be used to authenticate a token.</summary>
 internal static class JwtCheck
 {
     /// <returns>The signing method; null if the token is not a JWT.</returns>

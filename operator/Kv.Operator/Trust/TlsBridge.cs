@@ -9,8 +9,9 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Trust;
 
-/// <summary>Keeps the Secret that members mount while their issuer changes. An issuer's own Secret has only its own CA,
-/// and members that restart one at a time must trust both. See <see cref="IssuerStep"/>.</summary>
+/// <summary>Maintains the Secret that members mount while their issuer changes. An issuer's Secret has only that
+/// issuer's CA, but members that restart one at a time must trust both CAs. See <see cref="IssuerStep"/> for the steps,
+/// and <see cref="Kv.Operator.Planning.Rules.TlsRules"/> for the whole procedure.</summary>
 internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
 {
     private const string Authorities = "ca.crt";

@@ -4,18 +4,19 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Users;
 
-/// <summary>What the operator has checked in one cluster since another client last changed its users. Losing it only
-/// causes another check.</summary>
+/// <summary>Caches which users of one cluster the operator has verified. The cache is discarded when another client
+/// changes users or roles. Losing it only causes another check.</summary>
 internal sealed class AuthMemory
 {
     private readonly ConcurrentDictionary<string, CheckedUser> _users = new();
 
-    /// <summary>The state of the cluster's users for which all else here holds.</summary>
+    /// <summary>The auth state at which the cached results are valid.</summary>
     public (string? Cluster, ulong Revision, bool IsEnabled) State { get; set; }
 
     public OwnUsers? Own { get; set; }
 
-    /// <summary>The names of the KvUsers when the cluster last had no other users of the operator.</summary>
+    /// <summary>The etcd user names that KvUsers asked for at the last complete removal of orphaned users; null if a
+    /// removal is due.</summary>
     public HashSet<string>? Swept { get; set; }
 
     public CheckedUser? Of(V1KvUser user) => _users.GetValueOrDefault(user.Uid());
@@ -29,6 +30,6 @@ internal sealed class AuthMemory
     }
 }
 
-/// <param name="Input">Stands for everything outside etcd and the Secret that the check depended on.</param>
+/// <param name="Input">A fingerprint of the check's inputs, other than etcd's state and the Secret.</param>
 /// <param name="Password">Empty for a user without one; null if the user is not ready.</param>
 internal sealed record CheckedUser(string Input, string? Password, DateTimeOffset At);

@@ -13,8 +13,9 @@ using Kv.Operator.Trust;
 
 namespace Kv.Operator.Users;
 
-/// <summary>Applies a cluster's <c>spec.auth.enabled</c> and its KvUsers: first the operator's own users, then the
-/// KvUsers, and the switch last. The auth revision shows if another client has changed users or roles.</summary>
+/// <summary>Applies a cluster's <c>spec.auth.enabled</c> and its KvUsers. It sets up the operator's own users first,
+/// then the KvUsers, and turns authentication on or off last. The auth revision shows whether another client has
+/// changed users or roles.</summary>
 public sealed class AuthReconciler(
     IKubernetesClient client,
     ClusterReconciler clusters,
@@ -49,7 +50,8 @@ public sealed class AuthReconciler(
             return Heartbeat;
         }
 
-        // The status shows that there may be users, also once the last KvUser or the field is gone.
+        // Write status.auth before creating any user. If the last KvUser or spec.auth.enabled is removed later, the
+        // status shows that there may still be users to clean up.
         if (cluster.Status.Auth is null || (layout.IsAuthManaged && status.Managed is null))
         {
             (status.Managed, status.Users) = (layout.IsAuthManaged ? true : null, users.Count);

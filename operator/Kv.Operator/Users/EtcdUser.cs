@@ -85,8 +85,8 @@ internal static class EtcdUser
         static (ByteString, ByteString) Range(Permission permission) => (permission.Key, permission.RangeEnd);
     }
 
-    /// <returns>False if the user had to be deleted, because it cannot change between having a password and having
-    /// none.</returns>
+    /// <returns>False if the user was deleted and must be added again. etcd cannot give a password to a user that was
+    /// created without one.</returns>
     private static async Task<bool> TryKeepLoginAsync(
         AuthStoreClient store, AuthListing found, string name, string? password)
     {

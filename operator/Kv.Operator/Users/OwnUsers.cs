@@ -69,7 +69,8 @@ internal sealed record OwnUsers((string User, string Password) Operator, (string
                 return;
         }
 
-        // A user that was made without a password can never get one, and no call tells which kind it is.
+        // Recreate the user: one that was created without a password can never get one, and etcd does not report how a
+        // user was created.
         if (exists)
             await store.DeleteUserAsync(user);
         await store.AddUserAsync(user, password);

@@ -11,8 +11,8 @@ namespace Kv.Operator.Users;
 internal sealed record UserIssuer(AuthorityState? Authority, string? Bundle)
 {
     /// <summary>Returns the held certificate if it is still good, and otherwise a new one.</summary>
-    /// <param name="name">Null for a certificate that only opens the connection. etcd's JSON gateway refuses a client
-    /// whose certificate has a common name.</param>
+    /// <param name="name">The common name; null if the user logs in with a password and needs the certificate only for
+    /// the TLS handshake. etcd's JSON gateway refuses a client whose certificate has a common name.</param>
     public IssuedCertificate Keep(IssuedCertificate? held, string? name, DateTimeOffset now)
     {
         if (Authority is null)

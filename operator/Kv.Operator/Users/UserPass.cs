@@ -6,8 +6,9 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.Users;
 
-/// <summary>One pass over the KvUsers of a cluster. It looks at those that may have changed, and at a few others to
-/// notice Secrets that were deleted or are due. At rest, it writes nothing.</summary>
+/// <summary>One pass over the KvUsers of a cluster. It checks the users that may have changed, and a few others in
+/// rotation, to notice Secrets that were deleted or are due for renewal. If nothing has changed, it writes
+/// nothing.</summary>
 internal sealed class UserPass(
     IKubernetesClient client,
     ClusterLayout layout,
@@ -18,7 +19,7 @@ internal sealed class UserPass(
 {
     private const int ChangedMax = 200;
     private const int RestingMax = 10;
-    private const int AtOnce = 16;
+    private const int ParallelMax = 16;
 
     private static readonly TimeSpan RestFor = TimeSpan.FromSeconds(30);
 
@@ -58,14 +59,14 @@ internal sealed class UserPass(
         memory.Swept = isSwept ? [.. holders.Keys] : null;
         await Parallel.ForEachAsync(
             due,
-            new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = cancellationToken },
+            new ParallelOptions { MaxDegreeOfParallelism = ParallelMax, CancellationToken = cancellationToken },
             async (user, token) => await CheckAsync(
                 KubernetesJson.Clone(user), holders[EtcdUser.NameOf(user)], InputOf(user), found, token));
         return isSwept && users.All(user => memory.Of(user)?.Input == InputOf(user));
     }
 
-    /// <summary>Removes the operator's users that no KvUser asks for. A cache may be late or empty, so the API server
-    /// has the last word.</summary>
+    /// <summary>Removes the etcd users that the operator created and that no KvUser asks for. The informer's cache may
+    /// be stale or empty, so the KvUsers are listed from the API server first.</summary>
     private async Task<bool> RevokeAsync(
         AuthListing found, IEnumerable<string> wanted, CancellationToken cancellationToken)
     {
@@ -157,7 +158,7 @@ internal sealed class UserPass(
         return password ?? "";
     }
 
-    // The status still knows if a client has deleted the role.
+    // If a client has deleted the marker role, the KvUser's status still shows that the operator created the user.
     private bool IsOurs(V1KvUser user, AuthListing found) =>
         found.Roles.Contains(EtcdUser.RoleOf(EtcdUser.NameOf(user))) ||
         (user.Status.Username is not null && user.Status.ClusterId == layout.Cluster.Status.ClusterId);

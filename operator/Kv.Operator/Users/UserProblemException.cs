@@ -1,6 +1,6 @@
 namespace Kv.Operator.Users;
 
-/// <summary>Something that a person must correct, or that must happen first, before a user can be set up.</summary>
+/// <summary>A KvUser cannot be set up until its owner corrects a problem or a prerequisite is met.</summary>
 public sealed class UserProblemException(string reason, string message) : Exception(message)
 {
     /// <summary>The reason of the Ready condition.</summary>

@@ -22,11 +22,12 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
     private const string PrivateKey = "tls.key";
     private const string IssuedAt = "kvoperator.io/issued-at";
 
-    /// <summary>Finds the password again after its key was renamed.</summary>
+    /// <summary>Annotation with the data key that holds the password, so that the password survives a rename of that
+    /// key in spec.secret.keys.</summary>
     private const string PasswordKey = "kvoperator.io/password-key";
 
-    /// <summary>The namespace that the Secret was written in. It tells a backup tool's copy from a Secret that a KvUser
-    /// of another namespace has delivered.</summary>
+    /// <summary>Annotation with the namespace in which the operator wrote the Secret. It distinguishes a backup tool's
+    /// copy from a Secret that was written here for a KvUser of another namespace.</summary>
     private const string WrittenIn = "kvoperator.io/written-in";
 
     private static readonly string[] UsualKeys =
@@ -49,8 +50,8 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
 
     public static bool BelongsTo(V1Secret secret, V1KvUser user) => secret.GetAnnotation(Names.User) == IdOf(user);
 
-    /// <summary>A copied Secret leads to the original cluster, so it cannot wait until its own cluster serves.
-    /// </summary>
+    /// <summary>Clears a Secret that a backup tool copied from another namespace. The copy has the original cluster's
+    /// address and credentials, so this must not wait until the new cluster is available.</summary>
     public static async Task EmptyCopyAsync(
         IKubernetesClient client, V1KvUser user, CancellationToken cancellationToken)
     {
@@ -211,7 +212,8 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             throw new UserProblemException("InvalidSpec", fault);
     }
 
-    // Both sides must agree. Otherwise the owner of any cluster could plant Secrets in every namespace.
+    // The cluster must list the target namespace, and that namespace must accept Secrets from the cluster's. Otherwise
+    // the owner of any cluster could create Secrets in every namespace.
     private async Task CheckNamespaceAsync(CancellationToken cancellationToken)
     {
         string target = NamespaceOf(user);
@@ -233,7 +235,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
                 $"kubectl annotate namespace {target} {Names.SecretsFrom}={layout.Namespace}");
         }
 
-        // An owner reference cannot cross namespaces.
+        // An owner reference cannot cross namespaces, so a finalizer deletes the Secret.
         if (!user.HasFinalizer(Names.UserFinalizer))
         {
             V1KvUser changed = KubernetesJson.Clone(user);

@@ -25,8 +25,8 @@ public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events,
             each => each.Type is Ready or "Reconciling" or "Stalled",
             phase switch
             {
-                Ready => [Say(Ready, "True")],
-                _ => [Say(Ready, "False"), Say(phase == Pending ? "Reconciling" : "Stalled", "True")],
+                Ready => [Condition(Ready, "True")],
+                _ => [Condition(Ready, "False"), Condition(phase == Pending ? "Reconciling" : "Stalled", "True")],
             });
         if (KubernetesJson.Serialize(status) == KubernetesJson.Serialize(user.Status))
             return;
@@ -34,7 +34,7 @@ public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events,
         if (phase is not (Ready or Pending))
             events.Publish(user, isWarning: true, phase, message);
 
-        V1Condition Say(string type, string value) => StatusWriter.Condition(
+        V1Condition Condition(string type, string value) => StatusWriter.Condition(
             user.Status.Conditions, type, (value, phase, message), clock.GetUtcNow().UtcDateTime, user.Generation());
     }
 }

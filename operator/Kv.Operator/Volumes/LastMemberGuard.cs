@@ -10,7 +10,7 @@ namespace Kv.Operator.Volumes;
 /// deletion of a node, and with it of its local volumes.</summary>
 public sealed class LastMemberGuard
 {
-    /// <summary>By the name of the PersistentVolume, whose node affinity does not change.</summary>
+    /// <summary>Cached by PersistentVolume name, because a volume's node affinity does not change.</summary>
     private readonly Dictionary<string, bool> _isLocal = [];
 
     public bool IsPinned { get; private set; }

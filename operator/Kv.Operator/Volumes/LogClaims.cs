@@ -9,9 +9,9 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Volumes;
 
-/// <summary>The claims of spec.storage.log. The planner sees only a member's data claim, and the log claim shares its
-/// fate. It is created first and deleted last, so a data claim without its log claim has lost acknowledged writes.
-/// </summary>
+/// <summary>Manages the claims of spec.storage.log. The planner sees only a member's data claim; the log claim is
+/// retained or deleted with it. The log claim is created first and deleted last, so a data claim without its log claim
+/// has lost acknowledged writes.</summary>
 internal sealed class LogClaims(IKubernetesClient client)
 {
     /// <exception cref="ObstacleException">The name is taken.</exception>
@@ -56,8 +56,8 @@ internal sealed class LogClaims(IKubernetesClient client)
         await FindAsync(layout, ObservedStateReader.MemberOf(data), known, cancellationToken)
             is null or { Metadata.DeletionTimestamp: not null } or { Status.Phase: "Lost" };
 
-    /// <summary>Gives a log claim the owner and the labels of its data claim, and the size in the spec. One whose data
-    /// claim is gone is retained.</summary>
+    /// <summary>Gives a log claim the cluster UID and the retained label of its data claim, and grows it to the size in
+    /// the spec. If both the data claim and the member are gone, the log claim is marked as retained.</summary>
     /// <returns>Null if nothing needs to change.</returns>
     public static V1PersistentVolumeClaim? Follow(
         ClusterLayout layout, V1PersistentVolumeClaim log, IEnumerable<V1PersistentVolumeClaim> known)

@@ -27,7 +27,7 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
     public Task PatchAsync(JsonObject patch) =>
         Kubectl.RunAsync("patch", $"{ClusterView.Resource}/{Name}", "--type=merge", $"--patch={patch.ToJsonString()}");
 
-    /// <param name="value">Null removes the annotation, also after Ctrl-C.</param>
+    /// <param name="value">Null removes the annotation. A removal is sent even after Ctrl-C.</param>
     public Task AnnotateAsync(string name, string? value) =>
         (value is null ? this with { Kubectl = Kubectl with { Interrupted = default } } : this).PatchAsync(
             JsonPaths.Nest("metadata.annotations", new JsonObject { [$"kvoperator.io/{name}"] = value }));

@@ -5,7 +5,7 @@ using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Clusters;
 
-/// <param name="IsFault">False for a standing warning.</param>
+/// <param name="IsFault">False for a warning, which does not affect the exit code.</param>
 internal sealed record Finding(string Reason, string Message, string Advice, bool IsFault);
 
 /// <summary>Finds what is wrong with a cluster. Most advice comes from the tables of docs/troubleshooting.md.</summary>
@@ -16,7 +16,7 @@ internal static partial class Diagnosis
 
     private const string CheckOperator = "Check that the operator runs and watches this namespace.";
 
-    /// <summary>The most urgent first. NAME stands for the cluster.</summary>
+    /// <summary>The conditions to report, the most urgent first. NAME is replaced by the cluster's name.</summary>
     private static readonly (string Type, string Status, bool IsFault, string Advice)[] Watched =
     [
         ("Available", "False", true, ""),
@@ -67,7 +67,7 @@ internal static partial class Diagnosis
             if (!cluster.Says(type, status) || reason is "Forming" or "Hibernated" or "NoneYet" or "Starting")
                 continue;
 
-            // Without a quorum, advice for a single member or about their number only misleads.
+            // Without a quorum, advice about a single member or about the number of members would be misleading.
             if (cluster.Says("Available", "False") && (type == "FaultTolerant" || reason == "MemberDown"))
                 continue;
             string text = (AdviceFor(reason) ?? advice).Replace("NAME", cluster.Name, StringComparison.Ordinal);

@@ -9,7 +9,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
 {
     private bool IsDown => cluster.Says("Available", "False");
 
-    /// <param name="pods">Null if they may not be read. So are the snapshots.</param>
+    /// <param name="pods">Null if the user may not list pods. The same applies to <paramref name="snapshots"/>.</param>
     /// <returns>Whether the cluster is free of faults.</returns>
     public bool Write(JsonNode? pods, JsonNode? snapshots)
     {

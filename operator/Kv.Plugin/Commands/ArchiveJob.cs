@@ -13,7 +13,8 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
 {
     private const long WantedBytes = 1L << 30;
 
-    /// <summary>Fewer refusals may only mean that a quota still counts the previous Job.</summary>
+    /// <summary>After this many FailedCreate events, the pod counts as rejected. Fewer may only mean that a quota still
+    /// counts the previous Job.</summary>
     private const int RefusalsMax = 3;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
@@ -21,7 +22,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
     private static readonly TimeSpan WithoutPodMax = TimeSpan.FromSeconds(45);
 
     /// <summary>The flags that only the archiver has.</summary>
-    private static readonly string[] Dropped =
+    private static readonly string[] ArchiverOnlyFlags =
     [
         "--owner", "--interval", "--keep-for", "--base-interval", "--held-log-bytes", "--listen",
         "--exit-after-failing", "--compress", "--recipient",
@@ -67,7 +68,8 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         pod["volumes"] = JsonPaths.CopyOf(pod.Items("volumes").Where(each => mounted.Contains(each.Text("name"))));
         (pod["containers"], pod["restartPolicy"]) = (new JsonArray(container), "Never");
 
-        // Admission adds its containers again. A ReadWriteOnce volume can be shared only on one node.
+        // Admission webhooks inject their containers again. The pod stays on the archiver's node only if the archive is
+        // on a claim, because a ReadWriteOnce volume can be shared only within one node.
         pod.Remove("initContainers");
         if (cluster.ArchiveDestination.At("persistentVolumeClaim") is null)
             pod.Remove("nodeName");
@@ -109,7 +111,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         if (_memoryBytes is null)
             throw new PluginException($"the Job cannot create its pod, and has written nothing: {refusal}");
 
-        // The namespace has admitted the archiver's own limit.
+        // Retry with the archiver's own memory limit, which the namespace is known to admit.
         run.Screen.Line($"The pod was refused: {refusal}. Trying again with the archiver's memory limit.");
         _memoryBytes = null;
         return await RunAsync(flags, isComplete);
@@ -158,7 +160,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         if (ended.Text("reason") == "OOMKilled")
             return (output, "it ran out of memory. Set a higher limit in spec.archive.resources");
 
-        // The plugin passes the key in a Secret, and lacks this flag.
+        // The error suggests --identity, which the plugin does not have: it passes the key through a Secret.
         return (output, error.Contains("--identity", StringComparison.Ordinal)
             ? $"the archive is encrypted. Create the Secret {ArchiveMoment.IdentityOf(cluster)} with the private key "
                 + "in its key identity"
@@ -168,7 +170,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
     private async Task<JsonNode?> FindPodAsync(string name) =>
         (await run.Kubectl.FindAsync("pods", $"--selector=job-name={name}")).Items("items").FirstOrDefault();
 
-    // An API server that does not answer must not pass for a refusal.
+    // Unlike FindPodAsync, this throws if the API server is unreachable, so an outage is not reported as a rejection.
     private async Task<bool> HasNoPodAsync(string name) =>
         (await run.Kubectl.GetAsync("pods", $"--selector=job-name={name}")).Items("items").Length == 0;
 
@@ -184,7 +186,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
     {
         JsonObject container = ArchiverIn(pod).DeepClone().AsObject();
         IEnumerable<string> kept = container.Items("args").Skip(2).Select(each => each.Text())
-            .Where(flag => !Dropped.Contains(flag.Split('=')[0]))
+            .Where(flag => !ArchiverOnlyFlags.Contains(flag.Split('=')[0]))
             .Select(flag => flag.StartsWith("--to=", StringComparison.Ordinal) ? $"--from={flag[5..]}" : flag);
 
         // Kubernetes expands $(NAME) in arguments.

@@ -8,11 +8,13 @@ using static Kv.Plugin.Commands.Invocation;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>The commands that take a cluster back to an earlier state. Each shows what is lost, and asks.</summary>
+/// <summary>The commands that take a cluster back to an earlier state. A restore in place first shows what would be
+/// lost, and asks for confirmation.</summary>
 internal static class RecoveryCommands
 {
 
-    /// <summary>Fields that would make a copy share backups or names with the original, or not start.</summary>
+    /// <summary>Spec fields that --into omits. They would make the new cluster share backups or names with the
+    /// original, or keep it from starting.</summary>
     private static readonly string[] NotCopied =
         ["bootstrap", "snapshots", "archive", "upgrade", "clientService", "hibernated", "paused", "deletionProtection"];
 

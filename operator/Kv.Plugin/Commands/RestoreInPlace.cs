@@ -5,7 +5,8 @@ using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Creates a KvRestore, shows its plan, and confirms it if the user does.</summary>
+/// <summary>Creates a KvRestore, shows its plan, and sets spec.confirm if the user agrees. The operator's
+/// <c>RestoreReconciler</c> describes the whole protocol.</summary>
 internal static class RestoreInPlace
 {
     private const string Awaiting = "AwaitingConfirmation";
@@ -38,8 +39,9 @@ internal static class RestoreInPlace
 
     private static bool HasEnded(JsonNode restore) => restore.At("status.endedAt") is not null;
 
-    /// <summary>A KvRestore that the user gives up is deleted, because it holds a volume and delays the next one. One
-    /// that only takes long is left to go on.</summary>
+    /// <summary>Waits for the plan and asks the user to confirm it. If the user declines or interrupts, or the restore
+    /// ends without a plan, the KvRestore is deleted, because it may hold a volume and delay the next restore. If only
+    /// the wait times out, the KvRestore is left running.</summary>
     /// <returns>The ID of the plan that the user has confirmed.</returns>
     private static async Task<string> AskAsync(Invocation run, string entity)
     {

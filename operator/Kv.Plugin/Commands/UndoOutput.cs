@@ -10,7 +10,8 @@ namespace Kv.Plugin.Commands;
 /// print text, which is converted to the same lines.</summary>
 internal sealed partial class UndoOutput
 {
-    /// <summary>Set to json, it asks for the lines of JSON.</summary>
+    /// <summary>The environment variable that makes <c>archive undo</c> print JSON lines if it is set to
+    /// json.</summary>
     public const string FormatVariable = "KV_UNDO_OUTPUT";
 
     private const string TextPoint = "# back to ";
@@ -31,13 +32,13 @@ internal sealed partial class UndoOutput
         OtherText = string.Join(' ', lines.Where((_, index) => parsed[index] is null).TakeLast(3));
     }
 
-    /// <summary>The moment whose values the keys get.</summary>
+    /// <summary>The moment in the archive to which the keys are reverted.</summary>
     public JsonNode? Point { get; }
 
     /// <summary>Each key is escaped as in a Go string.</summary>
     public IReadOnlyList<(string Action, string Key)> Keys { get; }
 
-    /// <summary>The end of the lines that are not results, such as an error.</summary>
+    /// <summary>The last three lines that are not results, such as an error message.</summary>
     public string OtherText { get; }
 
     /// <summary>False if the command failed.</summary>

@@ -7,12 +7,12 @@ namespace Kv.Plugin.Kube;
 
 /// <summary>Calls the API server through kubectl, so that every kind of login and proxy works as the user knows it.
 /// </summary>
-/// <param name="Flags">Choose the kubeconfig and the context.</param>
-/// <param name="Namespace">Null for that of the context.</param>
+/// <param name="Flags">The global kubectl flags that select the kubeconfig, the context and the user.</param>
+/// <param name="Namespace">Null to use the context's namespace.</param>
 internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationToken Interrupted)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan LoginPatience = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan LoginTimeout = TimeSpan.FromMinutes(15);
     private static readonly TaskCompletionSource FirstCall = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private static int _callCount;
@@ -78,12 +78,12 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     {
         using Process process = Start(arguments);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Interrupted);
-        TimeSpan limit = Patience;
+        TimeSpan limit = CallTimeout;
         deadline.CancelAfter(limit);
         var prompts = new LoginPrompts(text =>
         {
             Console.Error.Write(text);
-            deadline.CancelAfter(limit = LoginPatience);
+            deadline.CancelAfter(limit = LoginTimeout);
         });
         try
         {

@@ -3,10 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace Kv.Plugin.Kube;
 
-/// <summary>Reads kubectl's standard error, which a kubeconfig's login program shares. If kubectl keeps running after
-/// some text, the program may be waiting for the user, so the text is shown. kubectl's own errors are kept for the
-/// caller, who may expect them.</summary>
-/// <param name="show">Gets the text as it was written. A prompt may lack the end of its line.</param>
+/// <summary>Reads kubectl's standard error, to which a kubeconfig's exec credential plugin also writes. If kubectl
+/// keeps running after some text, that text may be a login prompt, so it is shown. kubectl's own errors are returned
+/// instead, because the caller may expect and handle them.</summary>
+/// <param name="show">Called with the unchanged text. A prompt may have no trailing newline.</param>
 internal sealed partial class LoginPrompts(Action<string> show)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);

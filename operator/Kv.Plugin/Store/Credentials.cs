@@ -13,7 +13,7 @@ namespace Kv.Plugin.Store;
 /// <summary>A certificate and a login from the cluster's Secrets. They are never written to a file.</summary>
 internal sealed class Credentials : ICertificateReader
 {
-    /// <summary>Takes the place of a file's path.</summary>
+    /// <summary>A placeholder for a file path, which means that the PEM data is read from the Secret.</summary>
     public const string FromSecret = "secret:";
 
     private JsonNode? _tls;
@@ -24,7 +24,8 @@ internal sealed class Credentials : ICertificateReader
 
     public (string User, string Password)? Login { get; private set; }
 
-    /// <param name="chosen">The name of the one Secret to use; null for the most powerful that may be read.</param>
+    /// <param name="chosen">The name of the only Secret to use; null to use the most privileged one that the user may
+    /// read.</param>
     public static async Task<Credentials> FindAsync(Kubectl kubectl, ClusterView cluster, string? chosen)
     {
         JsonNode? auth = cluster.Spec.At("auth");

@@ -18,7 +18,8 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
 {
     private const int ClientPort = 2379;
 
-    /// <summary>Others may be left over from another cluster, and are ignored.</summary>
+    /// <summary>The ETCDCTL variables that are taken from the user's environment. All others are ignored, because they
+    /// may be meant for another cluster.</summary>
     private static readonly string[] Inherited =
         ["ETCDCTL_WRITE_OUT", "ETCDCTL_COMMAND_TIMEOUT", "ETCDCTL_DIAL_TIMEOUT"];
 
@@ -42,7 +43,8 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
             .ThenBy(each => each.Name() != cluster.Status.Text("leader")).FirstOrDefault() ??
             throw new PluginException($"{member ?? name} has no running pod that you may list");
 
-        // Every issuer's certificate has the name that the member advertises.
+        // The port is forwarded to localhost, so verify the certificate against the member's advertised host name,
+        // which the certificates of all issuers contain.
         Match domain = Regex.Match(pod["spec"]!.ToJsonString(), $@"\.{name}-peers\.[-.\w]+(?=:{ClientPort})");
         credentials.ServerName =
             pod.Name() + (domain.Success ? domain.Value : $".{name}-peers.{cluster.Namespace}.svc");

@@ -6,6 +6,17 @@ namespace Kv.Operator.Planning.Rules;
 /// different moments, so two older ones could outvote a newer one that has applied more. The copy with the most recent
 /// log therefore becomes the first member of a new cluster. As in an election, a majority of the volumes guarantees
 /// that this log has every committed entry. The other copies are retained.</summary>
+/// <remarks>The planner starts this when a cluster that has yet to form finds claims whose <c>ClaimHome</c> does not
+/// prove that their data was written here. It deletes member pods that run on copies, and runs one <c>InspectionPod</c>
+/// per volume. That pod runs <c>kv-node data inspect</c>, and returns the cluster ID, the last log entry and the number
+/// of voters in its termination message. If the data proves to be this cluster's own, the volumes are resumed
+/// unchanged. Otherwise the most recent copy gets the annotation kvoperator.io/copy-of, the other copies are fenced,
+/// and the inspection pods are deleted. The first member's pod then runs <c>kv-node data detach</c> in an init
+/// container, which turns the data into a single-member cluster with a new ID and peer URL. The other members join it
+/// with empty volumes. Results live in the pods and the choice on the claim, so a restarted operator continues where it
+/// stopped, and an interrupted detach resumes when its container restarts. There is no timeout: if an inspection fails,
+/// or the usable volumes are no majority, the cluster is blocked until the user decides, because a guess could lose
+/// acknowledged writes.</remarks>
 internal static class CopyRules
 {
     /// <summary>Stops or adopts the pods that a backup tool has restored, and completes the choice of a copy.</summary>
@@ -90,8 +101,8 @@ internal static class CopyRules
 
     private static bool IsChosen(PlanContext context) => context.Desired.ResumeFrom != 0 || context.Desired.TakesCopies;
 
-    /// <summary>An image without the command can still resume volumes, if the user confirms that they belong here.
-    /// </summary>
+    /// <summary>Reports a failed inspection. An image without <c>data inspect</c> can still resume the volumes, if the
+    /// user confirms with resumeFrom that they belong to this cluster.</summary>
     private static ClusterAction ReportFailure(
         PlanContext context, ObservedVolume volume, string failure, bool mayBeHere)
     {
@@ -138,7 +149,8 @@ internal static class CopyRules
             running.Member, running.Uid, running.Version, "Its volume is a copy with the identity of another member.")
         : null;
 
-    /// <summary>A restored status, or one that has outlived all its volumes, describes the original.</summary>
+    /// <summary>Discards a status that describes the original cluster: one that a backup tool restored, or one whose
+    /// volumes were all lost or replaced by restored ones.</summary>
     private static ClusterAction? ForgetOriginal(PlanContext context)
     {
         bool IsRestored(MemberContext member) =>
@@ -152,7 +164,7 @@ internal static class CopyRules
         if (!isReplaced)
             return null;
 
-        // A lost claim would bring the original's ID back into the status.
+        // Fence lost claims first, because the original's cluster ID would be read back from them into the status.
         const string Why = "All volumes in the status were lost or replaced by restored ones.";
         return context.Observed.Volumes.FirstOrDefault(volume =>
             volume is { IsOurs: true, IsRetained: false, IsLost: true, IsTerminating: false }) is { } lost

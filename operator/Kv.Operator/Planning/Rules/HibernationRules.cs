@@ -3,8 +3,8 @@ using static Kv.Operator.Planning.HibernationStep;
 
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Stops all members of a cluster and starts them again. It touches neither volumes nor the member list, so
-/// it works on an unhealthy cluster too, and any other operation goes on after the sleep.</summary>
+/// <summary>Stops all members of a cluster and starts them again. It changes neither volumes nor the member list, so it
+/// also works on an unhealthy cluster, and an interrupted operation continues after the cluster wakes.</summary>
 public static class HibernationRules
 {
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(2);
@@ -41,8 +41,8 @@ public static class HibernationRules
                     context.Members.Select(member => member.ProblemSuffix).FirstOrDefault(text => text.Length > 0));
     }
 
-    /// <summary>Whether the record can be discarded. A cluster that does not wake in time has lost its quorum.
-    /// </summary>
+    /// <summary>Whether the hibernation record can be discarded. If the cluster does not wake in time, the record is
+    /// discarded too, so that the cluster is treated as having lost its quorum.</summary>
     internal static bool IsOver(PlanContext context) => context.Observed.Record.Hibernation switch
     {
         { Step: TakingSnapshot } => !context.Desired.IsHibernated,

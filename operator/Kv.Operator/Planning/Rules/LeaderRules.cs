@@ -2,8 +2,8 @@ using Kv.Operator.Api;
 
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Moves leadership on request. The request is removed in any case, so that it cannot act much later.
-/// </summary>
+/// <summary>Transfers leadership as the move-leader annotation requests. The annotation is removed whether or not the
+/// transfer succeeds, so that it cannot take effect much later.</summary>
 public static class LeaderRules
 {
     public static ClusterAction? Move(PlanContext context)

@@ -18,8 +18,8 @@ public static class PlacementRules
         { Cause = ReplacementCause.Placement };
     }
 
-    /// <summary>Keeps the old member if its move cannot succeed, or delays a repair. The joining rules then find one
-    /// member too many, and drop the new one.</summary>
+    /// <summary>Cancels a move that cannot succeed or that delays a repair, and keeps the old member. The joining rules
+    /// then find one member too many, and remove the new one.</summary>
     public static ClusterAction? Cancel(PlanContext context) =>
         MoverOf(context) is { } member && context.Joiner is not { IsVoter: true }
             && WhyCancel(context, member) is { } why

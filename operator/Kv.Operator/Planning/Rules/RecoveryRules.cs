@@ -2,7 +2,9 @@ namespace Kv.Operator.Planning.Rules;
 
 /// <summary>Replaces a cluster's data as a confirmed KvRestore asks. All members are stopped first. Then
 /// <see cref="SurvivorRules"/> or <see cref="SwitchRules"/> start the new cluster. No volume is deleted. Each recovery
-/// takes the next number, and a plan is made for one number, so no plan can begin twice.</summary>
+/// takes the next number, and a plan is made for one number, so no plan can begin twice.
+/// <see cref="Kv.Operator.Restores.RestoreReconciler"/> describes the dry run and the confirmation that come
+/// first.</summary>
 public static class RecoveryRules
 {
     /// <summary>A pod on a healthy node has ended by then.</summary>

@@ -1,7 +1,7 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Decides whether a KvRestore fits the cluster as it is now. Its controller asks while it prepares the
-/// restore, and the planner asks once more before it stops a member.</summary>
+/// <summary>Decides whether a KvRestore is valid for the cluster's current state. The restore controller runs these
+/// checks while it prepares the restore, and the planner runs them again before it stops a member.</summary>
 public static class RestoreChecks
 {
     /// <summary>How long a plan can be confirmed.</summary>
@@ -15,7 +15,7 @@ public static class RestoreChecks
         if (record.ClusterId != restore.ClusterId || context.NextRecoveryNumber != recovery.Number)
             return "The cluster has been restored or replaced in the meantime.";
 
-        // A plan from the far future shows that the clock has gone back.
+        // An expiry far in the future means that the clock was set back.
         if (restore.ExpiresAt - context.Now is { } left && (left <= TimeSpan.Zero || left > 2 * PlanLife))
             return "The plan was not confirmed and begun in time.";
         if (restore.QuorumLostSince is { } lost && (context.Quorum.Holds || record.QuorumLostSince != lost))
@@ -54,8 +54,8 @@ public static class RestoreChecks
         return context.HasLostQuorum ? null : "the loss of quorum to last, because it may be a passing one";
     }
 
-    /// <summary>Whether the recovery in progress can neither be withdrawn nor be sure to end, so that another restore
-    /// must be able to take its place.</summary>
+    /// <summary>Whether another restore may replace the recovery in progress. This must be possible when that recovery
+    /// cannot be withdrawn and may never finish.</summary>
     public static bool IsReplaceable(PlanContext context) => context.Observed.Record.Recovery?.Step switch
     {
         RecoveryStep.Forcing or RecoveryStep.Restarting => !context.Quorum.Holds,
@@ -102,7 +102,8 @@ public static class RestoreChecks
         context.Observed.Volumes.FirstOrDefault(volume => volume.Member == recovery.Member &&
             volume is { IsOurs: true, IsTerminating: false, IsLost: false, Origin: VolumeOrigin.Here });
 
-    /// <summary>Members that serve are stopped only if they can start again.</summary>
+    /// <summary>Running members are stopped only if they could start again after a failed restore. Returns what must
+    /// happen first; null if nothing.</summary>
     private static string? AwaitedForWayBack(PlanContext context)
     {
         if (context.OnDeletedVolume is { } doomed)

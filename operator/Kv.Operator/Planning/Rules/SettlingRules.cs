@@ -1,6 +1,7 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Waits for work that is done elsewhere, so that the cluster is not reported as ready before it.</summary>
+/// <summary>Waits for changes that are applied outside the planner (quota, Service aliases, authentication), so that
+/// the cluster is not reported as ready until they are complete.</summary>
 internal static class SettlingRules
 {
     public static ClusterAction? AwaitQuota(PlanContext context) =>

@@ -1,8 +1,8 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Switches a stopped cluster to a volume with restored data. The new member first runs beside the record,
-/// which still describes the old cluster, so ending the recovery is all that it takes to bring the old one back. Only
-/// when the new member serves are the old volumes fenced and the record replaced.</summary>
+/// <summary>Switches a stopped cluster to a volume with restored data. While the new member starts, the record still
+/// describes the old cluster, so ending the recovery is enough to bring the old members back. The old volumes are
+/// fenced and the record is replaced only once the new member serves.</summary>
 internal static class SwitchRules
 {
     private const int LoadingFactor = 4;
@@ -12,7 +12,7 @@ internal static class SwitchRules
         ObservedPod? pod = context.Observed.Pods.FirstOrDefault(each => each.Member == recovery.Member);
         ObservedMemberStatus? serving = pod is { IsTerminating: false } ? context.Observed.Successor : null;
 
-        // A client that uses the members' own addresses can write to it already.
+        // Clients that bypass the Service can already write to the new member. A withdrawal would lose those writes.
         bool hasWrites = recovery.NewRevision > 0 && serving?.Revision > recovery.NewRevision;
         if (!hasWrites && RecoveryRules.Withdraw(context, recovery) is { } withdrawal)
             return withdrawal;
@@ -59,8 +59,8 @@ internal static class SwitchRules
         };
     }
 
-    /// <summary>Ends a switch that cannot succeed, or that keeps a working cluster down for too long. A cluster that
-    /// had no quorum loses nothing by waiting.</summary>
+    /// <summary>Aborts a switch that cannot succeed, or that keeps a working cluster down for too long. The deadline
+    /// does not apply if the cluster had no quorum, because it was unavailable anyway.</summary>
     public static ClusterAction? GiveUp(PlanContext context, RecoveryRecord recovery, TimeSpan deadline, string cause)
     {
         if (RestoreChecks.VolumeOf(context, recovery) is null)

@@ -8,11 +8,22 @@ namespace Kv.Operator.Planning.Rules;
 /// <code>
 /// Plain ◄─ roll ─► PlainPreferred ◄─ peer URLs ─► TlsPreferred ◄─ roll ─► Tls
 /// </code></summary>
+/// <remarks>A change starts when spec.tls differs from status.tls, which stores the <see cref="TlsMode"/> and
+/// <see cref="IssuerStep"/> of each port. A port moves one mode at a time, because only members in neighboring modes
+/// can talk to each other. To turn TLS on, the members first restart one by one to accept both TLS and plain text. Once
+/// all are updated and healthy, the operator switches to TLS without a restart, and for the peer port updates each
+/// member's peer URL. Finally the members restart to refuse plain text. For the client port, that step waits until no
+/// member has seen a plain-text client for <c>TrustSettling</c>, unless the user forces it. Turning TLS off takes the
+/// same steps in reverse. To change the issuer, the members restart to mount the <c>TlsBridge</c> Secret. It gets the
+/// new CA and then the new certificate, each followed by a wait of <c>TrustSettling</c> for the pods to load it, and
+/// the members restart again to mount the new issuer's Secret. Every step is stored in the status before a pod changes,
+/// so a restarted operator continues from there; if the status is lost, the modes are derived from the pods. No step
+/// times out: a stalled change waits, and the cluster keeps running in the intermediate mode.</remarks>
 public static class TlsRules
 {
     private static readonly TimeSpan Recheck = TimeSpan.FromSeconds(3);
 
-    /// <summary>Runs before the rules that create pods, because their template depends on it.</summary>
+    /// <summary>Runs before the rules that create pods, because the pod template depends on the TLS record.</summary>
     public static ClusterAction? Advance(PlanContext context) =>
         context.Observed.Record.Tls is { } record && record != context.Desired.TlsOfTemplate
             ? context.Wait("the status to show how the members use TLS")
@@ -99,7 +110,7 @@ public static class TlsRules
         if (UnlessRefused(context, desired, AwaitCertificates(context)) is { } obstacle)
             return obstacle;
 
-        // The members may lack a quorum because they were started with the wrong one of the two.
+        // The members may lack a quorum because some use TLS and others plain text. Accepting both repairs that.
         if (context.Observed.Members is null)
             return context.HasLostQuorum ? null : context.Wait("a quorum of voters");
         if (context.Ready.FirstOrDefault(member => member.Answer is { PortUsers: null }) is { } old)
@@ -115,7 +126,8 @@ public static class TlsRules
 
     private static ClusterAction? BeforeRefusing(PlanContext context, DesiredTls desired, TlsState state, TlsMode next)
     {
-        // While a member still refuses it, nothing relies on the other kind. This lets a stalled change be undone.
+        // If a member still runs in the target mode, nothing can depend yet on the protocol that this mode refuses.
+        // Skipping the waits lets the user revert a stalled change.
         bool isUndone = context.Members.Any(member => member.Pod?.ModeOf(desired.Port) == next) ||
             (next == Plain && context.Members is [{ IsIdle: true, Pod.Trouble: not PodProblem.None }]);
         if (isUndone)
