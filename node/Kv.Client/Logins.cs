@@ -4,8 +4,8 @@ using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Client;
 
-/// <summary>Logs in to etcd's API, and tells its refusals apart. etcd has no distinct status code for most of them, so
-/// they are known by their text.</summary>
+/// <summary>Logs in to etcd's API, and classifies authentication errors. etcd has no distinct status code for most of
+/// them, so they are recognized by their text.</summary>
 public static class Logins
 {
     /// <returns>The token; null if authentication is off, so that none is needed.</returns>

@@ -23,8 +23,8 @@ public static class PodName
         }
     }
 
-    /// <summary>Finds the line <c>ADDRESS HOST.SERVICE.NAMESPACE.svc.DOMAIN HOST</c>. The pod's own host aliases follow
-    /// a second comment, and prove nothing.</summary>
+    /// <summary>Finds the line <c>ADDRESS HOST.SERVICE.NAMESPACE.svc.DOMAIN HOST</c>. Lines after the second comment
+    /// are ignored: they are the pod's <c>hostAliases</c>, which can claim any name.</summary>
     internal static string Find(string[] hosts)
     {
         if (hosts is not [Banner, ..])

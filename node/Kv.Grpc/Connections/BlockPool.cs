@@ -10,7 +10,7 @@ internal sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
     private const int IdleBytesMax = 8 << 20;
 
-    // A bag returns the block that was used last, which is still in the processor's cache.
+    // ConcurrentBag returns the most recently used block, which is still in the CPU cache.
     private readonly ConcurrentBag<Block> _idle = [];
     private readonly int _blockBytes;
     private int _idleCount;
@@ -19,8 +19,8 @@ internal sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 
     public static BlockPool Instance { get; } = new(4096);
 
-    /// <summary>For the pipes of sockets. Each block that is received takes two system calls, and an idle connection
-    /// holds none.</summary>
+    /// <summary>Larger blocks, for the pipes of sockets: receiving a block takes two system calls, whatever its size.
+    /// An idle connection holds no block.</summary>
     public static BlockPool Sockets { get; } = new(16 * 1024);
 
     public override int MaxBufferSize => int.MaxValue;
@@ -37,7 +37,7 @@ internal sealed class BlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 
     MemoryPool<byte> IMemoryPoolFactory<byte>.Create(MemoryPoolOptions? options) => this;
 
-    // Each server disposes the pool when it stops, but the others still use it.
+    // Does nothing: each server disposes this shared pool when it stops, while the other servers still use it.
     protected override void Dispose(bool disposing)
     {
     }

@@ -2,9 +2,9 @@ using System.Net;
 
 namespace Kv.Grpc;
 
-/// <summary>What a connection shows of its client.</summary>
+/// <summary>The client's address and certificate name, as seen on its connection.</summary>
 /// <param name="Host">The IP address, or "local" for a Unix socket or the server itself.</param>
-/// <param name="Address">The same with the port.</param>
+/// <param name="Address">The IP address and port, or "local".</param>
 /// <param name="Certificate">The common name of its certificate; null if it has none.</param>
 public sealed record ClientIdentity(string Host, string Address, string? Certificate)
 {

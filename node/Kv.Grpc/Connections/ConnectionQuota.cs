@@ -17,16 +17,16 @@ public enum ConnectionLimit
     Stalled,
 }
 
-/// <summary>Limits the connections of one kind of port, and gives them their budget. A connection counts from its
-/// accept until its socket is closed, so idle connections and unfinished handshakes count too.
-/// <para>If a port refused all newcomers when it is full, idle connections could lock out probes and peers. So a new
-/// connection goes to the <see cref="Spare"/> quota if there is one, and otherwise replaces the least useful one.
+/// <summary>Limits the number of connections on one kind of port, and holds their memory budget. A connection counts
+/// from when it is accepted until its socket is closed, so idle connections and unfinished handshakes count too.
+/// <para>If a full port refused all new connections, idle ones could lock out probes and peers. So a new connection
+/// goes to the <see cref="Spare"/> quota if there is one, and otherwise replaces an existing connection.
 /// </para></summary>
 /// <param name="countMax">The maximum number of connections.</param>
 /// <param name="memory">Unlimited by default.</param>
 public sealed class ConnectionQuota(int countMax = int.MaxValue, MemoryBudget? memory = null)
 {
-    /// <summary>After so many calls of <see cref="CloseStalled"/> without progress, a client counts as stalled.
+    /// <summary>A client counts as stalled after this many calls of <see cref="CloseStalled"/> without progress.
     /// </summary>
     public const int StallChecks = 10;
 
@@ -34,13 +34,13 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, MemoryBudget? m
     private readonly HashSet<ConnectionSlot> _slots = [];
     private readonly long[] _refused = new long[Enum.GetValues<ConnectionLimit>().Length];
 
-    /// <summary>Lowering it closes no connection.</summary>
+    /// <summary>The maximum number of connections. Lowering it does not close existing ones.</summary>
     public int CountMax { get; set; } = countMax;
 
     public MemoryBudget Memory { get; } = memory ?? new();
 
-    /// <summary>Takes the connections that do not fit. They serve only probes, scrapes and unary priority calls, and
-    /// move to this quota when it has room.</summary>
+    /// <summary>The overflow quota for connections that arrive while this quota is full. They serve only probes,
+    /// scrapes and unary priority calls, and move to this quota when it has room.</summary>
     public ConnectionQuota? Spare { get; init; }
 
     /// <summary>Called with the client's address for each refusal. Must not block.</summary>
@@ -58,8 +58,8 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, MemoryBudget? m
     /// <summary>How often this limit has closed a connection or rejected a call.</summary>
     public long Refused(ConnectionLimit limit) => Interlocked.Read(ref _refused[(int)limit]);
 
-    /// <summary>Closes the connections that hold memory which others lack, if their clients have stalled. This is the
-    /// only way in which a lack of memory closes a connection. Call it once a second, from one thread.</summary>
+    /// <summary>Closes the connections of stalled clients that hold memory which other clients need. A lack of memory
+    /// closes a connection in no other case. Call it once a second, from one thread.</summary>
     public void CloseStalled()
     {
         foreach (ConnectionSlot slot in Slots())
@@ -112,8 +112,8 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, MemoryBudget? m
         OnRefused?.Invoke(limit, remote);
     }
 
-    // Returns the connection that made room, if any: the one that has been idle longest. If all are busy it is the
-    // newest, because a peer's streams are older than the requests that crowd them.
+    // If the quota is full, removes and returns the connection that has been idle longest. If all are busy, it picks
+    // the newest, because a peer's long-lived streams are older than a burst of requests and must survive it.
     private ConnectionSlot? Add(ConnectionSlot slot)
     {
         lock (_lock)

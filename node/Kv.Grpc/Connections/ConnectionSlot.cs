@@ -9,7 +9,7 @@ namespace Kv.Grpc;
 /// </summary>
 internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, Socket? socket, Action abort)
 {
-    // A connection with a few calls holds less.
+    // A connection is "modest" while its streams hold at most this much, which is enough for a few calls.
     private const int ModestBytes = 64 * 1024;
 
     private long _steps;
@@ -38,8 +38,8 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
 
     public MemoryAccount Memory { get; } = new(quota.Memory);
 
-    /// <summary>The memory of streams that are kept only for reuse. A client that was busy once is not a heavy one for
-    /// that.</summary>
+    /// <summary>The memory of stream objects that are pooled for reuse. <see cref="IsModest"/> ignores it, so that a
+    /// past burst does not count against the client.</summary>
     public int IdleBytes
     {
         get => Volatile.Read(ref _idleBytes);
@@ -52,7 +52,8 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
     /// </summary>
     public bool IsFull => IsModest ? IsOverdrawn : !Memory.Streams.HasRoom(0);
 
-    /// <summary>Whether there is not even room to reject a call in the usual way.</summary>
+    /// <summary>Whether the connection must not allocate another stream object, even to reject a call with a status.
+    /// </summary>
     public bool IsCrowded => IsOverdrawn && !IsModest;
 
     /// <summary>Whether a request is incomplete, or a response waits for flow-control credit.</summary>
@@ -65,7 +66,7 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
     /// <summary>Whether a request other than a gRPC call is in progress.</summary>
     public bool IsBusy => Volatile.Read(ref _requests) > 0;
 
-    /// <summary>When the connection was accepted or last finished such a request.</summary>
+    /// <summary>When the connection was accepted, or last finished a request other than a gRPC call.</summary>
     public long UsedAt => Volatile.Read(ref _usedAt);
 
     public bool IsEvicted => Volatile.Read(ref _isEvicted) != 0;
@@ -96,10 +97,11 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
         return false;
     }
 
-    /// <summary>Records that the client has taken a part of a response, or supplied a part of a request.</summary>
+    /// <summary>Records progress: the client has read a part of a response, or sent a part of a request.</summary>
     public void CountStep() => Volatile.Write(ref _steps, _steps + 1);
 
-    /// <summary>Whether the client has done so since the given check. Answering pings does not count.</summary>
+    /// <summary>Whether the client has read or sent data since the check that <paramref name="last"/> recorded, which
+    /// is then updated. Answering pings does not count.</summary>
     public bool HasProgressed(ref ClientProgress last)
     {
         (ClientProgress before, last) = (last, new ClientProgress(Volatile.Read(ref _steps), TcpState.Of(socket)));
@@ -107,8 +109,8 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
             || (before.Tcp.HasUnsent && last.Tcp.AcknowledgedBytes != before.Tcp.AcknowledgedBytes);
     }
 
-    /// <summary>Closes the connection if its client has stalled for so many checks, and others lack its memory.
-    /// </summary>
+    /// <summary>Closes the connection if its client has stalled for <paramref name="checksMax"/> checks in a row, and
+    /// other clients need the memory that it holds.</summary>
     public void CheckStall(int checksMax)
     {
         if (IsModest && Memory.MessageBytes == 0)

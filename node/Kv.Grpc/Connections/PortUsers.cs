@@ -6,8 +6,8 @@ namespace Kv.Grpc;
 /// </summary>
 public sealed class PortUsers(TimeProvider time)
 {
-    /// <summary>Further addresses replace those that left first, or else count as <see cref="IPAddress.None"/>.
-    /// </summary>
+    /// <summary>At this limit, a new address replaces the one that disconnected longest ago. If all are still
+    /// connected, it is recorded as <see cref="IPAddress.None"/>.</summary>
     public const int AddressesMax = 1024;
 
     private readonly Lock _lock = new();
@@ -32,7 +32,8 @@ public sealed class PortUsers(TimeProvider time)
         };
     }
 
-    /// <summary>The most recent users of one kind, with the time since their last connection closed.</summary>
+    /// <summary>The most recent TLS or plain-text clients, each with the time since its last connection closed; zero if
+    /// it is still connected.</summary>
     public IReadOnlyList<(IPAddress Address, TimeSpan Absence)> Recent(bool hasTls, int countMax)
     {
         lock (_lock)

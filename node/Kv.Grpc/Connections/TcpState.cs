@@ -2,10 +2,10 @@ using System.Net.Sockets;
 
 namespace Kv.Grpc;
 
-/// <summary>What Linux knows about a client's reading. The socket's buffer hides it from the process: a write can stay
-/// blocked for a long time while a slow client reads steadily.</summary>
+/// <summary>The kernel's counters that show whether a client reads. The process cannot tell from its writes: because of
+/// the socket's buffer, a write can stay blocked for a long time while a slow client reads steadily.</summary>
 /// <param name="AcknowledgedBytes">The bytes that the client's machine has accepted.</param>
-/// <param name="HasUnsent">Whether more bytes wait for it.</param>
+/// <param name="HasUnsent">Whether the socket's buffer has bytes that have not been sent yet.</param>
 internal readonly record struct TcpState(long AcknowledgedBytes, bool HasUnsent)
 {
     // From linux/tcp.h: two options, and the offsets of tcpi_bytes_acked and tcpi_notsent_bytes.
@@ -32,7 +32,8 @@ internal readonly record struct TcpState(long AcknowledgedBytes, bool HasUnsent)
         }
     }
 
-    /// <summary>Keeps the kernel from queueing megabytes for a slow client. A container pays for those too.</summary>
+    /// <summary>Keeps the kernel from queueing megabytes for a slow client. Socket buffers count towards the
+    /// container's memory limit.</summary>
     public static void LimitUnsent(Socket? socket)
     {
         try
@@ -52,5 +53,5 @@ internal readonly record struct TcpState(long AcknowledgedBytes, bool HasUnsent)
     private static bool IsTcp(Socket? socket) => socket is { AddressFamily: not AddressFamily.Unix };
 }
 
-/// <summary>How far a client had come at the last check.</summary>
+/// <summary>A client's progress counters at the last stall check.</summary>
 internal readonly record struct ClientProgress(long Steps, TcpState Tcp);

@@ -4,11 +4,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>Queues the calls of one connection and runs their handlers, outside its I/O loop. Thread-safe.</summary>
+/// <summary>Queues the calls of one connection and runs their handlers, outside its I/O loop. A parked call is queued a
+/// second time; see <see cref="WaitingCalls"/>. Thread-safe.</summary>
 internal sealed class CallRunner(Http2Connection connection, CallApplication application)
 {
-    // A call that does not finish at once adds work for the thread pool, which also carries the peers' heartbeats.
-    // While more than this waits there, such a call ends the time slice.
+    // A call that does not finish synchronously adds work to the thread pool, which also runs the peers' heartbeats.
+    // While the pool has more queued items than this, such a call ends the connection's time slice.
     private const int PoolBacklogMax = 128;
 
     // While this many calls wait for a thread, input stays in the socket, where it costs no memory.
@@ -18,7 +19,8 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
 
     public bool HasCallsToRun => !_begun.IsEmpty;
 
-    // The threads that run these calls run the I/O loop afterwards.
+    // While this is true, input is not read. Reading resumes because the threads that run the queued calls run the I/O
+    // loop afterwards.
     public bool IsBehind => !_begun.IsEmpty && _begun.Count >= RunnableCallsMax;
 
     public void Queue(Http2Stream stream) => _begun.Enqueue(stream);

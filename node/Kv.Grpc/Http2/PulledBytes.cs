@@ -2,8 +2,8 @@ using Kv.Memory;
 
 namespace Kv.Grpc.Http2;
 
-/// <summary>A part of a response that the connection copies from its source only when the client can take it. The task
-/// completes when all of it, and everything before it, has been passed to the socket. Thread-safe.</summary>
+/// <summary>A part of a response that the connection copies from its source only when the client can receive it. The
+/// task completes when this part and all earlier bytes have been passed to the socket. Thread-safe.</summary>
 /// <param name="source">Null if the handler only waits for the earlier bytes.</param>
 /// <param name="isPinning">Whether the source keeps pages of the database from being reused.</param>
 internal sealed class PulledBytes(IByteSource? source, long bytes, bool isPinning)

@@ -1,19 +1,19 @@
 namespace Kv.Grpc.Http2;
 
-/// <summary>Estimates what the streams of a connection hold, and reports it to the budget. Response bodies report
-/// their unsent bytes themselves, because they are written outside the I/O loop.</summary>
+/// <summary>Estimates the memory of a connection's streams, and reports it to the <c>MemoryBudget</c>. Response
+/// bodies report their unsent bytes themselves, because they are written outside the I/O loop.</summary>
 internal sealed class SessionMemory(ConnectionSlot slot)
 {
     /// <summary>A stream object with its call object, fixed buffers and empty pipes.</summary>
     public const int StreamBytes = 6 * 1024;
 
-    /// <summary>What ASP.NET Core and a handler add to a call that is not a raw one.</summary>
+    /// <summary>The memory that ASP.NET Core and a handler add to a call that does not use a raw handler.</summary>
     public const int TypedCallBytes = 10 * 1024;
 
     // A frame in nghttp2's queue.
     private const int FrameBytes = 256;
 
-    // Smaller changes are not reported, so that small calls do not share a counter.
+    // Smaller changes are not reported, so that small calls do not contend for the budget's shared counter.
     private const int GrainBytes = 32 * 1024;
 
     private long _chargedBytes;
@@ -23,7 +23,7 @@ internal sealed class SessionMemory(ConnectionSlot slot)
     /// <summary>Stream objects and request headers. Used only by the I/O loop.</summary>
     public long HeldBytes { get; set; }
 
-    /// <summary>Parts of requests that their handlers have not looked at.</summary>
+    /// <summary>Request bytes that have arrived, but that their handlers have not read yet.</summary>
     public long UnreadBytes { get; set; }
 
     public void SetIdleStreams(int count) => slot.IdleBytes = count * StreamBytes;
@@ -60,7 +60,8 @@ internal sealed class SessionMemory(ConnectionSlot slot)
     }
 
     /// <summary>From now on, only the streams whose handlers still run are reported.</summary>
-    /// <returns>The other bytes. Pass them to <see cref="Free"/> when all streams have been aborted.</returns>
+    /// <returns>The bytes reported for everything else. Pass them to <see cref="Free"/> when all streams have been
+    /// aborted.</returns>
     public long Close()
     {
         SetOutput(0);

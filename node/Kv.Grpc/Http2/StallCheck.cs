@@ -4,8 +4,8 @@ namespace Kv.Grpc.Http2;
 /// only by the I/O loop.</summary>
 internal sealed class StallCheck(ConnectionSlot slot)
 {
-    /// <summary>The first check can come right after the stream's last progress, so a stream is reset one check later.
-    /// </summary>
+    /// <summary>The number of checks per stall timeout. The first check can come right after the stream's last
+    /// progress, so a stream is reset only after one further check.</summary>
     public const int ChecksPerTimeout = 2;
 
     private ClientProgress _progress;
@@ -15,7 +15,7 @@ internal sealed class StallCheck(ConnectionSlot slot)
     {
         bool isReading = slot.HasProgressed(ref _progress);
 
-        // A client may leave a streaming call unread for as long as it likes, unless others need what the call holds.
+        // A client may leave a streaming call unread indefinitely, unless other clients need the memory that it holds.
         bool isWanted = slot.Memory.AreMessagesWanted;
         foreach (Http2Stream? stream in streams)
         {

@@ -60,8 +60,9 @@ internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transp
         }
     }
 
-    // A member that repairs itself does not listen, so its process cannot be confirmed. A copy of it gets nothing,
-    // because the original is still connected.
+    // A member under repair does not listen, so its process cannot be confirmed at its peer URL. Instead, the request
+    // is refused while a process with that member ID is connected. That keeps the database from a copy of a running
+    // member.
     private PlainResponse? Refuse(NodeId asker) =>
         member.IsRemoved(asker)
             ? PlainResponse.Refuse(StatusCodes.Status410Gone, "the member has been removed from the cluster")

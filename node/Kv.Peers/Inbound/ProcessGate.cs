@@ -7,8 +7,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Peers.Inbound;
 
-/// <summary>Lets a request that names its sender through only if it comes from that member's process; see
+/// <summary>Admits a peer request that carries a member ID only if it comes from that member's process; see
 /// <see cref="ProcessClaims"/>. It protects against accidents, not attacks: the process IDs are not secret.</summary>
+/// <remarks>A copy of a data directory has the member's ID, and Raft loses writes if it listens to both processes. So
+/// each process sends a random process ID with its requests, and the real member is the process that answers at the
+/// member's peer URL. The receiver of a request starts the check. If the process ID is the one already admitted for
+/// that member, the request passes. If the admitted process still has an open stream, any other is refused. Otherwise
+/// <see cref="ProcessLookup"/> sends <c>GET /members</c> to the member's peer URLs, and compares the process ID in the
+/// response. If no URL answers in time, it asks the other members which process they have confirmed. In Kubernetes, a
+/// sender whose pod name matches the URL may be admitted without a lookup, because DNS lags behind a restart. When a
+/// new process is admitted, <see cref="ProcessGuard"/> aborts the requests of the previous one. A refused sender gets
+/// status 409 and keeps retrying. Nothing is stored on disk: a restarted sender has a new process ID, and a restarted
+/// receiver confirms its peers again. etcd sends no process ID, so two etcd processes cannot be told apart.</remarks>
 internal sealed class ProcessGate(IPeerMember member, PeerTransport transport, ILogger log)
 {
     /// <summary>Answers with <paramref name="route"/>, or refuses the request.</summary>
@@ -39,7 +49,7 @@ internal sealed class ProcessGate(IPeerMember member, PeerTransport transport, I
         }
     }
 
-    // Only senders with a process ID get these headers, so etcd sees the same responses as from etcd.
+    // Only senders with a process ID get these headers, so an etcd peer gets the same responses as from another etcd.
     private void Identify(PlainHttpCall call)
     {
         call.ResponseHeaders[PeerHeaders.From] = member.Id.ToString();
@@ -53,7 +63,7 @@ internal sealed class ProcessGate(IPeerMember member, PeerTransport transport, I
         }
     }
 
-    // The routes have their own answers for other clusters and for removed members.
+    // Returns null for other clusters and for removed members, because the routes refuse those with their own errors.
     private NodeId? FindSender(PlainHttpCall call)
     {
         string text = call.Path.StartsWith(PeerStreamHandler.Prefix, StringComparison.Ordinal)

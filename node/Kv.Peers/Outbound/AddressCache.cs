@@ -3,9 +3,9 @@ using System.Net.Sockets;
 
 namespace Kv.Peers.Outbound;
 
-/// <summary>Resolves the host names of peers. Every connection asks DNS again, so a moved peer is found at once. But a
-/// lookup can take longer than a connection may, 5 seconds if the first name server is dead. It then continues, and its
-/// answer serves the next connections for as long as lookups are slow.</summary>
+/// <summary>Resolves the host names of peers. Every connection queries DNS again, so a moved peer is found at once. But
+/// a lookup can outlast the dial timeout: it takes 5 seconds if the first name server is down. Such a lookup continues
+/// in the background, and later connections use its result for as long as lookups are slow.</summary>
 /// <param name="resolve">Blocks until it has the addresses, or throws <see cref="SocketException"/>.</param>
 internal sealed class AddressCache(Func<string, IPAddress[]> resolve, TimeProvider time)
 {
@@ -46,7 +46,8 @@ internal sealed class AddressCache(Func<string, IPAddress[]> resolve, TimeProvid
             if (_hosts.Count >= HostsMax)
                 _hosts.Clear();
 
-            // A dedicated thread, because the pool has few, and they also serve clients.
+            // The lookup blocks, so it gets its own thread. The thread pool has few threads, and they also serve
+            // clients.
             Task<Answer> lookup = Task.Factory.StartNew(
                 () => LookUp(host), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             return _hosts[host] = (lookup, known.Latest is { IsCompletedSuccessfully: true } done ? done.Result : null);

@@ -23,8 +23,8 @@ internal static class PeerConnector
             [.. addresses.Distinct().Select(each => new IPEndPoint(each, named.Port))], cancellationToken);
     }
 
-    /// <exception cref="SocketException">All addresses failed. A refusal is preferred, because it shows that the peer
-    /// is down.</exception>
+    /// <exception cref="SocketException">All addresses failed. If any refused the connection, that error is thrown,
+    /// because it shows that the peer is down.</exception>
     public static async Task<Socket> RaceAsync(IReadOnlyList<IPEndPoint> addresses, CancellationToken cancellationToken)
     {
         using var race = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -13,7 +13,8 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
 
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Asks a member to check itself. Returns whether it will repair itself, which etcd never does.</summary>
+    /// <summary>Asks a peer to check its data. Returns true if the peer is damaged and will repair itself. etcd does
+    /// not know the request, which counts as false.</summary>
     /// <param name="revision">See <see cref="IPeerRepairs.CheckAsync"/>.</param>
     public async Task<bool> AskToCheckAsync(Uri peer, long? revision, CancellationToken cancellationToken)
     {
@@ -31,7 +32,7 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
     }
 
     /// <summary>Writes a peer's database file to <paramref name="file"/>.</summary>
-    /// <returns>Null if it did, or else why this peer never will.</returns>
+    /// <returns>Null on success, or else the reason for a permanent refusal. A temporary refusal throws.</returns>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public async Task<string?> FetchAsync(Uri peer, IIncomingSnapshot file, CancellationToken cancellationToken)
     {

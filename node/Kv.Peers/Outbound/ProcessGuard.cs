@@ -3,7 +3,8 @@ using Kv.Primitives;
 namespace Kv.Peers.Outbound;
 
 /// <summary>Applies <see cref="ProcessClaims"/> to the requests that claim one member's ID. It runs one lookup at a
-/// time, and aborts the requests of a process that has been replaced.</summary>
+/// time, and aborts the requests of a process that has been replaced. <c>ProcessGate</c> describes the protocol.
+/// </summary>
 internal sealed class ProcessGuard(TimeProvider time)
 {
     public const string OtherIsLive = "another process with this member ID is connected";
@@ -32,8 +33,8 @@ internal sealed class ProcessGuard(TimeProvider time)
     /// <summary>Returns null if the request is admitted, otherwise the cause. An admitted request must call
     /// <see cref="Leave"/> when it ends.</summary>
     /// <param name="abort">Aborts the request.</param>
-    /// <param name="lookUp">Finds out which process is the member, and records it here. Returns why that is not the
-    /// given process, or null.</param>
+    /// <param name="lookUp">Finds out which process is the member, and records the result in this guard. Returns null
+    /// if it is <paramref name="process"/>, otherwise the reason for the refusal.</param>
     public async ValueTask<string?> EnterAsync(
         string process, Action abort, Func<Task<string?>> lookUp, CancellationToken cancellationToken)
     {
@@ -52,7 +53,8 @@ internal sealed class ProcessGuard(TimeProvider time)
                 if (FindRefusal(process) is { } known)
                     return known;
 
-                // A lookup that is already running may have begun before this process listened.
+                // A lookup that is already running may have begun before this process listened, so only a lookup that
+                // this request started can refuse it.
                 isOwn = _lookup.IsCompleted;
                 if (isOwn)
                     _lookup = Task.Run(() => LookUpAsync(process, lookUp), CancellationToken.None);
@@ -102,7 +104,7 @@ internal sealed class ProcessGuard(TimeProvider time)
         lock (_lock)
         {
             if (process == _claims.Current)
-                return null; // a stream confirmed it in the meantime
+                return null; // a stream confirmed the process in the meantime
             if (_refusals.Count >= RefusalsMax)
                 _refusals.Clear();
             _refusals[process] = (time.GetTimestamp(), cause);

@@ -4,22 +4,23 @@ using Kv.Store;
 
 namespace Kv.Peers.Outbound;
 
-/// <summary>Finds out whether a process is the member that it claims to be. It asks, until one of them answers:
+/// <summary>Finds out whether a process is the member that it claims to be, for <c>ProcessGate</c>. It tries these
+/// sources in order, until one answers:
 /// <list type="number">
 /// <item>the member's peer URLs;</item>
 /// <item>the URLs that the other members list for it, because this member may have missed an update;</item>
 /// <item>the other members, which may reach it although this member cannot.</item>
 /// </list>
-/// The URLs that the process itself sends prove nothing, and are never asked.</summary>
+/// URLs that the process itself sends prove nothing, and are never queried.</summary>
 internal sealed class ProcessLookup(PeerScope claimed, string process, bool isListed, IEnumerable<PeerScope> peers)
 {
     private string _failure = "this member does not know its peer URL";
 
     /// <summary>Returns null if the process is admitted, otherwise the cause.</summary>
-    /// <param name="pod">The process's <see cref="PodName"/>. If the member's URL names that pod, the kubelet is a
-    /// witness, and nothing is asked.</param>
-    /// <param name="isEtcd">Whether the process is etcd. It may never answer at its URL: etcd 3.5 serves unixs URLs
-    /// without TLS, and works through the connections that it opens.</param>
+    /// <param name="pod">The process's <see cref="PodName"/>. If the member's URL names that pod, the kubelet has in
+    /// effect confirmed the process, which can then be admitted without a request.</param>
+    /// <param name="isEtcd">Whether the process is etcd. A working etcd may never answer at its URL: etcd 3.5 serves
+    /// unixs URLs without TLS, and then communicates only over the connections that it opens itself.</param>
     public async Task<string?> RunAsync(string pod, bool isEtcd)
     {
         Uri[] urls = claimed.Urls.All;

@@ -5,8 +5,8 @@ using V3lockpb;
 
 namespace Kv.Server.Audit;
 
-/// <summary>Adds what a request was about to its line. Each field is named here, so that a value, password or token
-/// cannot get in through a new field of a message.</summary>
+/// <summary>Adds the details of a request to its audit line. Only the fields listed here are logged, so that a value,
+/// password or token cannot leak through a new field of a message.</summary>
 internal static class AuditFields
 {
     /// <param name="request">The message of a typed method.</param>

@@ -7,8 +7,8 @@ using Kv.Ctl.Parsing;
 
 namespace Kv.Server.Audit;
 
-/// <summary>Builds one line of the audit log. Each thread reuses its own. Texts and keys that a client chose are cut
-/// to a limit.</summary>
+/// <summary>Builds one line of the audit log. Each thread reuses one instance. Texts and keys that come from a client
+/// are truncated.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The writer holds nothing but managed memory.")]
 internal sealed class AuditLine
 {

@@ -88,7 +88,7 @@ internal sealed partial class AuditLog(AuditQueue queue, AuditedKeys reads, Auth
     [LoggerMessage(Level = LogLevel.Error, Message = "cannot write the audit log; its lines are dropped")]
     private static partial void FailedToWrite(ILogger log, string path, string reason);
 
-    // A crash can leave a part of a line.
+    // A crash can leave an incomplete last line, to which the next line must not be appended.
     private static bool EndsWithinLine(string path)
     {
         if (new FileInfo(path) is not { LinkTarget: null, Length: > 0 and var length })
@@ -98,7 +98,7 @@ internal sealed partial class AuditLog(AuditQueue queue, AuditedKeys reads, Auth
         return RandomAccess.Read(file, last, length - 1) == 1 && last[0] != '\n';
     }
 
-    // These are the ends of a call that did not wait for its entry.
+    // With these statuses, the call may have ended after its entry was proposed, but before it was applied.
     private static bool MayHaveBeenApplied(GrpcCall call, Status status) => call.Request is not null
         && status.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled;
 
@@ -107,7 +107,7 @@ internal sealed partial class AuditLog(AuditQueue queue, AuditedKeys reads, Auth
         string name = $"{method.Service.Split('.')[^1]}.{method.Name}";
         return (name, ApiMethods.IsWrite(method), name switch
         {
-            "Lease.LeaseKeepAlive" or "LogFeed.Hold" => false, // They only keep what exists, and come all the time.
+            "Lease.LeaseKeepAlive" or "LogFeed.Hold" => false, // frequent, and they only renew
             "Maintenance.Snapshot" or "LogFeed.Follow" or "Maintenance.Hash" or "Maintenance.HashKV" => true,
             _ => ApiMethods.IsWrite(method),
         });

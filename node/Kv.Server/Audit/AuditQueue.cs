@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Audit;
 
-/// <summary>Writes the audit log's lines on a thread of its own, many at once. If the output is too slow or fails,
-/// lines are dropped and counted, and a line in their place says how many. Thread-safe.</summary>
+/// <summary>Writes the audit log's lines in batches, on a dedicated thread. If the output is too slow or fails, lines
+/// are dropped, and a line with their count is written in their place. Thread-safe.</summary>
 internal sealed class AuditQueue : IDisposable
 {
     public const int WaitingBytesMax = 4 << 20;
@@ -24,7 +24,7 @@ internal sealed class AuditQueue : IDisposable
     private readonly TimeProvider _time;
     private readonly Thread _thread;
     private ArrayBufferWriter<byte> _waiting = new();
-    private long _refused; // lines that come after those in _waiting
+    private long _overflowed; // lines dropped because _waiting was full
     private bool _isStopping;
 
     // Only the thread uses these.
@@ -49,9 +49,9 @@ internal sealed class AuditQueue : IDisposable
         {
             if (_waiting.WrittenCount == 0)
                 Monitor.Pulse(_lock);
-            if (_refused > 0 || _waiting.WrittenCount + line.Length >= WaitingBytesMax)
+            if (_overflowed > 0 || _waiting.WrittenCount + line.Length >= WaitingBytesMax)
             {
-                _refused++;
+                _overflowed++;
                 _dropped.Increment();
                 return;
             }
@@ -81,11 +81,11 @@ internal sealed class AuditQueue : IDisposable
             long refused;
             lock (_lock)
             {
-                if (_waiting.WrittenCount == 0 && _refused == 0 && !_isStopping)
+                if (_waiting.WrittenCount == 0 && _overflowed == 0 && !_isStopping)
                     Monitor.Wait(_lock, _missing > 0 ? RetryDelay : Timeout.InfiniteTimeSpan);
                 if (!_isStopping)
                     Monitor.Wait(_lock, Gathering);
-                (writing, _waiting, refused, _refused, isLast) = (_waiting, writing, _refused, 0, _isStopping);
+                (writing, _waiting, refused, _overflowed, isLast) = (_waiting, writing, _overflowed, 0, _isStopping);
             }
 
             WriteLines(writing.WrittenSpan);
@@ -96,7 +96,7 @@ internal sealed class AuditQueue : IDisposable
         _output.Dispose();
     }
 
-    // A piece ends with a line, so that a rotation splits none.
+    // Each write ends at the end of a line, so that a log rotation never splits a line.
     private void WriteLines(ReadOnlySpan<byte> lines)
     {
         while (!lines.IsEmpty)
@@ -111,7 +111,8 @@ internal sealed class AuditQueue : IDisposable
         }
     }
 
-    // A write that failed may have left a part of a line, which must be ended first.
+    // Writes the line that counts the dropped lines. A failed write may have left an incomplete line, so a line feed
+    // comes first in that case.
     private bool TryWriteGap()
     {
         if (_missing == 0)

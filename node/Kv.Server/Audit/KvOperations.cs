@@ -3,10 +3,11 @@ using Kv.Store;
 namespace Kv.Server.Audit;
 
 /// <summary>Visits the operations of a request to the KV service, without their values.</summary>
-/// <param name="path">The branches that ran. If it is null, both are visited.</param>
+/// <param name="path">The branch that each transaction took, in order of execution. If it is null, both branches are
+/// visited.</param>
 internal struct KvOperations(IReadOnlyList<bool>? path, KvOperations.IVisitor visitor)
 {
-    // An invalid request has not been checked for its depth.
+    // Refused requests are logged too, and their nesting depth may not have been validated.
     private const int DepthMax = 32;
 
     private int _step;

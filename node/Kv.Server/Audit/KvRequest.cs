@@ -2,7 +2,8 @@ using Kv.Store;
 
 namespace Kv.Server.Audit;
 
-/// <summary>What a raw handler leaves in its call for the audit log.</summary>
+/// <summary>A request to the KV service and its outcome. A raw handler attaches it to its call for the audit log.
+/// </summary>
 /// <param name="Body">The encoded request, which may be invalid.</param>
 internal sealed record KvRequest(RequestOpKind Kind, ReadOnlyMemory<byte> Body)
 {

@@ -2,9 +2,9 @@ using Kv.Store;
 
 namespace Kv.Server.Audit;
 
-/// <summary>Adds the operations of a request to its line. A client must not be able to push a write out of the line
-/// with padding. So a long line takes only writes and audited reads, with shorter keys. A refusal costs its client
-/// nothing, so its line stays short.</summary>
+/// <summary>Adds the operations of a request to its audit line. A client must not be able to hide a write by padding
+/// the request with other operations. So once a line is long, only writes and audited reads are added, with shorter
+/// keys. The line of a refused request stays short, because any client could otherwise flood the log.</summary>
 internal sealed class OperationWriter(AuditLine line, AuditedKeys audited, bool isRefused) : KvOperations.IVisitor
 {
     private const int UsualBytes = 16 * 1024;

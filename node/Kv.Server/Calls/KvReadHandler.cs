@@ -87,8 +87,8 @@ internal sealed class KvReadHandler(
             : WaitAndAnswerAsync(round, request.ToArray(), call, reply);
     }
 
-    // Resumes a call that was parked on a read round. The request is already validated. There is no span, because
-    // traced calls await the round instead of being parked.
+    // The second run of a call that was parked on a read round; see WaitingCalls. The request is already validated.
+    // There is no span, because traced calls await the round instead of being parked.
     private ValueTask<Status> AnswerAfter(
         ReadRound round, ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply)
     {

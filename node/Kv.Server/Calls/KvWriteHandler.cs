@@ -16,7 +16,9 @@ namespace Kv.Server.Calls;
 
 /// <summary>Handles Put, DeleteRange and Txn on raw bytes. The request is copied once, from the connection into its log
 /// entry. The response refers to the store's rows until the connection copies them. The entry is a call's only
-/// allocation. As in etcd, validation errors are reported before authentication errors.</summary>
+/// allocation. As in etcd, validation errors are reported before authentication errors. Each public method usually runs
+/// twice per call: first to propose the write and park the call, then to answer it; see <see cref="WaitingCalls"/>.
+/// </summary>
 internal sealed class KvWriteHandler(
     Proposer proposer,
     Authorizer authorizer,

@@ -10,7 +10,8 @@ using static Google.Protobuf.UnsafeByteOperations;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Keeps and sends the log for archivers. Until one asks, it does no work.</summary>
+/// <summary>Retains the Raft log for archivers, and streams it to them. It does no work until an archiver calls.
+/// </summary>
 internal sealed class LogFeedGrpcService(
     OpenedMember member, ReplicaView view, LinearizableReads reads, Authorizer authorizer, TimeProvider time)
     : LogFeed.LogFeedBase
@@ -69,7 +70,8 @@ internal sealed class LogFeedGrpcService(
         }
     }
 
-    /// <summary>Notes what is applied when, while log is held. Returns when the node stops.</summary>
+    /// <summary>Periodically records the applied index and revision with the time, while an archiver has a hold on the
+    /// log. Returns when the node stops.</summary>
     public async Task MarkTimeAsync(CancellationToken cancellationToken)
     {
         try
@@ -79,7 +81,8 @@ internal sealed class LogFeedGrpcService(
             using var timer = new PeriodicTimer(MarkInterval, time);
             while (await timer.WaitForNextTickAsync(cancellationToken))
             {
-                // Without a leader, this member may be cut off from a cluster that goes on.
+                // Without a leader, this member may be partitioned from a cluster that still commits writes, and its
+                // marks would be wrong.
                 if (member.Holds.FirstIndex(time.GetUtcNow()) is { } first && view.Leader != NodeId.None)
                 {
                     (_, TimeMark mark, TimeSpan stopwatch) = await LookAsync(cancellationToken);
@@ -125,7 +128,7 @@ internal sealed class LogFeedGrpcService(
         while (!batch.IsMissing && await timer.WaitForNextTickAsync(call.CancellationToken));
     }
 
-    // A JWT cannot be revoked, so it counts only until users or roles change.
+    // A JWT cannot be revoked, so it is accepted only until the next change of users or roles.
     private void RequireLogin(ServerCallContext call)
     {
         ulong revision = member.Store.Auth.Revision;
@@ -133,7 +136,8 @@ internal sealed class LogFeedGrpcService(
             throw GrpcErrors.ToException(KvError.AuthOldRevision);
     }
 
-    // A member without a quorum still sends what it has: those may be the last writes of a dying cluster.
+    // Returns false without a quorum. The member still sends its entries then, because they may be the last writes of a
+    // failing cluster.
     private async Task<bool> TryConfirmAsync()
     {
         try

@@ -5,14 +5,14 @@ using Kv.Store.Leases;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Runs long reads on threads of their own. The thread pool does not interrupt its work, so a few such reads
-/// there would delay heartbeats, keep-alives and watch events. The threads start with the first read. Each waiting read
-/// belongs to a counted call, which bounds the queue.</summary>
+/// <summary>Runs long reads on dedicated threads. The thread pool does not preempt work items, so a few long reads
+/// there would delay heartbeats, keep-alives and watch events. The threads start with the first read. Each queued read
+/// belongs to an admitted call, so the limits on calls bound the queue.</summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable",
     Justification = "The lane lives as long as the process, and its threads do not keep that alive.")]
 internal sealed class LongReadLane : TaskScheduler
 {
-    // With two, one very long read does not stop all others.
+    // At least two threads, so that one very long read does not block all others.
     private readonly int _threads = Math.Max(2, Environment.ProcessorCount);
     private readonly BlockingCollection<Task> _waiting = [];
     private int _isStarted;

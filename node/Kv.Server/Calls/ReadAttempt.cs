@@ -6,13 +6,14 @@ namespace Kv.Server.Calls;
 
 /// <summary>The outcome of one run of a read.</summary>
 /// <param name="Unsent">The response, unless it has been copied to the call.</param>
-/// <param name="LackingBytes">If not 0, the read must run again when it has reserved so much.</param>
+/// <param name="LackingBytes">If not 0, the call must reserve this many bytes and run the read again.</param>
 internal readonly record struct ReadAttempt(KvError Error, IStoreResponse? Unsent = null, long LackingBytes = 0)
 {
-    // The references of a read that has not reserved yet take less.
+    // Before a read has reserved memory, its row references take less than this. A larger response must therefore hold
+    // rows that are not in the database file yet.
     private const long PendingBytesMin = 256 * 1024;
 
-    /// <summary>The read was skipped, because its client has given it up.</summary>
+    /// <summary>The read was skipped, because its client has cancelled the call.</summary>
     public static ReadAttempt Abandoned => new(KvError.None) { IsAbandoned = true };
 
     /// <summary>Whether the response lacked memory for large rows that are not in the database file yet.</summary>

@@ -9,17 +9,27 @@ using Kv.Server.Usage;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Facts for the operator that etcd's status has no fields for. A caller gets only the headers that it has
-/// sent, so that all others see etcd's.
+/// <summary>Adds response headers to Maintenance.Status, with facts that the operator needs and etcd's message has no
+/// fields for.
 /// <code>
 /// kv-release     10.2.0
 /// kv-clients     plain/10.0.0.7/0,tls/10.0.0.8/37    a dual port's users and seconds since they left; or "none"
 /// kv-writes      1200/3.41                           the number of writes served, and their total seconds
 /// kv-last-entry  3/1207                              the term and index of the last entry, committed or not
-/// kv-checked     1798761600                          since when all checks of the data have passed; 0 if not yet
+/// kv-checked     1798761600                          when the stalest data check last passed; 0 if one never has
 /// kv-hashes      at revision 12: 5b65=123, 73b0=456  the last comparison, by member ID; or "none"
 /// kv-quotas      9f86d081884c7d65                    see <see cref="QuotaFile.Fingerprint"/>
 /// </code></summary>
+/// <remarks>The operator starts the exchange: with each Status call, it sends the names above as request headers, with
+/// any value. The member returns only the requested headers, so other clients get the same response as from etcd, and
+/// the protobuf messages stay etcd's. <c>kv-clients</c> also needs the root role if authentication is on. etcd and
+/// earlier releases return fewer headers or none, so the operator must treat a missing header as unknown. The values
+/// are read at each call. The clients, write totals and check results are kept only in memory, and start empty after a
+/// restart. <c>kv-quotas</c> drives a second step: if it differs from the fingerprint of <c>spec.prefixQuotas</c>, the
+/// operator calls SetQuotas, and the member stores the text (<see cref="QuotaFile"/>). The fingerprint changes only
+/// after the file is written, so after a crash or a failed call the operator still sees a difference and retries. The
+/// operator parses the headers in its own <c>StatusHeaders</c> class, possibly in another release, so keep the formats
+/// stable.</remarks>
 internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, ReplicaView view, QuotaFile quotas)
 {
     private const int UsersMax = 16;

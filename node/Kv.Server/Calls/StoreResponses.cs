@@ -9,12 +9,14 @@ namespace Kv.Server.Calls;
 /// the client reads them, and the call reserves only the memory of their references.</summary>
 internal static class StoreResponses
 {
-    /// <summary>A response also holds those of its rows that are not in the database file yet. Their size is known only
-    /// afterwards, and a write cannot run again. So while its connection has no room, such a call first waits for this
-    /// much. The rows can then overdraw the budget only by the writes that are in progress.</summary>
+    /// <summary>The memory that a write reserves if its response will contain rows. A response keeps rows in memory
+    /// that are not in the database file yet. Their size is known only after the write is applied, and a write cannot
+    /// run again. Reserving this amount first makes the call wait while its connection has no room, so only the writes
+    /// that are already in progress can overdraw the budget.</summary>
     public const int TurnBytes = 64 * 1024;
 
-    /// <summary>Returns false if the response must not be copied. It is disposed otherwise.</summary>
+    /// <summary>Copies the response to the reply and disposes it. If it must not be copied, returns false and leaves it
+    /// to the caller.</summary>
     public static bool TryCopy(IStoreResponse response, MessageWriter reply)
     {
         if (!reply.MayCopy(response.EncodedBytes))

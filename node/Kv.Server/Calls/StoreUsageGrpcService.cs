@@ -6,7 +6,8 @@ using Kvoperator;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Reports what fills this member's store, and takes its quotas from the operator.</summary>
+/// <summary>Reports the store's usage by prefix and by caller, and receives the prefix quotas from the operator; see
+/// <see cref="StatusHeaders"/>.</summary>
 internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, Authorizer authorizer)
     : StoreUsage.StoreUsageBase
 {
@@ -38,7 +39,7 @@ internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, 
     public override async Task<SetQuotasResponse> SetQuotas(SetQuotasRequest request, ServerCallContext context)
     {
         authorizer.RequireRoot(context);
-        if (usage.File.IsUsers)
+        if (usage.File.IsUserFile)
             throw Refusal(StatusCode.FailedPrecondition, "this member takes its quotas from --prefix-quotas-file");
         try
         {

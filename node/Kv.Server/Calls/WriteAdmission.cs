@@ -5,14 +5,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Calls;
 
-/// <summary>Reserves what a write will need when it is applied: the references of its response, and its
-/// tombstones until they are in the database file. This must come before the Raft log. An applied write cannot be
-/// rejected any more, and an entry that exhausts the heap would abort every member, again at every restart.</summary>
+/// <summary>Reserves the memory that a write will need when it is applied: the row references of its response, and its
+/// tombstones until they are in the database file. This must happen before the write is proposed. A committed write
+/// cannot be rejected, and an entry that exhausts the heap would abort every member, again at every restart.</summary>
 /// <param name="rowBytesMax">The size of the largest request, which no row exceeds by much.</param>
 internal sealed class WriteAdmission(MvccStore store, CallBudget budget, int rowBytesMax, ILogger log)
 {
-    // A deletion up to this divisor of the heap's limit needs no reservation, so that a full member can be emptied.
-    // Those cannot pile up, because the apply thread waits for the database file when its batch is full.
+    // A deletion that needs at most 1/32 of the heap's limit reserves nothing, so that a full member can be emptied.
+    // Such deletions cannot pile up, because the apply thread waits for the database file when its batch is full.
     private const int SmallDeletionPart = 32;
 
     private const long LogIntervalMilliseconds = 2000;
@@ -21,7 +21,7 @@ internal sealed class WriteAdmission(MvccStore store, CallBudget budget, int row
 
     private long SmallDeletionBytes => budget.Memory.HeapBytes / SmallDeletionPart;
 
-    /// <summary>Admits most writes. The others need <see cref="AdmitAsync"/>.</summary>
+    /// <summary>The fast path, which never waits. If it returns false, call <see cref="AdmitAsync"/>.</summary>
     public bool TryAdmit(ReadOnlySpan<byte> request, RequestOpKind kind, GrpcCall call)
     {
         bool hasRoom = call.Account.Responses.HasRoom(0);

@@ -7,10 +7,10 @@ public sealed record UsageSettings
 {
     public const string StandardOutput = "stdout";
 
-    /// <summary>0 reports no prefixes.</summary>
+    /// <summary>The number of key levels by which usage is reported. 0 turns usage by prefix off.</summary>
     public int PrefixDepth { get; init; } = 2;
 
-    /// <summary>Null if the operator may set the quotas.</summary>
+    /// <summary>The path from --prefix-quotas-file. If it is null, the operator may set the quotas.</summary>
     public string? QuotaFile { get; init; }
 
     /// <summary>A path, or <see cref="StandardOutput"/>. Null turns the audit log off.</summary>

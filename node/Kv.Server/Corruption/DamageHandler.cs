@@ -7,15 +7,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Takes a member with a damaged database out of service. It refuses calls at once, records the damage, hands
-/// over the leadership and starts the process again, which then repairs the file (<see cref="StartupRepair"/>). A new
-/// process is the one way that works whichever thread has met the damage, and whatever it left half done.</summary>
+/// <summary>Takes a member with a damaged database out of service. It refuses calls at once, records the damage on
+/// disk, transfers the leadership and restarts the process, which then repairs the file (<see cref="StartupRepair"/>).
+/// Only a restart is safe regardless of which thread found the damage, and of the state that it left behind.
+/// <see cref="DifferenceResolver"/> describes the whole protocol.</summary>
 /// <param name="restart">Replaces or ends the process.</param>
 internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restart, ILogger log)
 {
     public static readonly Status Refusal = new(StatusCode.Unavailable, CorruptDataException.Refusal);
 
-    // A hung disk or peer must not keep the member in the cluster.
+    // The timeout for recording the damage and transferring the leadership. A hung disk or peer must not block the
+    // restart.
     private static readonly TimeSpan StepMax = TimeSpan.FromSeconds(5);
 
     private int _isFound;
@@ -25,16 +27,17 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
 
     public bool IsFound => Volatile.Read(ref _isFound) != 0;
 
-    /// <summary>Set once it is open.</summary>
+    /// <summary>Null until the database is open.</summary>
     public Backend? Database { get; set; }
 
-    /// <summary>Set once the member runs.</summary>
+    /// <summary>Transfers the leadership to another member. Does nothing until the member is running.</summary>
     public Func<Task> HandOver { get; set; } = () => Task.CompletedTask;
 
     /// <summary>Completes only if the process could not be replaced.</summary>
     public Task Leaving { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Returns at once. Thread-safe.</summary>
+    /// <summary>Starts taking the member out of service, without waiting. Only the first call has an effect.
+    /// Thread-safe.</summary>
     public void OnFound(DatabaseDamage damage)
     {
         if (Interlocked.Exchange(ref _isFound, 1) != 0)
@@ -48,8 +51,8 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
         });
     }
 
-    /// <summary>Returns whether a failure comes from a damaged database, and then begins the repair. Wrong bytes can
-    /// also break an invariant, so the rows are checked unless the failure has another cause.</summary>
+    /// <summary>Returns whether a damaged database caused the exception, and if so begins the repair. Damage can also
+    /// surface as a broken invariant, so the rows are checked unless the exception has another known cause.</summary>
     public bool Explains(Exception fault)
     {
         try
@@ -71,7 +74,8 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
         return IsFound;
     }
 
-    // The member restarts or exits after this check, which takes long on a large database.
+    // The check takes long on a large database, and the member restarts or exits afterwards in any case. So it stops
+    // serving calls and transfers the leadership first.
     private void CheckOutOfService()
     {
         _isFailing = true;

@@ -12,9 +12,21 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Finds out who is wrong when hashes differ. Each suspect checks itself against its checksum and
-/// the majority, and repairs itself if it is damaged. The CORRUPT alarm stops all writes, so it is raised only for a
-/// difference that remains after that: for etcd, which cannot repair itself, and without a majority.</summary>
+/// <summary>Finds the damaged member when hashes differ, so that it repairs itself. The CORRUPT alarm stops all writes,
+/// so it is raised only if the difference remains: if the outvoted member is etcd, which cannot repair itself, or if no
+/// majority agrees on a hash.</summary>
+/// <remarks>Any member can start a comparison (<see cref="CorruptionMonitor"/>) by asking all peers for their hash at
+/// one revision. If the hashes differ, it first checks its own rows against its checksum. It then sends <c>POST
+/// /members/check</c> to the suspects: the outvoted members, or all compared members if there is no majority. Each
+/// suspect checks its rows and runs its own comparison. A member accepts being outvoted only after the members of the
+/// majority have passed their own checksums, because one fault can hit several members. If a peer does not answer in
+/// time, nothing is decided, and a later comparison tries again. If no suspect reports damage and a second comparison
+/// still differs, the alarm is raised. A damaged member records the damage in its data directory, and restarts
+/// (<see cref="DamageHandler"/>). The new process fetches a peer's file with <c>GET /members/database</c>
+/// (<see cref="StartupRepair"/>), verifies it, and sets the old file aside. It keeps its ID and its WAL, so no vote or
+/// committed entry is lost. After a crash, the next start repeats the repair; <c>DatabaseRepair</c> lists the steps.
+/// The new file is marked as a copy, which does not count towards a majority until a comparison confirms it, because it
+/// may share the damage of its source.</remarks>
 internal sealed class DifferenceResolver(
     OpenedMember member,
     StoreMaintenance maintenance,
@@ -26,7 +38,8 @@ internal sealed class DifferenceResolver(
     // etcd uses member ID 0 when the corrupt member cannot be identified.
     private const ulong UnknownMember = 0;
 
-    // Each of these waits only for the later ones, also on other members.
+    // Lock order: the holder of one of these waits only for those declared below it, on this member or on a peer. So
+    // members that check each other cannot deadlock.
     private readonly OneAtATime _resolving = new();
     private readonly OneAtATime _comparing = new();
     private readonly OneAtATime _reading = new();

@@ -9,8 +9,9 @@ internal sealed record HashComparison(KeyValueHash Own, IReadOnlyList<HashReply>
 {
     public int PeersCompared => Vote.Compared.Count() - 1;
 
-    /// <summary>The revision with which a peer gets the same kind of hash. Asked for the revision of a compaction, a
-    /// member gives the hash from before it, if it still has that.</summary>
+    /// <summary>The revision to request from a peer, so that its hash is comparable. If the own hash is at the
+    /// compacted revision, this is 0 (the current one): a peer that is asked for that revision may return the hash that
+    /// it computed during the compaction.</summary>
     public static long RevisionToAsk(KeyValueHash own) => own.Revision == own.CompactRevision ? 0 : own.Revision;
 
     /// <summary>Two hashes are comparable only if they cover the same revisions.</summary>
@@ -31,7 +32,7 @@ internal sealed record HashComparison(KeyValueHash Own, IReadOnlyList<HashReply>
         }
         : null;
 
-    /// <summary>Each member's hash, for a person.</summary>
+    /// <summary>Each member's hash, as text for logs and the status.</summary>
     public string Describe() => string.Join(", ", Vote.Members.Select(member =>
         $"{MemberIds.ToText(member.Member)}={(member.Hash is { } hash ? $"{hash}" : "unknown")}"
         + (member.IsCopy ? " (a copy)" : "")));

@@ -2,9 +2,10 @@ using Kv.Replication;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Compares a learner with the voters before it is promoted. On a large store that takes longer than a request
-/// may, so the comparison goes on in the background, and a later request gets its result.</summary>
-/// <param name="onFault">Hears of a comparison that failed unexpectedly.</param>
+/// <summary>Compares a learner's hash with the voters' before it is promoted. On a large store that outlasts the
+/// request timeout, so the comparison continues in the background, and a later promotion request uses its result.
+/// </summary>
+/// <param name="onFault">Called if a comparison throws.</param>
 internal sealed class LearnerCheck(
     CorruptionMonitor monitor, TimeProvider time, Action<string, Exception> onFault, CancellationToken stop)
 {

@@ -11,17 +11,17 @@ using Kv.Store;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Reads the database file and the WAL back from the disk, slowly and again and again. Damage to the database
-/// is reported as a fault, which begins the repair. Damage to the WAL or a deleted file harms only the next start,
-/// so it is logged, and the member goes on.</summary>
-/// <param name="checkTime">How long a pass over either may take.</param>
+/// <summary>Continuously reads the database file and the WAL back from the disk, at a low rate, to find damage. Damage
+/// to the database is reported as a fault, which begins the repair. A damaged WAL or a deleted database file harms only
+/// the next start, so it is logged, and the member keeps running.</summary>
+/// <param name="checkTime">The target duration of one pass over the database or the WAL.</param>
 internal sealed class Scrubber(
     OpenedMember member, IDisk disk, ILog wal, TimeSpan checkTime, TimeProvider time, NodeDiagnostics diagnostics)
 {
     // 32 pages a second, which the smallest cloud disk does not notice.
     private const double BytesPerSecondMin = 128 * 1024;
 
-    // Each step also reads the branches above its leaves.
+    // A pass reads more than the bytes in use, because each step also reads the branch pages above its leaves.
     private const double Margin = 1.25;
 
     private static readonly long SegmentBytes = new LogOptions().SegmentBytes;
@@ -123,7 +123,8 @@ internal sealed class Scrubber(
         return done.Task;
     }
 
-    /// <summary>Keeps a pass to its rate. Time that was lost is not made up by a burst of more than a second.</summary>
+    /// <summary>Limits the read rate of a pass. After a delay, it catches up by at most one second's worth of reads.
+    /// </summary>
     private sealed class Pace(long bytes, TimeSpan checkTime, TimeProvider time)
     {
         private readonly double _rate = Math.Max(BytesPerSecondMin, bytes * Margin / checkTime.TotalSeconds);

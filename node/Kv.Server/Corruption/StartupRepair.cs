@@ -12,12 +12,14 @@ using Kv.Store;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Gets a sound database for a member that cannot start with its own. It asks the peers in turn, and waits for
-/// them as long as one might still help.</summary>
+/// <summary>Replaces the damaged database of a member at startup. It asks the peers in turn for a copy, and retries
+/// until one sends it or all have refused permanently. <see cref="DifferenceResolver"/> describes the whole protocol.
+/// </summary>
 internal sealed class StartupRepair(
     NodeConfiguration configuration, IDisk disk, PeerClient peers, TimeProvider time, NodeDiagnostics diagnostics)
 {
-    // From this repair in a row on, each waits twice as long, so that a bad disk does not keep the peers busy.
+    // After this many repairs in a row, each further one starts after a pause that doubles, so that a bad disk does not
+    // keep the peers busy.
     private const int PromptRepairs = 3;
 
     private const string Replace = "remove this member if it is still listed, and add it with an empty data directory";
@@ -28,9 +30,11 @@ internal sealed class StartupRepair(
 
     private readonly MemberFiles _files = configuration.Storage.Files;
 
-    /// <summary>Opens the member, and repairs its database as often as that fails because of it.</summary>
+    /// <summary>Opens the member. Each time that fails because the database is damaged, repairs it and tries again.
+    /// </summary>
     /// <param name="countRepair">Returns the number of repairs shortly before this one.</param>
-    /// <exception cref="CorruptDataException">The member needs a person.</exception>
+    /// <exception cref="CorruptDataException">The member cannot repair itself. The message tells the administrator what
+    /// to do.</exception>
     public async Task<T> OpenAsync<T>(Func<Task<T>> open, Func<int> countRepair, CancellationToken stop)
     {
         while (true)
@@ -51,11 +55,11 @@ internal sealed class StartupRepair(
         DatabaseDamage damage = new MemberMarks(disk, _files).ReadDamage() ?? DatabaseDamage.Of(found);
         bool hasFile = disk.FileExists(_files.PageFile);
         using DatabaseRepair repair = DatabaseRepair.Begin(disk, _files, damage, new LogOptions())
-            ?? throw Hopeless(found, "it has no WAL", Remedy.ReplaceMember);
+            ?? throw CannotRepair(found, "it has no WAL", Remedy.ReplaceMember);
         if (configuration.Bootstrap.ForcesNewCluster)
-            throw Hopeless(found, "--force-new-cluster is set", $"use another member, or {AdviceForSole(found)}");
+            throw CannotRepair(found, "--force-new-cluster is set", $"use another member, or {AdviceForSole(found)}");
         if (repair.IsOutvotedAgain)
-            throw Hopeless(found, "it was outvoted before", $"move {repair.SetAside} away, or {Replace}");
+            throw CannotRepair(found, "it was outvoted before", $"move {repair.SetAside} away, or {Replace}");
 
         string[] urls = FindSources(repair);
         if (urls.Length > 0 || damage.MayBeCached)
@@ -75,7 +79,7 @@ internal sealed class StartupRepair(
     private static TimeSpan Doubled(int times, TimeSpan most) =>
         TimeSpan.FromSeconds(Math.Min(Math.Pow(2, times), most.TotalSeconds));
 
-    // The flag is used only if the member's own files do not tell, because it may be years old.
+    // --initial-cluster may be years old, so it is used only if the stored member list lacks this member.
     private string[] FindSources(DatabaseRepair repair)
     {
         IReadOnlyList<ClusterMember> members = repair.ReadMembers();
@@ -122,8 +126,8 @@ internal sealed class StartupRepair(
                     return "the disk";
                 string answers = string.Join(", ", refusals.Select(each => $"{each.Key} ({each.Value})"));
                 throw urls.Length == 0
-                    ? Hopeless(found, "it has no peer", AdviceForSole(found))
-                    : Hopeless(found, $"no peer can send a database: {answers}", Replace);
+                    ? CannotRepair(found, "it has no peer", AdviceForSole(found))
+                    : CannotRepair(found, $"no peer can send a database: {answers}", Replace);
             }
 
             if (retry == RetryMax)
@@ -146,12 +150,13 @@ internal sealed class StartupRepair(
         return finding is null ? null : throw new HttpRequestException($"its database is of no use: {finding}");
     }
 
-    private static CorruptDataException Hopeless(CorruptDataException found, string why, string advice) => new(
+    private static CorruptDataException CannotRepair(CorruptDataException found, string why, string advice) => new(
         found.Place,
         $"{found.Finding.Replace($"; {Remedy.ReplaceMember}", "", StringComparison.Ordinal)}. The member cannot repair "
         + $"itself, because {why}; {advice}");
 
-    // The earlier file has failed its checks, and a verified one has replaced it.
+    // Frees disk space by deleting the file that an earlier repair set aside. That file failed its checks, and a
+    // verified copy replaced it.
     private void MakeRoom(DiskFullException full)
     {
         if (!disk.FileExists(_files.DamagedPageFile) || !disk.FileExists(_files.PageFile))

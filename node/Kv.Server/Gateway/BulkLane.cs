@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Server.Gateway;
 
-/// <summary>A queue for steps that take milliseconds of CPU time each. The thread pool also carries heartbeats and
-/// keep-alives, in order of arrival. So only a few of these steps are in its queue at once, however many wait here.
-/// <c>await lane</c> continues in the lane until the next asynchronous wait. Each waiting step belongs to a request in
-/// progress, which bounds the queue.</summary>
+/// <summary>A queue for steps that take milliseconds of CPU time each. The thread pool also runs heartbeats and
+/// keep-alives, in order of arrival. To avoid delaying them, at most <c>width</c> steps are in the pool at once, and
+/// the rest wait here. <c>await lane</c> continues in the lane until the next asynchronous wait. Each waiting step
+/// belongs to a request in progress, which bounds the queue.</summary>
 internal sealed class BulkLane(int width) : ICriticalNotifyCompletion, IThreadPoolWorkItem
 {
     private readonly Lock _lock = new();

@@ -9,16 +9,17 @@ internal static class HeapLimit
 {
     private const string HardLimit = "GCHeapHardLimit";
 
-    // The runtime cannot add to the address space that it reserved at the start, and a heap needs gaps.
+    // The heap may use half of the address space that the runtime reserved at the start. That range cannot grow, and
+    // fragmentation needs the other half.
     private const int AddressSpacePart = 2;
 
-    // The runtime rounds its limit.
+    // The runtime rounds its limit, so smaller changes of the container's limit are ignored.
     private const int StepBytes = 1 << 20;
 
     private static readonly Lock Gate = new();
     private static readonly List<Action<long>> Followers = [];
 
-    // Read before the runtime's own limit is raised by the reserve.
+    // Read before Start adds the HeapReserve to the runtime's hard limit.
     private static long _bytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
     private static ContainerLimit? _container;
     private static long _containerBytes;
@@ -33,7 +34,8 @@ internal static class HeapLimit
         bool isLimited = ReadSetting(HardLimit) > 0;
         _container = IsSetByUser() ? null : new ContainerLimit();
 
-        // What the runtime saw. The container may have changed since, or its limit may be unreadable for the moment.
+        // The container's limit as the runtime saw it at the start. It is not read again here, because it may have
+        // changed since, or be unreadable for the moment.
         _containerBytes = isLimited ? bytes / 3 * 4 : bytes;
 
         // The threshold is nine tenths of the container, whatever limit a user has set.
@@ -52,7 +54,7 @@ internal static class HeapLimit
         }
     }
 
-    /// <summary>Fits options to the limit, now and after each change.</summary>
+    /// <summary>Calls <paramref name="fit"/> with the options and the limit, at once and after each change.</summary>
     public static T Fitted<T>(T options, Action<T, long> fit)
     {
         Follow(bytes => fit(options, bytes));
@@ -90,7 +92,7 @@ internal static class HeapLimit
     private static long ReadSetting(string name) =>
         GC.GetConfigurationVariables().GetValueOrDefault(name) as long? ?? 0;
 
-    // The runtime refuses a limit below what the heap has taken. The reserve's thread trims the heap meanwhile.
+    // The runtime refuses a limit below the heap's current size. HeapReserve then trims the heap, and Update retries.
     private static bool TrySetRuntime(long bytes)
     {
         HeapReserve.Start();

@@ -8,13 +8,14 @@ namespace Kv.Server.Heap;
 /// limit, and a heap that grows into this reserve is trimmed.</summary>
 internal sealed class HeapReserve(IHeap heap)
 {
-    // With the heap at three quarters of a container, this leaves an eighth for native memory.
+    // The reserve is a sixth of the heap's limit. With the heap at three quarters of a container, that leaves an eighth
+    // of the container for native memory.
     private const int ReservePart = 6;
 
-    // If a trim leaves the heap near its limit, it may still grow by this divisor of the limit before the next one.
+    // If a trim leaves the heap near its limit, the heap may grow by 1/16 of the limit before the next trim.
     private const int GrowthPart = 16;
 
-    // No thread fills new memory faster.
+    // An upper bound on how fast a thread fills new memory. It determines how soon the next check is due.
     private const long BytesPerMillisecond = 2 << 20;
     private const long WaitMillisecondsMin = 5;
     private const long WaitMillisecondsMax = 1000;
@@ -57,7 +58,7 @@ internal sealed class HeapReserve(IHeap heap)
         return TimeSpan.FromMilliseconds(Math.Clamp(wait, WaitMillisecondsMin, WaitMillisecondsMax));
     }
 
-    // Measuring allocates an object.
+    // Measuring allocates an object, so it can fail. The heap then counts as full.
     private long Measure()
     {
         try

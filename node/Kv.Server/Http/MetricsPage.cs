@@ -3,8 +3,9 @@ using Kv.Server.Metrics;
 
 namespace Kv.Server.Http;
 
-/// <summary>Renders the page of <c>/metrics</c>, one at a time. That takes milliseconds and a large buffer, so scrapes
-/// that wait together share a page. No scrape gets a page that was begun before it arrived.</summary>
+/// <summary>Renders the <c>/metrics</c> page, one rendering at a time. Each takes milliseconds and a large buffer, so
+/// scrapes that wait together share the result. A scrape never gets a page whose rendering began before it arrived.
+/// </summary>
 internal sealed class MetricsPage(Func<ReadOnlyMemory<byte>> render, BulkLane lane)
 {
     private readonly Lock _lock = new();

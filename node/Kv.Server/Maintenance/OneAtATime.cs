@@ -2,8 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Kv.Server.Maintenance;
 
-/// <summary>Lets calls that work on the whole store take turns. Thousands at once would starve everything else, and
-/// most of them would work for a client that has left.</summary>
+/// <summary>An asynchronous mutex for calls that work on the whole store. Thousands of them at once would starve all
+/// other work, and most of their clients would have disconnected before the result.</summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable",
     Justification = "A semaphore holds nothing unless its wait handle is used.")]
 internal sealed class OneAtATime

@@ -1,7 +1,7 @@
 namespace Kv.Server.Metrics;
 
-/// <summary>When this member's data was last found sound, or repaired. A time is 0 until this process has one. etcd has
-/// no equivalent.</summary>
+/// <summary>When this member's data last passed each check, and when it was last repaired. A time is 0 until that has
+/// happened in this process. etcd has no equivalent.</summary>
 public sealed class DataCheckMetrics
 {
     public DataCheckMetrics(MetricRegistry registry)
@@ -31,10 +31,12 @@ public sealed class DataCheckMetrics
 
     public Gauge Repaired { get; }
 
-    /// <summary>The members' hashes at the last comparison, for a person. Empty if there was none.</summary>
+    /// <summary>The members' hashes at the last comparison, as readable text. Empty if there was no comparison.
+    /// </summary>
     public string LastHashes { get; set; } = "";
 
-    /// <summary>The time since which all checks have passed, in seconds since 1970.</summary>
+    /// <summary>The oldest of the times at which each check last passed, in Unix seconds; 0 until all have passed.
+    /// </summary>
     public long AllPassedSince => (long)Math.Min(Database.Value, Math.Min(Log.Value, Peers.Value));
 
     public static void SetToNow(Gauge gauge, TimeProvider time) => gauge.Set(time.GetUtcNow().ToUnixTimeSeconds());

@@ -12,7 +12,8 @@ internal sealed class UsageMetrics
     {
         _registry = registry;
 
-        // Families are collected in the order of their names. The first one measures for all.
+        // Families are collected in the order of their names. The first measures the prefixes, and the next three reuse
+        // its result.
         Add("kv_node_prefix_bytes", "Size of the present keys and values, by prefix.",
             () => _prefixes = Sources?.Prefixes() ?? [], LabelsOf, each => each.Usage.Bytes);
         Add("kv_node_prefix_history_bytes", "Size of the revisions that a compaction would remove, by prefix.",

@@ -7,11 +7,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Opening;
 
-/// <summary>Divides the file descriptors among the ports, so that no port can take those of another, or those that
-/// files and outgoing connections need. Each constant named Part is a divisor of the limit on descriptors.</summary>
+/// <summary>Divides the file descriptors among the ports, so that no port can use up the descriptors of another port,
+/// of the data files or of outgoing connections. A constant that ends in Part is a divisor: 8 means an eighth.
+/// </summary>
 internal sealed partial class PortQuotas
 {
-    // The runtime, the data files, and connections to peers, including requests forwarded to the leader.
+    // Reserved for the runtime, the data files, and connections to peers, including requests forwarded to the leader.
     private const int ReservedPart = 4;
     private const int ReservedMax = 2048;
     private const int PeersPart = 8;
@@ -19,10 +20,10 @@ internal sealed partial class PortQuotas
     private const int ProbesPart = 32;
     private const int ProbesMax = 128;
 
-    // An idle connection takes about half of this, mostly outside the heap.
+    // The memory assumed per connection. An idle one takes about half of this, mostly outside the heap.
     private const int ConnectionBytes = 64 * 1024;
 
-    // Peers and scrapers need little. Their budgets are sized as for this divisor of the heap.
+    // Peers and scrapers need little memory. Their budgets are sized as if the heap were a tenth as large.
     private const int OtherMemoryPart = 10;
 
     private const long WarningIntervalMilliseconds = 5000;
@@ -100,7 +101,8 @@ internal sealed partial class PortQuotas
         {
             long now = Environment.TickCount64;
 
-            // Each stalled client is named. It takes seconds to become one, so those lines cannot flood the log.
+            // Only "too many connections" is throttled. A stall takes seconds to detect, so the other warnings cannot
+            // flood the log.
             if (limit == ConnectionLimit.Connections && now < Volatile.Read(ref quietUntil))
                 return;
             if (limit == ConnectionLimit.Connections)

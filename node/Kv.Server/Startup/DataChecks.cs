@@ -9,7 +9,7 @@ using Kv.Server.Opening;
 
 namespace Kv.Server.Startup;
 
-/// <summary>Wires the checks of a member's data. Its methods are called in the order in which they stand.</summary>
+/// <summary>Sets up the checks of a member's data. Call the methods in the order of their declaration.</summary>
 internal sealed class DataChecks(
     NodeConfiguration configuration,
     OpenedMember member,
@@ -42,7 +42,7 @@ internal sealed class DataChecks(
         return !damage.IsFound;
     }
 
-    /// <returns>What answers the peers' requests.</returns>
+    /// <returns>The handler for the peers' check and repair requests.</returns>
     public IPeerRepairs Connect(
         ReplicatedMember replicated,
         NodeServices services,

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace Kv.Server.Startup;
 
-/// <summary>Ends the process, or starts the program again in it.</summary>
+/// <summary>Exits the process, or restarts the program in place with execve.</summary>
 /// <param name="flush">Writes the last log lines.</param>
 internal sealed partial class ProcessControl(Action flush)
 {
@@ -21,7 +21,8 @@ internal sealed partial class ProcessControl(Action flush)
             ? count
             : 0;
 
-    /// <summary>Returns the number of repairs that came shortly before this one, across restarts.</summary>
+    /// <summary>Counts a repair, and returns the number of recent repairs before it. The count survives
+    /// <see cref="Restart"/>.</summary>
     public int CountRepair() => _repairs++;
 
     public void Exit(int code)
@@ -30,8 +31,8 @@ internal sealed partial class ProcessControl(Action flush)
         Environment.Exit(code);
     }
 
-    /// <summary>Keeps the process's ID, name and arguments. So it needs no supervisor, and a supervisor sees no exit.
-    /// Exits if the program cannot be started.</summary>
+    /// <summary>Restarts the program with the same process ID, name and arguments, so no supervisor is needed, and the
+    /// kubelet sees no exit. Exits if the program cannot be started.</summary>
     public void Restart()
     {
         int repairs = TimeProvider.System.GetElapsedTime(_started) < Recent ? _repairs : 0;

@@ -37,7 +37,8 @@ internal sealed class CallerUsage
         }
     }
 
-    /// <summary>If there is no room, forgets the callers that have been idle since the last call.</summary>
+    /// <summary>If the table is full, removes the callers that have been idle since the previous call of this method.
+    /// </summary>
     public void ForgetIdle()
     {
         lock (_lock)

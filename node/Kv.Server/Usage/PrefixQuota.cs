@@ -3,15 +3,16 @@ using Kv.Store;
 
 namespace Kv.Server.Usage;
 
-/// <summary>The limits of one prefix. Above either, it gets no new keys. Small updates remain possible, because
-/// Kubernetes writes to objects in order to delete them, and its controllers must renew their leases meanwhile.
-/// </summary>
+/// <summary>The quota of one prefix. Once its size or its history reaches the limit, new keys are refused. Small
+/// updates remain possible, because Kubernetes writes to objects in order to delete them, and its controllers must
+/// renew their leases meanwhile.</summary>
 internal sealed record PrefixQuota(string Prefix, long Bytes, long HistoryBytes, bool OnlyWarns)
 {
-    // Room for a deletion's time and conditions.
+    // How much an update may grow a value: enough for Kubernetes to add a deletionTimestamp and conditions.
     private const int GrowthMax = 4096;
 
-    // A key with more history than both is rewritten in a loop, and must leave the room to the others.
+    // A key whose history exceeds both this size and this multiple of its own size is probably rewritten in a loop. Its
+    // updates are refused, which leaves the remaining room to the other keys.
     private const int KeyHistoryBytesMax = 256 * 1024;
     private const int KeyHistoryFactor = 8;
 
@@ -21,7 +22,7 @@ internal sealed record PrefixQuota(string Prefix, long Bytes, long HistoryBytes,
 
     public bool IsExceededBy(in KeyUsage usage) => usage.Bytes >= Bytes || usage.HistoryBytes >= HistoryBytes;
 
-    /// <summary>Decides a put into a prefix that is above its quota.</summary>
+    /// <summary>Whether a put is allowed although its prefix is above the quota.</summary>
     /// <param name="key">The usage of the key now.</param>
     /// <param name="bytes">The size of the key and its new value.</param>
     public bool StillAllows(in KeyUsage usage, in KeyUsage key, long bytes) =>

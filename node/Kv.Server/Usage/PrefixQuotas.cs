@@ -3,9 +3,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Usage;
 
-/// <summary>Enforces the quotas of prefixes. Only the member that receives a put checks it, before the Raft log. So
-/// members with different quotas, and etcd members, cannot diverge. Writes that are under way can overshoot.
-/// Thread-safe.</summary>
+/// <summary>Enforces the quotas of prefixes. Only the member that receives a put checks it, before proposing it. So
+/// members with different quotas, and etcd members, cannot diverge. Writes that are already in progress can exceed a
+/// quota. Thread-safe.</summary>
 internal sealed class PrefixQuotas
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);

@@ -4,11 +4,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Usage;
 
-/// <summary>Where a member's quotas come from. It is either the user's file, which is read again every second, or a
-/// file in the data directory.
-/// <para>The operator sets the second kind. With each status it gets the <see cref="Fingerprint"/>, and if that is not
-/// the one of its spec, it sends the text. So no pod changes, and a new member has its quotas before it votes. The
-/// member stores the text, so that they also hold after a restart while the operator is away.</para></summary>
+/// <summary>Loads a member's prefix quotas, either from --prefix-quotas-file, which is read again every second, or from
+/// a file in the data directory.
+/// <para>The operator sets the file in the data directory. It reads the <see cref="Fingerprint"/> with each status, and
+/// sends the quotas if that differs from its spec's; <c>StatusHeaders</c> describes the protocol. So a change restarts
+/// no pod, and a new member has its quotas before it votes. The member stores the text, so that the quotas also apply
+/// after a restart while the operator is down.</para></summary>
 internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ownPath, ILogger log)
 {
     private readonly Lock _lock = new();
@@ -16,10 +17,10 @@ internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ow
     private string? _seen;
     private string? _reported;
 
-    public bool IsUsers => userPath is not null;
+    public bool IsUserFile => userPath is not null;
 
     /// <summary>"file" for the user's file, "none" without quotas, or else the start of the text's SHA-256.</summary>
-    public string Fingerprint => IsUsers ? "file"
+    public string Fingerprint => IsUserFile ? "file"
         : Volatile.Read(ref _loaded) is { Length: > 0 } text
             ? Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..16]
             : "none";
@@ -29,22 +30,23 @@ internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ow
 
     private string Path => userPath ?? ownPath;
 
-    /// <exception cref="IOException">The user's file cannot be used. The operator replaces the other kind.</exception>
+    /// <exception cref="IOException">The user's file cannot be used. A bad file in the data directory is only logged,
+    /// because the operator replaces it.</exception>
     public void Open()
     {
-        if ((IsUsers || File.Exists(ownPath)) && TryLoad() is { } fault)
+        if ((IsUserFile || File.Exists(ownPath)) && TryLoad() is { } fault)
         {
-            if (IsUsers)
+            if (IsUserFile)
                 throw new IOException($"--prefix-quotas-file {Path}: {fault}");
             UsageLog.FailedToLoad(log, Path, fault);
         }
     }
 
-    /// <summary>Takes a change once two reads in a row agree, because an editor may be halfway through writing.
-    /// </summary>
+    /// <summary>Reloads the user's file. A change applies only after two reads in a row agree, because an editor may be
+    /// halfway through writing.</summary>
     public void Refresh()
     {
-        if (!IsUsers)
+        if (!IsUserFile)
             return;
         string? fault = TryLoad(waitsForSecondRead: true);
         if (fault is not null && fault != _reported)
@@ -92,7 +94,7 @@ internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ow
         }
     }
 
-    // Stops just above the limit, which the parser reports.
+    // Stops reading just above the length limit, so that the parser reports the file as too long.
     private string ReadText()
     {
         using StreamReader reader = File.OpenText(Path);

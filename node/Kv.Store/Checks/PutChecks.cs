@@ -5,7 +5,7 @@ namespace Kv.Store;
 /// <summary>Looks at the puts of a request before it is proposed. Thread-safe.</summary>
 public static class PutChecks
 {
-    // One put of a revision number.
+    // The largest quota cost of a compaction claim, which is one put of a revision number to the marker key.
     private const long MarkerCostMax = 320;
 
     // The marker's history also takes memory until a compaction.
@@ -15,8 +15,8 @@ public static class PutChecks
 
     private static ReadOnlySpan<byte> MarkerKey => "compact_rev_key"u8;
 
-    /// <summary>Whether this is the transaction with which a Kubernetes API server claims the next compaction. The
-    /// server does not compact if it fails, so a member whose memory is full must still accept it.</summary>
+    /// <summary>Whether this is the transaction with which a Kubernetes API server claims the next compaction. If it
+    /// fails, the API server does not compact, so a member whose memory is full must still accept it.</summary>
     public static bool ClaimsCompaction(MvccStore store, ReadOnlySpan<byte> txn) =>
         QuotaCost.Txn(txn) <= MarkerCostMax
         && All(txn, static (in put) => put.Lease == 0 && put.Key.SequenceEqual(MarkerKey))

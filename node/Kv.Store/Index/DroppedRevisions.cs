@@ -1,7 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>The revisions that a compaction of the index may have dropped, and some others. Most rows of a store are
-/// not among them, and so need no lookup. The size is fixed, so a large compaction only needs more lookups.</summary>
+/// <summary>A Bloom filter, with one hash, of the revisions that a compaction dropped from the index. Most rows are not
+/// in it, and so need no index lookup. Its size is fixed: a large compaction only causes more false positives, and so
+/// more lookups.</summary>
 internal sealed class DroppedRevisions
 {
     private const int Bits = 1 << 22;

@@ -27,7 +27,7 @@ internal readonly struct IndexUsage(PastTable past)
         return sum;
     }
 
-    /// <summary>Adds up slots, without the leaf's summary.</summary>
+    /// <summary>Sums the usage of a range of the leaf's slots, without using the leaf's summary.</summary>
     public KeyUsage Of(IndexLeaf leaf, int from, int to)
     {
         KeyUsage sum = default;
@@ -45,8 +45,8 @@ internal readonly struct IndexUsage(PastTable past)
         return sum;
     }
 
-    /// <summary>Finds the key that has the given byte, if all stored revisions are laid out in the order of their keys.
-    /// Returns null beyond the end.</summary>
+    /// <summary>Finds the key at a byte offset, as if all stored revisions were laid out in key order. Returns null if
+    /// the offset is beyond the end.</summary>
     public byte[]? KeyAt(IndexNode node, long offset)
     {
         if (node is IndexBranch branch)

@@ -1,10 +1,11 @@
 namespace Kv.Store;
 
-/// <summary>What some keys take in the store. The size of a revision is that of its key and its value.</summary>
+/// <summary>The space that a set of keys uses in the store. The size of a revision is that of its key and its value.
+/// </summary>
 /// <param name="Keys">The keys that exist.</param>
 /// <param name="Bytes">The size of their latest revisions.</param>
 /// <param name="OldRevisions">The earlier revisions and the deletions, which stay until a compaction.</param>
-/// <param name="HistoryBytes">The size of those.</param>
+/// <param name="HistoryBytes">The size of the old revisions.</param>
 public readonly record struct KeyUsage(long Keys, long Bytes, long OldRevisions, long HistoryBytes)
 {
     public long StoredBytes => Bytes + HistoryBytes;

@@ -1,7 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>Splits a key into the prefixes under which its usage may be reported. A separator at the start ends no
-/// level. Kubernetes' types lie deeper below "registry" or an API group, so a level with such a name adds one more:
+/// <summary>Splits a key into the prefixes under which its usage may be reported. A leading separator does not count as
+/// a level. Kubernetes stores its resource types below "registry" or an API group, so if the last level has such a name
+/// and is not the first, one more level is added:
 /// <code>
 /// depth 2    /registry/pods/    /registry/cert-manager.io/certificates/    /tenant-a/registry/pods/
 /// </code></summary>

@@ -166,8 +166,8 @@ internal sealed class AttachedKeys(int keysMax)
         return number;
     }
 
-    // A free entry links to the next free one of its block. An empty block is released, unless the next key would
-    // need it again.
+    // A free entry links to the next free one of its block. An empty block is released, unless the next allocation
+    // would use it.
     private void Free(int number)
     {
         int blockNumber = number >> BlockBits;

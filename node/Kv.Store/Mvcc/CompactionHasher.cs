@@ -2,17 +2,17 @@ using Kv.Files;
 
 namespace Kv.Store;
 
-/// <summary>Computes the <see cref="RowHash"/> of one compaction after another, without reading the large rows that an
-/// earlier one has read. It remembers their checksums, four bytes each, and joins those.
-/// <para>The checksums need no revisions beside them. The rows that a compaction keeps are the first rows of the next
-/// one, in the same order.</para></summary>
+/// <summary>Computes the <see cref="RowHash"/> of each compaction, without rereading the large rows that an earlier
+/// compaction has read. It remembers their CRCs, four bytes each, and combines those into the hash.
+/// <para>The checksums are matched to rows by position, without storing revisions: the rows that a compaction keeps are
+/// the first rows of the next one, in the same order.</para></summary>
 internal sealed class CompactionHasher
 {
-    /// <summary>Reading a smaller row takes no longer than joining its checksum.</summary>
+    /// <summary>Smaller rows are always read, because that takes no longer than combining their checksums.</summary>
     public const int RowBytesMin = 512;
 
-    /// <summary>Each compaction reads one in so many of the remembered rows again, so that the hashes of the members
-    /// still show damage to any of them.</summary>
+    /// <summary>Each compaction rereads one in this many remembered rows, so that damage to any row eventually shows in
+    /// the member's hash.</summary>
     public const int RereadPeriod = 16;
 
     private readonly List<uint> _checksums = [];
@@ -62,7 +62,8 @@ internal sealed class CompactionHasher
         _kept++;
     }
 
-    /// <summary>Ends a compaction. If it has added no rows, the next one reads all.</summary>
+    /// <summary>Ends a compaction. If <see cref="Add"/> was not called during it, the next compaction reads all rows.
+    /// </summary>
     public void End(long revision)
     {
         _checksums.RemoveRange(_kept, _checksums.Count - _kept);

@@ -1,7 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>The chunks of uncommitted batches that a response refers to. A view would keep whole batches in memory, and
-/// slow clients that read at different times would each keep different ones.</summary>
+/// <summary>The chunks of uncommitted batches that a response refers to. Holding the <see cref="StoreView"/> instead
+/// would keep whole batches in memory, and slow clients that read at different times would each keep different ones.
+/// </summary>
 internal sealed class KeptChunks
 {
     // Indexed by batch and chunk, as a ValueSlice is.

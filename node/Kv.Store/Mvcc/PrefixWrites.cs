@@ -2,14 +2,15 @@ using System.Runtime.CompilerServices;
 
 namespace Kv.Store;
 
-/// <summary>Counts puts and deletions under the longest of some prefixes. Until prefixes are chosen, it costs nothing.
-/// Only the apply thread counts; any thread may choose and read.</summary>
+/// <summary>Counts puts and deletions by prefix. A write counts for the longest tracked prefix of its key. Until
+/// <see cref="Follow"/> sets the prefixes, nothing is counted. Only the apply thread counts; any thread may call
+/// <see cref="Follow"/>.</summary>
 public sealed class PrefixWrites
 {
     private volatile Table? _table;
 
-    /// <summary>Returns the counts of these prefixes, and from now on counts only for them. A prefix that is new
-    /// starts at zero. The empty prefix gets the writes that no other has.</summary>
+    /// <summary>Replaces the tracked prefixes, and returns their counts. A new prefix starts at zero. The empty prefix
+    /// counts the writes that match no other prefix.</summary>
     public long[] Follow(PrefixRule rule, IReadOnlyList<byte[]> prefixes)
     {
         Dictionary<byte[], StrongBox<long>>? before = _table?.Counts.Dictionary;

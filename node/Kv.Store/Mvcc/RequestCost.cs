@@ -14,7 +14,7 @@ public readonly record struct RequestCost(
     /// <summary>About a millisecond of work. To learn only whether a request is long, measure this many keys.</summary>
     public const long QuickKeysMax = 5000;
 
-    /// <summary>A reservation must measure every key.</summary>
+    /// <summary>The <c>keysMax</c> for a complete estimate, which a memory reservation needs.</summary>
     public const long AllKeys = long.MaxValue;
 
     // The state and the rank of a key, in a list that grows by doubling.
@@ -30,10 +30,11 @@ public readonly record struct RequestCost(
     /// <summary>Whether the request would hold up other work on its thread.</summary>
     public bool IsLong => VisitedKeys > QuickKeysMax;
 
-    /// <summary>What building the response takes.</summary>
+    /// <summary>The memory needed to build the response.</summary>
     public long ReadBytes => ResponseBytes + SortBytes;
 
-    /// <summary>Half of the store's limit is left for keys that are written before the request runs.</summary>
+    /// <summary>Whether the response needs more than half of the store's limit. The other half is a margin for keys
+    /// that are written between this estimate and the execution.</summary>
     public bool IsTooLargeFor(MvccStore store) => ResponseBytes > store.AnswerBytesMax / 2;
 
     /// <param name="keysMax">Measuring may stop once it has visited more keys.</param>

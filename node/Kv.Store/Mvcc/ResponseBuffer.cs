@@ -100,7 +100,7 @@ public sealed class ResponseBuffer : IStoreResponse
         _insertedHeldBytes += rows.HeldBytes;
     }
 
-    /// <summary>Inserts bytes for the caller to fill, at what was the end earlier.</summary>
+    /// <summary>Inserts bytes for the caller to fill, at a position saved earlier from <see cref="End"/>.</summary>
     internal Span<byte> Insert(in Position at, int length)
     {
         int moved = _length - at.Offset;

@@ -6,13 +6,13 @@ using Kv.Wire;
 
 namespace Kv.Store;
 
-/// <summary>Computes what <see cref="StoreHash"/> does, from the digests of a <see cref="PageScan"/> instead of the
-/// rows and an index. CRCs can be joined without the data.
+/// <summary>Computes the same hash as <see cref="StoreHash"/>, from the digests of a <see cref="PageScan"/> instead of
+/// the rows and an index. This works because CRCs can be combined without the data.
 /// <code>
 /// digest of a row          | CRC of key and value, 4 | hash of the user's key, 8 | length, varint |
 /// digest of a meta value   | the revision, index or term, 8 |
 /// </code>
-/// A collision of two key hashes can only make a good snapshot fail.</summary>
+/// A collision of two key hashes can only make a good snapshot fail its check.</summary>
 public sealed class ScannedHistory
 {
     private const int KeyHashOffset = 4;

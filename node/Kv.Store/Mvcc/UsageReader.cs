@@ -9,7 +9,8 @@ public sealed class UsageReader
 {
     private const int StepsMax = 4096;
 
-    // One first-level prefix with very many below it must leave steps for the others.
+    // Limits the steps within one first-level prefix, so that a prefix with very many children leaves steps for the
+    // others.
     private const int StepsInPrefixMax = 512;
 
     private readonly KeySpace _space;
@@ -27,8 +28,8 @@ public sealed class UsageReader
             return _space.Index.Measure(start, end);
     }
 
-    /// <summary>Divides the keys below <paramref name="root"/> among the largest prefixes. The row of the root itself
-    /// has the rest. Rows without revisions are left out.</summary>
+    /// <summary>Reports the usage below <paramref name="root"/> by its largest prefixes. The row of the root itself
+    /// covers all remaining keys. Rows without revisions are left out.</summary>
     /// <returns>At most <paramref name="rowsMax"/> rows, sorted by prefix.</returns>
     public IReadOnlyList<PrefixUsage> Divide(byte[] root, PrefixRule rule, int rowsMax)
     {
@@ -67,7 +68,8 @@ public sealed class UsageReader
         }
     }
 
-    // A prefix with more than one part in "count" of the bytes must have one of as many evenly spaced bytes.
+    // Finds the large prefixes that Walk missed, by sampling the keys at "count" evenly spaced byte offsets. Any prefix
+    // with more than 1/count of the bytes contains a sample.
     private void Sample(byte[] root, PrefixRule rule, int count, SortedSet<byte[]> found)
     {
         Span<int> lengths = stackalloc int[PrefixRule.LevelsMax];
@@ -84,8 +86,8 @@ public sealed class UsageReader
         }
     }
 
-    // Measures the gaps between the listed prefixes below this one. A subtraction would be wrong under writes.
-    // Returns the position after them.
+    // Fills the row of listed[at] and the rows below it, and returns the position after them. It sums the gaps between
+    // the child prefixes, because subtracting the children from a total would be wrong under concurrent writes.
     private int FillRow(byte[][] listed, PrefixUsage[] rows, int at)
     {
         (byte[] from, KeyUsage usage, int next) = (listed[at], default, at + 1);

@@ -2,9 +2,10 @@ using Kv.Memory;
 
 namespace Kv.Store.Watching;
 
-/// <summary>The memory that one stream has reserved for its pending events. Large events count once for all streams.
-/// Small ones count for each stream, in steps, so a stream that keeps up with small events never touches the budget.
-/// The stream's <see cref="Outbox"/> guards it.</summary>
+/// <summary>The memory that one watch stream has reserved for its pending events. A large event is shared, and counts
+/// against the budget once for all streams. Small events count for each stream, in multiples of 4 KiB, so a stream that
+/// keeps up with small events never touches the budget. The stream's <see cref="Outbox"/> synchronizes access.
+/// </summary>
 internal sealed class EventReservation(MemoryShare share, PendingTotal total)
 {
     private const int StepBytes = MemoryBudget.SmallBytes;
@@ -12,7 +13,7 @@ internal sealed class EventReservation(MemoryShare share, PendingTotal total)
     private readonly List<byte[]> _large = [];
     private long _smallCost;
 
-    /// <param name="needed">The room to wait for after a failure.</param>
+    /// <param name="needed">If the method returns false, the number of bytes to wait for before retrying.</param>
     public bool TryAdd(ReadOnlySpan<PendingEvent> events, long cost, out long needed)
     {
         long small = cost;

@@ -27,7 +27,8 @@ internal sealed class StreamedRevision(IHistory history, WatchCreate request, lo
     /// <summary>Whether another response with events of this revision follows.</summary>
     public bool IsFragment { get; private set; }
 
-    /// <summary>A piece ends with a whole event, which is in memory three times while it is written.</summary>
+    /// <summary>The most memory that writing one piece needs. A piece ends with a whole event, which is in memory three
+    /// times while it is written.</summary>
     public long PieceBytesMax { get; private set; }
 
     public bool HasMore => _written < Bytes;

@@ -1,9 +1,9 @@
 namespace Kv.Memory;
 
-/// <summary>One part of a <see cref="MemoryBudget"/>, with the queue of those that wait for it. Thread-safe.
-/// <para>Any connection may use the part until it is filled to <c>openShare</c>. Beyond that, a connection gets more
-/// only while it holds at most an eighth of what is free. Clients that take much and read nothing therefore stop early,
-/// and leave room for the others.</para></summary>
+/// <summary>One part of a <see cref="MemoryBudget"/>, with the queue of callers that wait for its memory. Thread-safe.
+/// <para>Any connection may reserve memory until the fraction <c>openShare</c> of the part is in use. Beyond that, a
+/// connection gets more only while it holds at most an eighth of the free memory. Clients that request large responses
+/// and do not read them are therefore stopped early, and leave room for the others.</para></summary>
 public sealed class BudgetPart
 {
     private const int FairPart = 8;
@@ -48,24 +48,25 @@ public sealed class BudgetPart
 
     public int WaitingCount => _waiters.Count + (Oversize?.WaitingCount ?? 0);
 
-    /// <summary>Whether there is room for buffers that only gain speed.</summary>
+    /// <summary>Whether there is room for optional buffers, which only improve speed.</summary>
     public bool IsPlentiful => Bytes <= BytesMax / 2;
 
-    /// <summary>The largest reservation that competes with the others.</summary>
+    /// <summary>The largest reservation that this part serves itself. Larger ones go to <see cref="Oversize"/>.
+    /// </summary>
     public long LargeBytes => BytesMax / LargePart;
 
-    /// <summary>Whether something waits for this part, or has just been rejected for lack of it.</summary>
+    /// <summary>Whether a caller waits for this part's memory, or was recently rejected for lack of it.</summary>
     public bool IsScarce => _waiters.Count > 0
         || (Volatile.Read(ref _refusedAt) is not long.MinValue and var at
             && _time.GetElapsedTime(at) < ScarceAfterRefusal);
 
-    /// <summary>Takes the reservations above <see cref="LargeBytes"/>, so that they leave this part to the others.
-    /// </summary>
+    /// <summary>A separate part for reservations above <see cref="LargeBytes"/>, so that they do not crowd out the
+    /// smaller ones.</summary>
     internal BudgetPart? Oversize { get; }
 
     public void OnRefused() => Volatile.Write(ref _refusedAt, _time.GetTimestamp());
 
-    // An empty part takes any size, because that could otherwise never succeed.
+    // An empty part accepts a reservation of any size, because an oversized one could otherwise never succeed.
     internal bool Fits(long heldBytes, long bytes)
     {
         (long used, long max) = (Bytes, BytesMax);
@@ -79,7 +80,7 @@ public sealed class BudgetPart
     {
         lock (_lock)
         {
-            // Newcomers would otherwise take whatever is released before the queue is served.
+            // New callers must queue too, or they would take all released memory before the waiters are served.
             if ((_waiters.Count > 0 && !IsPlentiful) || !share.HasRoom(bytes))
                 return false;
             share.Add(bytes);
@@ -96,7 +97,8 @@ public sealed class BudgetPart
         }
     }
 
-    // Serves in order of arrival, but passes over those that do not fit: they may belong to a client that never reads.
+    // Serves the waiters in order of arrival, but skips those that do not fit: they may belong to a client that never
+    // reads.
     private void Serve()
     {
         List<Action> served = [];

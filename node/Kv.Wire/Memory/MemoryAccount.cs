@@ -23,11 +23,13 @@ public sealed class MemoryAccount(MemoryBudget budget)
     /// </summary>
     public bool MayBuffer => Responses.Bytes < BufferedBytesMax && budget.Responses.IsPlentiful;
 
-    /// <summary>The size of the requests, responses and events. They stay only while something is unfinished.</summary>
+    /// <summary>The memory of the connection's requests, responses and events. It is zero when no message is in
+    /// progress.</summary>
     public long MessageBytes =>
         Requests.Bytes + Responses.Bytes + Responses.Oversize!.Bytes + Events.Bytes + Copies.Bytes
         + Copies.Oversize!.Bytes;
 
-    /// <summary>Whether others lack the memory of those messages.</summary>
+    /// <summary>Whether the connection's messages hold memory that other callers wait for, or were just rejected for.
+    /// </summary>
     public bool AreMessagesWanted => Requests.IsWanted || Responses.IsWanted || Events.IsWanted || Copies.IsWanted;
 }

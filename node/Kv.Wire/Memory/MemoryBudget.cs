@@ -1,7 +1,7 @@
 namespace Kv.Memory;
 
-/// <summary>The memory that the clients of a port can make a member hold; see docs/reference/limits.md. Memory is reserved
-/// before it is taken, and whatever finds no room waits, or is rejected before it has had any effect.
+/// <summary>Limits the memory that the clients of a port can make a member hold; see docs/reference/limits.md. Memory
+/// is reserved before it is allocated. A call that finds no room waits, or is rejected before it has had any effect.
 /// <code>
 ///   MemoryBudget ─── BudgetPart ──── one for each use of memory
 ///        │               │
@@ -9,8 +9,20 @@ namespace Kv.Memory;
 ///                        │
 ///                    Reservation ─── what one call holds of that
 /// </code>
-/// The uses have separate parts so that nothing waits for memory of the kind that it holds. A call has a stream and a
-/// request before it needs a response, and the JSON gateway copies a response while the call still holds it.</summary>
+/// The uses have separate parts, so that a call never waits for the kind of memory that it holds. A call has a stream
+/// and a request before it needs a response, and the JSON gateway copies a response while the call still holds it.
+/// </summary>
+/// <remarks>Connections and handlers share the budget as follows. Each accepted connection gets a
+/// <see cref="MemoryAccount"/>, and charges its streams, requests and unsent bytes to it. If streams or requests have
+/// no room, the call is rejected before its handler runs. A handler reserves the memory of its response in the call's
+/// <see cref="Reservation"/>, and waits in the part's queue if there is no room. A read that turns out larger than its
+/// reservation drops its result, waits, and runs again. A write cannot run again, so it reserves an estimate before it
+/// is proposed (<c>WriteAdmission</c>), and may overdraw the budget afterwards. A large response only refers to the
+/// store's rows, and the connection copies them as the client reads (<see cref="IByteSource"/>). The reservation is
+/// released when the call ends, and a cancelled call leaves the queue. If a client stalls while it holds memory that
+/// others need, <c>ConnectionQuota</c> closes its connection, so that it cannot block them forever.
+/// <c>MemoryMonitor</c> shrinks the client port's parts as the stored data grows. The budget consists only of counters
+/// in memory, and starts empty after a restart.</remarks>
 public sealed class MemoryBudget
 {
     /// <summary>A request, a response or pending events up to this size are part of the fixed cost of their stream.
@@ -22,7 +34,7 @@ public sealed class MemoryBudget
     // The parts are given in 24ths of the heap's limit.
     private const int Whole = 24;
 
-    // However little the data leaves, a part keeps this divisor of its size.
+    // However little memory the stored data leaves, a part keeps an eighth of its usual size.
     private const int LeastPart = 8;
 
     private readonly (BudgetPart Part, int Weight)[] _weights;
@@ -68,8 +80,8 @@ public sealed class MemoryBudget
 
     /// <summary>Sizes the parts. Each may keep what it holds and take its share of the free memory, up to its usual
     /// size. A smaller limit takes nothing away, but makes further reservations wait.</summary>
-    /// <param name="freeBytes">What the data, the log and the budget itself leave of the heap. It can be negative.
-    /// </param>
+    /// <param name="freeBytes">The heap that remains after the data, the log and the current reservations. It can be
+    /// negative.</param>
     public void Resize(long heapBytes, long freeBytes)
     {
         Volatile.Write(ref _heapBytes, heapBytes);

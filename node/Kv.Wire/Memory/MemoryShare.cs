@@ -9,7 +9,7 @@ public sealed class MemoryShare(BudgetPart part)
 
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>Whether the connection holds memory of this part that others lack.</summary>
+    /// <summary>Whether the connection holds memory of this part while the part is scarce.</summary>
     public bool IsWanted => (Bytes > 0 && part.IsScarce) || Oversize is { IsWanted: true };
 
     internal MemoryShare? Oversize { get; } = part.Oversize is { } oversize ? new MemoryShare(oversize) : null;
@@ -18,8 +18,8 @@ public sealed class MemoryShare(BudgetPart part)
 
     public bool TryReserve(long bytes) => part.TryReserve(this, bytes);
 
-    /// <summary>Waits for room, and reserves it. Returns false if the wait is cancelled. A closed connection can have
-    /// thousands of waiting calls, and an exception for each would take seconds.</summary>
+    /// <summary>Waits for room, and reserves it. Returns false instead of throwing if the wait is cancelled: a closed
+    /// connection can have thousands of waiting calls, and an exception for each would take seconds.</summary>
     public Task<bool> TryReserveAsync(long bytes, CancellationToken cancellationToken)
     {
         if (TryReserve(bytes))
@@ -37,7 +37,7 @@ public sealed class MemoryShare(BudgetPart part)
     public void Add(long bytes) => Add(bytes, distinctBytes: bytes);
 
     /// <summary>Counts bytes that other connections may hold too.</summary>
-    /// <param name="distinctBytes">Those of them that no other stream holds. Only they count for the part.</param>
+    /// <param name="distinctBytes">The bytes that no other stream holds. Only these are added to the part.</param>
     public void Add(long bytes, long distinctBytes)
     {
         if (bytes != 0)

@@ -1,7 +1,8 @@
 namespace Kv.Memory;
 
-/// <summary>The memory that one call holds for its response. The call states the total that it needs next. It gives up
-/// what it has before it waits, so two calls never wait for each other. Not thread-safe.
+/// <summary>The memory that one call holds for its response, within a <see cref="MemoryBudget"/>. The call states the
+/// total that it needs next. It releases its reservation before it waits, so two calls never wait for each other. Not
+/// thread-safe.
 /// <para>A total that is too large for its part waits in a separate queue, and must also fit into the free heap.</para>
 /// </summary>
 public sealed class Reservation(MemoryShare usual, MemoryBudget budget)
@@ -9,7 +10,7 @@ public sealed class Reservation(MemoryShare usual, MemoryBudget budget)
     private MemoryShare? _share;
     private long _bytes;
 
-    /// <summary>Reserves at least so much, without waiting.</summary>
+    /// <summary>Raises the reservation to at least <paramref name="bytes"/>, without waiting.</summary>
     public bool TryRaise(long bytes) => bytes <= Math.Max(_bytes, MemoryBudget.SmallBytes) || TryResize(bytes);
 
     /// <summary>Changes the total without waiting. If it returns false, nothing has changed.</summary>
@@ -35,8 +36,8 @@ public sealed class Reservation(MemoryShare usual, MemoryBudget budget)
         return true;
     }
 
-    /// <summary>Changes the total, and waits for room if necessary. The caller must hold nothing that the old total
-    /// stood for.</summary>
+    /// <summary>Changes the total, and waits for room if necessary. The old reservation is released before the wait, so
+    /// the caller must have freed the memory that it covered.</summary>
     /// <returns>False if the heap cannot hold so much, or the wait was cancelled.</returns>
     public async ValueTask<bool> TryResizeAsync(long bytes, CancellationToken cancellationToken)
     {
@@ -47,14 +48,15 @@ public sealed class Reservation(MemoryShare usual, MemoryBudget budget)
         if (!await share.TryReserveAsync(bytes, cancellationToken))
             return false;
         (_share, _bytes) = (share, bytes);
-        if (share == usual || budget.FitsHeap(share.Part.Bytes)) // the others may not have taken theirs yet
+        if (share == usual || budget.FitsHeap(share.Part.Bytes)) // counts reservations not yet allocated
             return true;
         Release();
         return false;
     }
 
-    /// <summary>Changes the total to what the call holds already, even if there is no room. Others then wait for it.
-    /// The call must have found room in its part before it took the memory, or nothing would bound this.</summary>
+    /// <summary>Sets the total to the memory that the call already uses, even if that overdraws the budget. Other calls
+    /// then wait until it is released. The call must have found room in its part before it allocated the memory, or the
+    /// overdraft would be unbounded.</summary>
     public void Settle(long bytes)
     {
         if (TryResize(bytes))
