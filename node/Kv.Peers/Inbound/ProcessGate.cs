@@ -18,7 +18,7 @@ namespace Kv.Peers.Inbound;
 /// sender whose pod name matches the URL may be admitted without a lookup, because DNS lags behind a restart. When a
 /// new process is admitted, <see cref="ProcessGuard"/> aborts the requests of the previous one. A refused sender gets
 /// status 409 and keeps retrying. Nothing is stored on disk: a restarted sender has a new process ID, and a restarted
-/// receiver confirms its peers again. etcd sends no process ID, so two etcd processes cannot be told apart.</remarks>
+/// receiver confirms its peers again. etcd sends no process ID, so two etcd processes look the same.</remarks>
 internal sealed class ProcessGate(IPeerMember member, PeerTransport transport, ILogger log)
 {
     /// <summary>Answers with <paramref name="route"/>, or refuses the request.</summary>
