@@ -1,23 +1,133 @@
 #!/usr/bin/env bash
-# Builds the images for amd64 and arm64 with buildah, as localhost/kv-release/NAME:TAG.
+# Builds the whole release into one folder: the images as OCI archives, the charts, the plugin, a tarball for hosts,
+# install.sh and checksums.
 #
-#   release/build.sh [options of buildah build]
+#   release/build.sh [OPTION...] [options of buildah build]
+#
+#   --out FOLDER    where to write it; default: artifacts/release. The folder must be empty, or hold an earlier release.
+#   --this-machine  builds only for this machine's system and architecture, which takes half the time
+#   --local-bases   the same, and pulls no base image: makes larger ones from this machine's Debian and .NET. Needs root.
+#   --url URL       where the files will be published; adds the plugin's krew manifest
+#
+# With --local-bases, KV_IMAGE_STORAGE can name the images that tests/tools/build-images.sh has already built.
 set -euo pipefail
+caller=$PWD script=$(realpath "$0")
 source "$(dirname "$0")/common.sh"
-require buildah
-host=linux/$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
+machine=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
+out=$PWD/artifacts/release bases=pulled url= plugins=() storage=() build_options=()
 
-for image in "${images[@]}"; do
-    program=${image%:*}
-    list=localhost/kv-release/$image
+parse_arguments() {
+    while [ $# -gt 0 ]; do
+        case $1 in
+            --out) out=$(cd "$caller" && realpath -m "${2:?--out needs a folder}"); shift ;;
+            --url) url=${2:?--url needs a URL}; shift ;;
+            --local-bases) bases=local ;&
+            --this-machine) architectures=("$machine") plugins=("linux/$machine") ;;
+            -h | --help) sed -n '2,/^set /s/^# \?//p' "$script"; exit ;;
+            *) build_options+=("$1") ;;
+        esac
+        shift
+    done
+    [[ ${build_options[0]:--} == -* ]] || fail "unexpected argument ${build_options[0]}. To name a folder, use --out."
+    [[ $bases == pulled || ${#build_options[@]} == 0 ]] || fail "--local-bases does not take ${build_options[0]}."
+}
+
+buildah() { command buildah "${storage[@]}" "$@"; }
+
+# Lists the files of an earlier release in the folder. Fails if it has any other file, because that is not ours to delete.
+earlier_files() {
+    local name
+    [ -d "$out" ] || return 0
+    while read -r name; do
+        [[ $name == SHA256SUMS* ]] || { grep -qs '  kv-operator-.*\.tgz$' "$out/SHA256SUMS" &&
+            cut -c 67- "$out/SHA256SUMS" | grep -qxF -- "$name"; } ||
+            fail "$out contains $name, which is not part of a release. Move it, or choose another folder with --out."
+        echo "$out/$name"
+    done < <(ls -A "$out")
+}
+
+# Each of these two functions adds the images to the manifest lists localhost/kv-release/NAME:TAG.
+build_on_pulled_bases() { # IMAGE
+    local program=${1%:*} architecture options
     options=(--file "Dockerfile.${program#kv-}")
-    [[ $image != *-etcd ]] || options+=(--target etcd)
-    buildah manifest rm "$list" &> /dev/null || true # left by an earlier build
+    [[ $1 != *-etcd ]] || options+=(--target etcd)
     for architecture in "${architectures[@]}"; do
         # The OCI format has no field for the health check. Older versions of buildah do not set the platform
         # arguments, and a stage without --platform inherits the platform of the stage before it.
-        buildah build --layers --format docker --platform "linux/$architecture" --manifest "$list" \
-            --build-arg BUILDPLATFORM="$host" --build-arg TARGETPLATFORM="linux/$architecture" \
-            --build-arg TARGETARCH="$architecture" "${options[@]}" "$@" .
+        buildah build --layers --format docker --platform "linux/$architecture" --manifest "localhost/kv-release/$1" \
+            --build-arg BUILDPLATFORM="linux/$machine" --build-arg TARGETPLATFORM="linux/$architecture" \
+            --build-arg TARGETARCH="$architecture" "${options[@]}" "${build_options[@]}" . ||
+            fail "could not build $1. If the base images cannot be pulled here, add --local-bases."
     done
-done
+}
+
+build_on_local_bases() { # IMAGE
+    buildah manifest create "localhost/kv-release/$1" > /dev/null
+    buildah manifest add "localhost/kv-release/$1" "containers-storage:localhost/kvoperator/$1" > /dev/null
+}
+
+use_local_bases() {
+    local folder
+    [ "$(id -u)" = 0 ] || fail "--local-bases needs root."
+    folder=$(realpath -m "${KV_IMAGE_STORAGE:-artifacts/images}")
+    storage=(--root "$folder/root" --runroot "$folder/run")
+    [ -z "${KV_IMAGE_STORAGE:-}" ] || return 0
+    require debootstrap
+    dotnet restore KvOperator.sln --locked-mode -v q --nologo
+    bash tests/tools/build-images.sh "$folder"
+}
+
+# The name inside an archive is the one that kind and containerd give the image when they load it.
+write_image() { # IMAGE
+    echo "Building the image $1"
+    buildah manifest rm "localhost/kv-release/$1" &> /dev/null || true # left by an earlier build
+    "build_on_${bases}_bases" "$1"
+    buildah manifest push --quiet --all --format oci "localhost/kv-release/$1" \
+        "oci-archive:$draft/${1/:/-}.oci.tar:localhost/kvoperator/$1"
+}
+
+# The programs for hosts are those of the image, so that both are the same build.
+write_tarball() { # ARCHITECTURE
+    local name=kv-node-$version-linux-$1 layout=$scratch/layout-$1 manifest layer
+    echo "Packing $name"
+    mkdir -p "$layout/files"
+    tar -xf "$draft/kv-node-$version.oci.tar" -C "$layout"
+    blob() { echo "$layout/blobs/${1/://}"; }
+    manifest=$(jq -er --arg wanted "$1" '.manifests[] | select(.platform.architecture == $wanted).digest' \
+        "$(blob "$(jq -r '.manifests[0].digest' "$layout/index.json")")")
+    for layer in $(jq -r '.layers[].digest' "$(blob "$manifest")"); do
+        ! grep -q '^app/' <<< "$(tar -tf "$(blob "$layer")")" || tar -xf "$(blob "$layer")" -C "$layout/files" app
+    done
+    mv "$layout/files/app" "$layout/$name"
+    cp -r release/host "$layout/$name/systemd"
+    cp LICENSE "$layout/$name"
+    ln -s kv-node "$layout/$name/etcdctl"
+    ln -s kv-node "$layout/$name/etcdutl"
+    tar -czf "$draft/$name.tar.gz" -C "$layout" --owner 0 --group 0 --mode 'u+rwX,go=rX' "$name"
+}
+
+parse_arguments "$@"
+command -v helm > /dev/null || PATH=$(bash tests/tools/get-kubectl.sh):$PATH
+require buildah helm dotnet jq tar sha256sum
+earlier_files > /dev/null
+scratch=$(mktemp -d "${TMPDIR:-/var/tmp}/kv-release.XXXXXX")
+trap 'rm -rf "$scratch"' EXIT
+draft=$scratch/release # a build that fails leaves the earlier release as it is
+mkdir "$draft"
+
+[ "$bases" = pulled ] || use_local_bases
+for image in "${images[@]}"; do write_image "$image"; done
+for architecture in "${architectures[@]}"; do write_tarball "$architecture"; done
+echo "Building the plugin"
+bash release/build-plugin.sh "$draft" "${url:-unpublished}" "${plugins[@]}"
+[ -n "$url" ] || rm "$draft/kv.yaml"
+package_charts "$draft" "$scratch"
+sed "s/@RELEASE@/$version/; s/@ETCD_VERSION@/$etcd_version/" release/install.sh > "$draft/install.sh"
+chmod +x "$draft/install.sh"
+write_checksums "$draft"
+
+earlier=$(earlier_files)
+mkdir -p "$out"
+[ -z "$earlier" ] || xargs -d '\n' rm <<< "$earlier"
+mv "$draft"/* "$out"
+echo "Release $version is in $out. To install it, run install.sh REGISTRY there."

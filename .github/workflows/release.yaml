@@ -36,10 +36,8 @@ jobs:
       - uses: anchore/sbom-action/download-syft@v0
       - name: Check that the tag is the source's version
         run: grep -F "<Release>${GITHUB_REF_NAME#v}</Release>" Directory.Build.props
-      - name: Build the images
-        run: release/build.sh
-      - name: Build the plugin
-        run: release/build-plugin.sh artifacts/plugin "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
+      - name: Build the release
+        run: release/build.sh --url "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
       - name: Log in to the registry
         env:
           USERNAME: ${{ secrets.REGISTRY_USERNAME }}

@@ -1,4 +1,4 @@
-# Recommended values for a new cluster, such as the store of a control plane.
+# TLS and a network policy, without backups or authentication. For production, use values-production.yaml.
 spec:
   replicas: 3
   storage:

@@ -12,8 +12,7 @@ commonLabels: {}
 commonAnnotations: {}
 
 image:
-  # -- Registry of the operator image, with an optional port and path. If empty, the container runtime's default is
-  # used.
+  # -- Registry of the operator image, with an optional port and path. If empty, the image must be on the nodes.
   registry: ""
   # -- Repository of the operator image, without registry or tag.
   repository: kvoperator/kv-operator
@@ -21,8 +20,9 @@ image:
   tag: ""
   # -- Digest of the operator image (sha256:...). If set, the tag is ignored.
   digest: ""
-  # -- Pull policy for the operator image.
-  pullPolicy: IfNotPresent
+  # -- Pull policy for the operator image. If empty, it is IfNotPresent, but the default names without a registry are
+  # never pulled, for the operator or for members: they are not published on Docker Hub.
+  pullPolicy: ""
 
 # -- Secrets used to pull the operator image, as a list of { name: ... }.
 imagePullSecrets: []
@@ -67,7 +67,7 @@ serviceAccount:
   annotations: {}
 
 members:
-  # -- Registry of the kv-node image, with an optional port and path. If empty, the container runtime's default is used.
+  # -- Registry of the kv-node image, with an optional port and path. If empty, the image must be on the nodes.
   registry: ""
   # -- Repository of the kv-node image, without registry or tag. Each cluster's version is used as the tag.
   repository: kvoperator/kv-node

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds both images with the exact commands in README.md, using buildah instead of Docker. The base images come from
+# Builds both images with the exact commands in the docs, using buildah instead of Docker. The base images come from
 # this machine's Debian and .NET, so nothing is pulled.
 #
 #   tests/tools/build-images.sh STORAGE [FOLDER]      leaves  localhost/kvoperator/kv-{node,operator}  in STORAGE
@@ -29,8 +29,8 @@ docker() { # build -f FILE -t TAG .
         --volume "$sdk:/usr/share/dotnet:ro" --volume "$packages:$packages" "$@" >&2
 }
 
-mapfile -t commands < <(grep '^docker build ' README.md)
-[ "${#commands[@]}" = 2 ] || { echo "build-images.sh: README.md does not say how to build two images" >&2; exit 1; }
+mapfile -t commands < <(grep '^docker build ' docs/start/install.md)
+[ "${#commands[@]}" = 2 ] || { echo "build-images.sh: install.md does not say how to build two images" >&2; exit 1; }
 variant=$(grep '^docker build ' docs/standalone/run.md)
 for command in "${commands[@]}" "$variant"; do
     eval "${command//REGISTRY/localhost}" < /dev/null

@@ -48,6 +48,8 @@ command -v debootstrap >/dev/null || missing+=(debootstrap)
 command -v ip >/dev/null || missing+=(iproute2)
 if [ "$all" = yes ]; then
     command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
+    command -v skopeo >/dev/null || missing+=(skopeo)
+    command -v docker-registry >/dev/null || missing+=(docker-registry)
     compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql)
     /usr/bin/python3 -c 'import etcd, idna, psycopg2, psutil, yaml, dateutil' 2>/dev/null || # for Patroni
         missing+=(python3-etcd python3-idna python3-psycopg2 python3-psutil python3-yaml python3-dateutil)

@@ -66,6 +66,17 @@ default
 {{- end -}}
 {{- end -}}
 
+{{- /* The default names stand for Docker Hub, where the project publishes nothing. A stranger could, so they are pulled only on request. */ -}}
+{{- define "kv-operator.pullPolicy" -}}
+{{- with .Values.image -}}
+{{- .pullPolicy | default (ternary "Never" "IfNotPresent" (and (not .registry) (eq .repository "kvoperator/kv-operator"))) -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "kv-operator.membersAreLocal" -}}
+{{- if and (not .Values.image.pullPolicy) (not .Values.members.registry) (eq .Values.members.repository "kvoperator/kv-node") }}true{{ end -}}
+{{- end -}}
+
 {{- define "kv-operator.image" -}}
 {{- with .Values.image -}}
 {{- with .registry }}{{ . }}/{{ end }}{{ .repository }}

@@ -47,7 +47,7 @@ spec:
       containers:
         - name: kv-operator
           image: {{ include "kv-operator.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          imagePullPolicy: {{ include "kv-operator.pullPolicy" . }}
           args:
             {{- with .Values.watchNamespaces }}
             - --namespaces={{ join "," . }}
@@ -83,6 +83,10 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             # The .NET diagnostics are not needed and would create a socket file.
             - { name: DOTNET_EnableDiagnostics, value: "0" }
+            {{- if include "kv-operator.membersAreLocal" . }}
+            # The name without a registry is not published. Members use it only if it was loaded onto their nodes.
+            - { name: KV_OPERATOR_PULL_DEFAULT_IMAGE, value: "false" }
+            {{- end }}
             {{- $given := list }}
             {{- range .Values.extraEnv }}{{ $given = append $given .name }}{{ end }}
             {{- if not (has "NODE_NAME" $given) }}

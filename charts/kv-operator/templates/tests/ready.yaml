@@ -27,7 +27,7 @@ spec:
   containers:
     - name: ready
       image: {{ include "kv-operator.image" . }}
-      imagePullPolicy: {{ .Values.image.pullPolicy }}
+      imagePullPolicy: {{ include "kv-operator.pullPolicy" . }}
       args:
         - probe
         - http://{{ include "kv-operator.fullname" . }}.{{ include "kv-operator.namespace" . }}.svc.{{ .Values.config.clusterDomain }}:{{ .Values.config.healthPort }}/readyz
