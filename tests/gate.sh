@@ -125,6 +125,8 @@ run_beyond_gate() {
             -filter '/[(Tier=all)&(Kubernetes!=real)&(Kubernetes!=own)]'
         run_on_control_plane "$name" -filter '/[(Tier=all)&(Kubernetes=both)&(Kubernetes!=sandbox)]' \
             -filter '/[(Tier=all)&(Kubernetes=own)]'
+        local -x KV_RELEASE_FOLDER=$PWD/artifacts/test-release
+        step "build the release" bash release/build.sh --local-bases --out "$KV_RELEASE_FOLDER"
         run_on_real_nodes "$name" -filter '/[(Tier=all)&(Kubernetes=real)]' -filter '/[Kubernetes=real-in-all]'
         # OpenShift assigns user IDs like this one.
         KV_CLUSTER_IPV6=1 KV_SCENARIOS_USER=1000680000 run_on_real_nodes " with IPv6 and an arbitrary user" \

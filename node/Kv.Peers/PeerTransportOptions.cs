@@ -1,4 +1,5 @@
 using System.Net.Security;
+using Kv.Files;
 using Kv.Peers.Wire;
 
 namespace Kv.Peers;
@@ -47,7 +48,7 @@ public sealed record PeerTransportOptions
     public TimeSpan SnapshotAnswerTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Called with the activity and the exception if a request or a snapshot finds corrupt data.</summary>
-    public Action<string, Storage.CorruptDataException>? OnDamage { get; init; }
+    public Action<string, CorruptDataException>? OnDamage { get; init; }
 
     public MessageStyle Style { get; init; } = MessageStyle.Etcd36;
 

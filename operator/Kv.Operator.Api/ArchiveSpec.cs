@@ -19,7 +19,7 @@ public sealed class ArchiveSpec : ApiModel
     [Default]
     [Pattern(Patterns.Span)]
     [Length(2, 8)]
-    [Description("How far back the cluster can be restored, such as 12h or 4w. What that does not need is deleted.")]
+    [Description("How far back the cluster can be restored, such as 12h or 4w. Older archive files are deleted.")]
     public string KeepFor { get; set; } = "7d";
 
     [Default]

@@ -26,8 +26,7 @@ public sealed class BootstrapSpec : ApiModel
 [ValidationRule(
     "(has(self.name) ? 1 : 0) + (has(self.location) ? 1 : 0) + (has(self.newest) ? 1 : 0) + " +
     "(has(self.archive) ? 1 : 0) == 1",
-    "set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location or newest, " +
-    "or archive")]
+    "set exactly one of name, location, newest and archive in spec.bootstrap.fromSnapshot")]
 public sealed class SnapshotSource : ApiModel
 {
     /// <summary>More revisions than any cluster writes between two snapshots.</summary>

@@ -42,8 +42,8 @@ public sealed class SchedulingSpec : ApiModel
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
     [Description(
-        "Name of the ServiceAccount of the member pods. Members do not call the Kubernetes API, so the default " +
-        "account is enough.")]
+        "Name of the ServiceAccount of the member pods. Members do not call the Kubernetes API, but they need an " +
+        "account with workload identity to restore from a bucket without a credentials Secret.")]
     public string? ServiceAccountName { get; set; }
 }
 

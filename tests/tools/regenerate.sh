@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Regenerates every committed file that is derived from the source: lock files, docs/reference/flags.md, the CRDs, docs/api.md,
+# Regenerates every committed file that is derived from the source: lock files, the references in docs, the CRDs,
 # the expected Kubernetes objects, and the generated files of the charts. Review the result with git diff.
 #
 #   tests/tools/regenerate.sh

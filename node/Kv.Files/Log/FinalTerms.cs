@@ -16,7 +16,7 @@ internal sealed class FinalTerms(ulong first, ulong applied, ulong appliedTerm)
     private ulong? _searched;
     private long _bytes;
 
-    // A snapshot from the leader replaces the entries before it. Of those, only the committed ones can be trusted.
+    // A snapshot from the leader replaces the entries before it. Only the committed entries can be trusted.
     private (ulong Index, ulong Commit)? _snapshot;
 
     /// <summary>The last index that this search covers. Later entries need a new search.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Kv.Files;
 using Kv.Raft;
 
 namespace Kv.Peers.Outbound;
@@ -45,7 +46,7 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
         }
         catch (Exception fault)
         {
-            if (fault.GetBaseException() is Storage.CorruptDataException damage)
+            if (fault.GetBaseException() is CorruptDataException damage)
                 peer.Options.OnDamage?.Invoke("a snapshot for a peer", damage);
             Fail(snapshot.Message, fault.Message);
         }

@@ -16,7 +16,7 @@ public sealed record ReplicaOptions(
     public int ElectionTicks { get; init; } = 10;
 
     /// <summary>The calls in progress on the member's disks. Without it, a stalled disk is not noticed.</summary>
-    public Storage.DiskActivity? Disk { get; init; }
+    public Files.DiskActivity? Disk { get; init; }
 
     /// <summary>The maximum total size of the catch-up entries. If entries are large, fewer are kept.</summary>
     public long CatchUpBytesMax { get; set; } = 256 * 1024 * 1024;

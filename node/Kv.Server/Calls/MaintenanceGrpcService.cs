@@ -25,7 +25,7 @@ internal sealed class MaintenanceGrpcService(
     Authorizer authorizer,
     ResponseHeaders headers,
     StatusHeaders extras,
-    string version) : Maintenance.MaintenanceBase
+    string version) : Etcdserverpb.Maintenance.MaintenanceBase
 {
     private const int SnapshotPieceBytes = 64 * 1024;
 

@@ -21,12 +21,14 @@ public sealed class ConnectionMetrics
         Gauge("kv_node_connections", "Open incoming connections.", quota => quota.Count);
         Gauge("kv_node_connections_max", "Limit on incoming connections.", quota => quota.CountMax);
         Gauge("kv_node_connection_memory_bytes", "Memory held by streams.", quota => quota.Memory.Streams.Bytes);
-        Gauge("kv_node_connection_memory_bytes_max", "Limit on that memory.", quota => quota.Memory.Streams.BytesMax);
+        Gauge("kv_node_connection_memory_bytes_max", "Limit on the memory of streams.",
+            quota => quota.Memory.Streams.BytesMax);
         registry.Gauge("kv_node_memory_limit_bytes", "Limit of the heap, from which all limits on memory derive.")
             .ReadFrom(() => Clients.HeapBytes);
         Parts("kv_node_memory_budget_bytes", "Memory reserved for clients, by use.", part => part.AllBytes);
-        Parts("kv_node_memory_budget_bytes_max", "Limit on that memory.", part => part.BytesMax);
-        Parts("kv_node_memory_budget_waiting", "Calls and watch streams that wait for it.", part => part.WaitingCount);
+        Parts("kv_node_memory_budget_bytes_max", "Limit on the memory for clients, by use.", part => part.BytesMax);
+        Parts("kv_node_memory_budget_waiting", "Calls and watch streams that wait for memory, by use.",
+            part => part.WaitingCount);
         registry.Add(new CallbackFamily(
             "kv_node_connections_refused_total", MetricKind.Counter,
             "Connections closed, and calls on spare connections rejected, by reason.", Refused));

@@ -22,7 +22,7 @@ public sealed class LoadMetrics
             "kv_node_requests_in_flight", "Calls in progress that count toward --max-requests-in-flight.");
         _callsMax = registry.Gauge("kv_node_requests_in_flight_max", "Limit on calls in progress.");
         _bytes = registry.Gauge("kv_node_bytes_in_flight", "Bytes held by the requests of calls in progress.");
-        _bytesMax = registry.Gauge("kv_node_bytes_in_flight_max", "Limit on those bytes.");
+        _bytesMax = registry.Gauge("kv_node_bytes_in_flight_max", "Limit on the bytes that requests hold.");
         _waiting = registry.Gauge("kv_node_writes_waiting", "Write requests waiting for the Raft log.");
         _waitingMax = registry.Gauge(
             "kv_node_writes_waiting_max", "Limit on waiting write requests, derived from current throughput.");

@@ -3,7 +3,7 @@ using Kv.Grpc;
 namespace Kv.Server.Metrics;
 
 /// <summary>All metrics of a node, grouped by component. Names, types, labels and buckets match etcd's. See
-/// docs/operate/monitoring.md for their meaning on a single member.</summary>
+/// docs/reference/metrics.md.</summary>
 public sealed class NodeMetrics : IDisposable
 {
     private readonly MeterBridge _bridge;

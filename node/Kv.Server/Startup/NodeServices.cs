@@ -158,7 +158,7 @@ internal sealed class NodeServices : IDisposable
             .AddTo(server);
         server.Add(Cluster.BindService(new ClusterGrpcService(
             store.Members, Reconfiguration, Reads, _authorizer, _headers, TimeProvider.System)));
-        server.Add(Maintenance.BindService(new MaintenanceGrpcService(
+        server.Add(Etcdserverpb.Maintenance.BindService(new MaintenanceGrpcService(
             store,
             StoreMaintenance,
             Proposals,

@@ -16,11 +16,14 @@ internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ow
     private string _loaded = "";
     private string? _seen;
     private string? _reported;
+    private volatile bool _isUnsaved;
 
     public bool IsUserFile => userPath is not null;
 
-    /// <summary>"file" for the user's file, "none" without quotas, or else the start of the text's SHA-256.</summary>
+    /// <summary>"file" for the user's file, "none" without quotas, or else the start of the text's SHA-256. If the
+    /// quotas in force could not be stored, it matches no spec, so that the operator sends them again.</summary>
     public string Fingerprint => IsUserFile ? "file"
+        : _isUnsaved ? "unsaved"
         : Volatile.Read(ref _loaded) is { Length: > 0 } text
             ? Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..16]
             : "none";
@@ -61,6 +64,7 @@ internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ow
         PrefixQuota[] parsed = QuotaText.Parse(text);
         lock (_lock)
         {
+            _isUnsaved = true;
             quotas.Replace(parsed);
             using (FileStream file = File.Create($"{ownPath}.tmp"))
             {
@@ -70,6 +74,7 @@ internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ow
 
             File.Move($"{ownPath}.tmp", ownPath, overwrite: true);
             Volatile.Write(ref _loaded, text);
+            _isUnsaved = false;
             UsageLog.Loaded(log, Path, parsed.Length);
         }
     }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Kv.Backup;
+using Kv.Files;
 using Kv.Primitives;
 
 namespace Kv.Tools.Commands;
@@ -31,7 +32,7 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
             }
             catch (Exception fault) when (fault is
                 CommandFailedException or IOException or UnauthorizedAccessException or OperationCanceledException
-                or Storage.CorruptDataException or BootstrapException)
+                or CorruptDataException or BootstrapException)
             {
                 string text = fault is OperationCanceledException ? "the command was interrupted" : fault.Message;
                 await error.WriteLineAsync($"Error: {text}");

@@ -15,7 +15,7 @@ public sealed record OperatorOptions
 
     private const string Usage =
         """
-        kv-operator manages KvCluster and KvSnapshot resources in Kubernetes.
+        kv-operator manages KvCluster, KvSnapshot, KvRestore and KvUser resources in Kubernetes.
 
         Usage:
           kv-operator [flags]                    Run the operator.
@@ -101,6 +101,11 @@ public sealed record OperatorOptions
             (options, text) => options with { TrustSettling = TimeSpan.FromSeconds(Number(text, 1, 86_400)) }),
         ("image-repository", "Repository of the kv-node image, without a tag.",
             (options, text) => options with { Defaults = options.Defaults with { ImageRepository = text } }),
+        ("pull-default-image", "If false, nodes never pull images of that repository (default: true).",
+            (options, text) => options with
+            {
+                Defaults = options.Defaults with { PullsDefaultImage = bool.Parse(text) },
+            }),
         ("default-version", "kv-node release for new clusters that set neither spec.version nor spec.image.",
             (options, text) => options with { Defaults = options.Defaults with { DefaultVersion = text } }),
         ("cluster-domain", "DNS domain of the Kubernetes cluster (default: cluster.local).",

@@ -135,6 +135,12 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string HostOf(string member) => $"{member}.{PeerService}.{Namespace}.svc.{defaults.ClusterDomain}";
 
+    public string PullPolicyOf(string image) =>
+        !defaults.PullsDefaultImage && Spec.ImagePullPolicy == ImagePullPolicy.IfNotPresent &&
+        image.StartsWith($"{defaults.ImageRepository}:", StringComparison.Ordinal)
+            ? nameof(ImagePullPolicy.Never)
+            : Spec.ImagePullPolicy.ToString();
+
     public string PeerUrlOf(string member) => $"{PeerScheme}://{HostOf(member)}:{PeerPort}";
 
     public string ClientUrlOf(string member) => $"{ClientScheme}://{HostOf(member)}:{ClientPort}";

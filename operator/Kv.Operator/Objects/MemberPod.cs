@@ -48,6 +48,7 @@ public static class MemberPod
         ];
 
         // Added outside the template, because these do not justify restarting members.
+        container.ImagePullPolicy = layout.PullPolicyOf(layout.Images.ForMembers);
         container.Env =
         [
             .. container.Env!,

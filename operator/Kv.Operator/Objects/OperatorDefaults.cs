@@ -9,6 +9,10 @@ public sealed record OperatorDefaults
     /// <summary>The kv-node image without a tag. The version is used as the tag.</summary>
     public string ImageRepository { get; init; } = "kvoperator/kv-node";
 
+    /// <summary>Whether nodes may pull images of <see cref="ImageRepository"/>. The chart turns this off for a name
+    /// without a registry, which would be pulled from Docker Hub, where the project publishes nothing.</summary>
+    public bool PullsDefaultImage { get; init; } = true;
+
     /// <summary>The release or etcd version for new clusters that do not specify one.</summary>
     public string DefaultVersion { get; init; } = Releases.Current;
 

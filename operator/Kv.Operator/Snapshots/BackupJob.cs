@@ -79,7 +79,7 @@ internal static class BackupJob
             {
                 Name = Container,
                 Image = layout.Images.ForJobs,
-                ImagePullPolicy = layout.Spec.ImagePullPolicy.ToString(),
+                ImagePullPolicy = layout.PullPolicyOf(layout.Images.ForJobs),
                 Env =
                 [
                     new V1EnvVar { Name = "DOTNET_EnableDiagnostics", Value = "0" },

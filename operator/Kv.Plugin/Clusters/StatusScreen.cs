@@ -28,6 +28,10 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         screen.Line();
         WriteFacts();
         WriteBackups(snapshots);
+
+        // During an outage, this list would only push the advice off the screen.
+        if (!IsDown)
+            WriteProductionGaps();
         WriteFindings(findings.Where(each => !each.IsFault));
         return isWell;
     }
@@ -89,6 +93,14 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         screen.Fact("Version", status.Text("version") is { Length: > 0 } version ? $"etcd {version}{release}" : "-");
         if (status.At("tls") is { } tls)
             screen.Fact("Ports", $"client {tls.Text("client.mode")}, peer {tls.Text("peer.mode")}");
+    }
+
+    private void WriteProductionGaps()
+    {
+        string[] gaps = [.. ProductionGaps.Of(cluster)];
+        screen.Fact("Production", gaps.Length == 0 ? "has every recommended setting" : "lacks:");
+        foreach (string gap in gaps)
+            screen.Fact("", $"- {gap}");
     }
 
     private void WriteFindings(IEnumerable<Finding> findings)

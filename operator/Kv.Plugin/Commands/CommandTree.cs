@@ -42,13 +42,15 @@ internal sealed class CommandTree
         }
     }
 
+    public ParseResult Parse(string[] arguments) => _root.Parse(StoreCommands.MarkEtcdctlArguments(arguments), Literal);
+
     public async Task<int> RunAsync(string[] arguments)
     {
         try
         {
             return arguments is ["__complete", .. var typed]
                 ? await CompleteAsync(typed)
-                : await _root.Parse(StoreCommands.MarkEtcdctlArguments(arguments), Literal).InvokeAsync(
+                : await Parse(arguments).InvokeAsync(
                     new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, default);
         }
         catch (Exception failure) when (_interrupted.IsCancellationRequested &&

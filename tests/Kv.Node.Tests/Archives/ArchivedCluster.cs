@@ -126,8 +126,8 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
     public void StartFrom(string directory)
     {
         KillAll();
-        Storage.Log.LogMetadata restored =
-            Storage.Log.LogReader.Summarize(new RealDisk(), new MemberFiles(directory).Log).Metadata;
+        Kv.Files.Log.LogMetadata restored =
+            Kv.Files.Log.LogReader.Summarize(new RealDisk(), new MemberFiles(directory).Log).Metadata;
         SimulatedDisk disk = Stepped.Disk(restored.NodeId);
         foreach (string path in Directory.EnumerateFiles(directory, "*", SearchOption.AllDirectories))
         {

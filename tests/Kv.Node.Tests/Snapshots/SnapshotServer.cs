@@ -7,7 +7,7 @@ using Kv.Grpc;
 namespace Kv.Node.Tests.Snapshots;
 
 /// <summary>A fake member that serves a given file as its snapshot and reports a configurable status.</summary>
-internal sealed class SnapshotServer : Maintenance.MaintenanceBase, IAsyncDisposable
+internal sealed class SnapshotServer : Etcdserverpb.Maintenance.MaintenanceBase, IAsyncDisposable
 {
     private const int PieceBytes = 32 * 1024;
 
@@ -40,7 +40,7 @@ internal sealed class SnapshotServer : Maintenance.MaintenanceBase, IAsyncDispos
 
     public async Task StartAsync()
     {
-        _server.Add(Maintenance.BindService(this));
+        _server.Add(Etcdserverpb.Maintenance.BindService(this));
         await _server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
     }
 

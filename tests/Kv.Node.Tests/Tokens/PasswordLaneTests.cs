@@ -72,25 +72,16 @@ public sealed class PasswordLaneTests
     [Fact]
     public async Task A_full_queue_rejects_new_requests_and_completes_queued_ones()
     {
-        using var lane = new PasswordLane(cost: 8, threads: 1, waitingPerThread: 3);
-        var answers = new List<Task<string>>();
-        RpcException? refused = null;
-        for (int index = 0; index < 1000 && refused is null; index++)
-        {
-            try
-            {
-                answers.Add(lane.HashAsync("secret", "", default));
-            }
-            catch (RpcException thrown)
-            {
-                refused = thrown;
-            }
-        }
+        using var lane = new PasswordLane(Cost, threads: 1, waitingPerThread: 3);
+        using SemaphoreSlim mayEnd = await OccupyAsync(lane);
+        Task<int>[] queued = [.. Enumerable.Range(0, 3).Select(index => lane.Enqueue(() => index, default))];
 
-        Assert.Equal("etcdserver: too many requests", refused?.Status.Detail);
-        foreach (string hash in await Task.WhenAll(answers).WaitAsync(Eventually.Deadline))
-            Assert.StartsWith("$2a$08$", Hash(hash));
-        Assert.NotEmpty(await lane.HashAsync("secret", "", default).WaitAsync(Eventually.Deadline));
+        RpcException refused = await Assert.ThrowsAsync<RpcException>(() => lane.HashAsync("secret", "", default));
+        mayEnd.Release();
+
+        Assert.Equal("etcdserver: too many requests", refused.Status.Detail);
+        Assert.Equal((int[])[0, 1, 2], await Task.WhenAll(queued).WaitAsync(Eventually.Deadline));
+        Assert.Equal(3, await lane.Enqueue(() => 3, default).WaitAsync(Eventually.Deadline));
     }
 
     /// <summary>Otherwise a client that keeps cancelling and retrying would cause unlimited hashing work.</summary>
@@ -98,13 +89,14 @@ public sealed class PasswordLaneTests
     public async Task Cancelled_requests_are_not_hashed()
     {
         using var gone = new CancellationTokenSource();
-        using var lane = new PasswordLane(cost: 12, threads: 1, waitingPerThread: 64);
-        Task<string> first = lane.HashAsync("secret", "", default);
-        Task<string>[] others = [.. Enumerable.Range(0, 60).Select(_ => lane.HashAsync("secret", "", gone.Token))];
+        using var lane = new PasswordLane(Cost, threads: 1, waitingPerThread: 8);
+        using SemaphoreSlim mayEnd = await OccupyAsync(lane);
+        Task<string> cancelled = lane.HashAsync("secret", "", gone.Token);
+
         await gone.CancelAsync();
-        Assert.NotEmpty(await first.WaitAsync(Eventually.Deadline));
-        foreach (Task<string> other in others[1..])
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => other.WaitAsync(Eventually.Deadline));
+        mayEnd.Release();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled.WaitAsync(Eventually.Deadline));
     }
 
     [Fact]
@@ -153,6 +145,17 @@ public sealed class PasswordLaneTests
             time.Advance(TimeSpan.FromMilliseconds(tookMilliseconds));
             return 0;
         }
+    }
+
+    /// <summary>Blocks the lane's only thread until the result is released. A slow hash would not do: the thread has
+    /// low priority, so on a busy machine that hash takes minutes.</summary>
+    private static async Task<SemaphoreSlim> OccupyAsync(PasswordLane lane)
+    {
+        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var mayEnd = new SemaphoreSlim(0);
+        _ = lane.Enqueue(() => begun.TrySetResult() && mayEnd.Wait(Eventually.Deadline), default);
+        await begun.Task.WaitAsync(Eventually.Deadline);
+        return mayEnd;
     }
 
     private static string Hash(string logged) => Encoding.ASCII.GetString(Convert.FromBase64String(logged));

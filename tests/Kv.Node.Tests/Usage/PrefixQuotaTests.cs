@@ -100,6 +100,24 @@ public sealed class PrefixQuotaTests : IDisposable
     }
 
     [Fact]
+    public void Quotas_that_could_not_be_stored_do_not_pass_for_the_earlier_ones()
+    {
+        const string Earlier = "- { prefix: /a/, size: 2Ki }";
+        using var folder = new TempDirectory();
+        var file = new QuotaFile(_quotas, userPath: null, folder["own"], NullLogger.Instance);
+        file.Store(Earlier);
+        string fingerprint = file.Fingerprint;
+        Directory.CreateDirectory(folder["own.tmp"]);
+
+        Assert.NotNull(Record.Exception(() => file.Store("- { prefix: /a/, size: 1Ki }")));
+        Assert.NotEqual(fingerprint, file.Fingerprint);
+
+        Directory.Delete(folder["own.tmp"]);
+        file.Store(Earlier);
+        Assert.Equal(fingerprint, file.Fingerprint);
+    }
+
+    [Fact]
     public void Callers_beyond_the_limit_share_a_row_until_idle_ones_make_room()
     {
         var callers = new CallerUsage();

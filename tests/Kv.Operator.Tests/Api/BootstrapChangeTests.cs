@@ -35,10 +35,10 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
 
     [Theory]
     [InlineData("{}", "set exactly one source in spec.bootstrap")]
-    [InlineData("""{"fromSnapshot":{}}""", "set exactly one of spec.bootstrap.fromSnapshot.name")]
+    [InlineData("""{"fromSnapshot":{}}""", "set exactly one of name, location")]
     [InlineData(
         """{"fromSnapshot":{"name":"a","location":{"persistentVolumeClaim":{"claimName":"b","path":"c"}}}}""",
-        "set exactly one of spec.bootstrap.fromSnapshot.name")]
+        "set exactly one of name, location")]
     [InlineData("""{"fromSnapshot":{"location":{}}}""", "set exactly one of location.persistentVolumeClaim")]
     [InlineData(
         """{"fromSnapshot":{"location":{"persistentVolumeClaim":{"claimName":"b","path":"../c"}}}}""",

@@ -14,7 +14,7 @@ internal static class ApiReference
         # API reference
 
         This page lists every field of the operator's resources (`apiVersion: kvoperator.io/v1`). For
-        examples, see the [README](../README.md), [Back up and restore](backup.md) and [Users](users.md).
+        examples, see the [manual](README.md).
 
         - KvCluster: [spec](#kvcluster-spec), [status](#kvcluster-status),
           [validation rules](#kvcluster-validation-rules)

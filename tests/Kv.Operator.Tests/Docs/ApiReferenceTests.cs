@@ -5,17 +5,30 @@ namespace Kv.Operator.Tests.Docs;
 
 public sealed partial class ApiReferenceTests
 {
-    private const string Rewrite = "KV_REWRITE";
+    [Fact]
+    public Task The_API_reference_is_up_to_date() => MustBeCurrentAsync("docs/api.md", ApiReference.Write());
 
     [Fact]
-    public async Task The_API_reference_is_up_to_date()
-    {
-        string path = Path.Combine(ChartFiles.Root, "docs", "api.md");
-        string text = ApiReference.Write();
-        if (Environment.GetEnvironmentVariable(Rewrite) == "1")
-            await File.WriteAllTextAsync(path, text);
+    public async Task The_command_reference_is_up_to_date() =>
+        await MustBeCurrentAsync(CommandReference.Page, await CommandReference.WriteAsync());
 
-        Assert.True(await File.ReadAllTextAsync(path) == text, $"docs/api.md is stale; run with {Rewrite}=1.");
+    [Fact]
+    public Task The_metric_reference_is_up_to_date() =>
+        MustBeCurrentAsync("docs/reference/metrics.md", MetricReference.Write());
+
+    [Fact]
+    public void Every_annotation_label_and_finalizer_is_in_the_reference()
+    {
+        string page = DocPage.All.Single(each => each.Name == "docs/reference/annotations.md").Text;
+        string[] names =
+        [
+            .. SourcesIn("operator").SelectMany(source => OwnName().Matches(source))
+                .Select(name => name.Groups[1].Value)
+                .Except(["v1", "kv-operator"]), // the API version and the name of the controller
+        ];
+
+        Assert.InRange(names.Length, 20, 200);
+        Assert.All(names, name => Assert.Contains($"`kvoperator.io/{name}`", page, StringComparison.Ordinal));
     }
 
     /// <summary>Finds properties that lack a Description attribute.</summary>
@@ -30,6 +43,22 @@ public sealed partial class ApiReferenceTests
 
         Assert.Empty(unexplained);
     }
+
+    internal static IEnumerable<string> SourcesIn(string folder) =>
+        Directory.GetFiles(Path.Combine(ChartFiles.Root, folder), "*.cs", SearchOption.AllDirectories)
+            .Select(File.ReadAllText);
+
+    private static async Task MustBeCurrentAsync(string page, string text)
+    {
+        string path = Path.Combine(ChartFiles.Root, page);
+        if (Environment.GetEnvironmentVariable("KV_REWRITE") == "1")
+            await File.WriteAllTextAsync(path, text);
+
+        Assert.True(await File.ReadAllTextAsync(path) == text, $"{page} is stale; run tests/tools/regenerate.sh.");
+    }
+
+    [GeneratedRegex(@"""(?:kvoperator\.io/|\{(?:Prefix|Group)\}/?)([a-z][-a-z0-9]*)""")]
+    private static partial Regex OwnName();
 
     [GeneratedRegex(@"(?m)^\| `([^`]+)` \|[^|]*\|[^|]*\|([^|]*)\|")]
     private static partial Regex Rows();

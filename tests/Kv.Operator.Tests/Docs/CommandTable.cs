@@ -10,6 +10,26 @@ internal static class CommandTable
 
     public static IReadOnlyList<(string Begins, Verification Verification)> Lines { get; } =
     [
+        ("docs/operate/plugin.md", Verification.Test(
+            "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
+            "A_cluster_is_restarted_hibernated_and_recovered",
+            "docs/operate/plugin.md")),
+        ("kubectl kv", Verification.Test(
+            "Kv.Operator.Tests/Plugin/PluginTests.cs", "Every_documented_command_is_complete", "IsOfPlugin")),
+        ("docs/start/production.md", Verification.Test(
+            "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
+            "The_folder_installs_a_production_cluster",
+            "docs/start/production.md")),
+        ("./install.sh", Verification.Test(
+            "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
+            "The_folder_installs_a_production_cluster",
+            "./install.sh")),
+        ("artifacts/release/install.sh", Verification.Not("it is ./install.sh, from another folder")),
+        ("release/build.sh", Verification.Test(
+            "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
+            "The_folder_installs_a_production_cluster",
+            "BuiltRelease release")),
+        ("sudo", Verification.Not("it needs systemd; ReleaseFolderTests runs the units' commands as their user")),
         ("docs/backup/disaster.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/DisasterTests.cs",
             "The_page_leads_from_nothing_to_every_key_of_the_last_backup",
@@ -22,14 +42,6 @@ internal static class CommandTable
             "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
             "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes",
             "docs/backup/restore.md")),
-        ("docs/operate/plugin.md", Verification.Test(
-            "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
-            "A_cluster_is_restarted_hibernated_and_recovered",
-            "docs/operate/plugin.md")),
-        ("docs/operate/usage.md", Verification.Test(
-            "Kv.Operator.Tests/RealNodes/PluginBackupTests.cs",
-            "Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data",
-            "top", "history")),
         ("docs/backup/undo.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/NamespaceUndoTests.cs",
             "A_deleted_namespace_comes_back_with_its_contents",
@@ -72,17 +84,13 @@ internal static class CommandTable
         ("docker build", Verification.Test(
             "Kv.Operator.Tests/Charts/ImageTests.cs", "An_image_runs_as_non_root_and_has_the_expected_metadata",
             "BuiltImages images")), // built with these commands
-        ("release", Verification.Not("it needs a registry, and compiles the node once more for each architecture")),
+        ("release", Verification.Not("it needs cosign, syft or crane, and a public registry")),
         ("cosign verify", Verification.Not("there is no registry with signed images")),
-        ("docker push", Verification.Not("there is no registry to push to")),
         ("kind load", Verification.Not("kind needs a Docker engine")),
         ("minikube image load", Verification.Not("minikube needs a Docker engine or a virtual machine")),
         ("tests/tools/cluster.sh", Verification.Not("it needs root; tests/run.sh starts its real cluster with it")),
         ("dotnet run -c Release --project node/Kv.Server", Verification.Followed),
         ("dotnet run -c Release --project tests/Kv.Simulation.Tests", Verification.Not("it takes minutes, or hours")),
-        ("dotnet publish node/Kv.Server -c Release -r linux-x64", Verification.Not(
-            "Dockerfile.node does so, and tests/run.sh has it built before any test")),
-        ("dotnet publish node/Kv.Backup.Cli", Verification.Not("Dockerfile.node does so too")),
         ("dotnet publish node/Kv.Server -c Release -r linux-arm64", Verification.Not(
             "it takes the compilers for another machine")),
         ("dotnet artifacts/bin/Kv.Operator.Tests", Verification.Not("it runs these very tests")),

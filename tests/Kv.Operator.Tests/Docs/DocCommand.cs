@@ -18,8 +18,8 @@ public sealed partial record DocCommand(string Document, string Text)
     private const string Sentence =
         @"kv-node (?!(?:snapshot|archive|hashkv|defrag|check|copy|probe|version)\b)[a-z]";
 
-    /// <summary>Folders that hold fixture notes and benchmark results rather than product documentation.</summary>
-    private static readonly string[] Others = ["tests/fixtures/", "tests/Kv.Benchmarks/"];
+    /// <summary>Fixture notes, benchmark results and generated help, which ask readers to run nothing.</summary>
+    private static readonly string[] Others = ["tests/fixtures/", "tests/Kv.Benchmarks/", CommandReference.Page];
 
     /// <summary>All commands in document order: those in code blocks, and inline ones that are more than a mention.
     /// </summary>
@@ -40,6 +40,12 @@ public sealed partial record DocCommand(string Document, string Text)
             .Select(block => block.Value).Append(Blocks().Replace(each.Text, ""))
             .SelectMany(text => Programs().Matches(text).Select(line => $"{each.Name}: {line.Value}"))),
     ];
+
+    public bool IsOfPlugin => Text.StartsWith("kubectl kv ", StringComparison.Ordinal);
+
+    /// <summary>A page's commands, without those of the plugin, which the page offers as an alternative.</summary>
+    public static string[] On(string page) =>
+        [.. All.Where(each => each.Document == page && !each.IsOfPlugin).Select(each => each.Text)];
 
     private static IEnumerable<DocPage> Texts() =>
         DocPage.All.Where(page => !Others.Any(folder => page.Name.StartsWith(folder, StringComparison.Ordinal)));

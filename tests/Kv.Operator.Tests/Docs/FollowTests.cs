@@ -22,7 +22,10 @@ public sealed class FollowTests : IAsyncLifetime
     private const string ClusterReadme = "charts/kv-cluster/README.md";
     private const string Readme = "README.md";
     private const string InstallPage = "docs/start/install.md";
-    private const string SecurityPage = "docs/security.md";
+    private const string FirstClusterPage = "docs/start/first-cluster.md";
+    private const string UninstallPage = "docs/operate/uninstall.md";
+    private const string TlsPage = "docs/security.md";
+    private const string UsersPage = "docs/security/users.md";
     private const string WithoutHelm = "kubectl apply --server-side -f charts/install.yaml";
     private const string Registry = "registry.test";
 
@@ -73,7 +76,10 @@ public sealed class FollowTests : IAsyncLifetime
 
     /// <summary>Pages whose commands use the cluster that the install page creates.</summary>
     private static readonly string[] TaskPages =
-        ["docs/start/connect.md", "docs/backup/snapshots.md", "docs/troubleshooting.md", "docs/operate/upgrade.md", "docs/operate/scale-and-place.md"];
+    [
+        "docs/start/connect.md", "docs/backup/snapshots.md", "docs/troubleshooting.md", "docs/operate/upgrade.md",
+        "docs/operate/scale-and-place.md", "docs/operate/pause-and-delete.md",
+    ];
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(170);
 
@@ -87,8 +93,8 @@ public sealed class FollowTests : IAsyncLifetime
     {
         string[] pages =
         [
-            Readme, OperatorReadme, ClusterReadme, InstallPage, SecurityPage, QuickStartTests.StandalonePage,
-            .. TaskPages,
+            Readme, OperatorReadme, ClusterReadme, InstallPage, FirstClusterPage, UninstallPage, TlsPage, UsersPage,
+            QuickStartTests.SandboxPage, QuickStartTests.StandalonePage, .. TaskPages,
         ];
         DocCommand[] followed = [.. pages.SelectMany(Of), .. Runbooks()];
 
@@ -97,13 +103,12 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
-    [OutsideGate("ReadmeTests installs as the README says, and QuickStartTests restores.")]
-    public async Task The_README_leads_from_helm_install_to_a_restored_key()
+    [OutsideGate("ReadmeTests follows the same page on real nodes.")]
+    public async Task The_first_cluster_serves_a_key_and_takes_a_change()
     {
-        string output = await FollowAsync([.. Of(Readme).SkipWhile(each => !IsInstall(each))]);
+        string output = await FollowAsync([Of(InstallPage).First(), .. Of(FirstClusterPage)]);
 
         Assert.Contains("OK\nhello\nworld\n", output, StringComparison.Ordinal);
-        Assert.Contains("/store-restored condition met\nhello\nworld\n", output, StringComparison.Ordinal);
         Assert.Equal("5", await _kubectl.RunAsync("get", "kvc/store", "-o", "jsonpath={.spec.replicas}"));
         string image = await _kubectl.RunAsync("get", "pod/store-0", "-o", "jsonpath={.spec.containers[0].image}");
         Assert.Equal($"{Registry}/kvoperator/kv-node:{Operator.Planning.Releases.Current}", image);
@@ -114,10 +119,9 @@ public sealed class FollowTests : IAsyncLifetime
     public async Task The_pages_lead_from_install_to_an_uninstall_that_keeps_the_backups()
     {
         DocCommand[] install = [.. Of(InstallPage)];
-        int end = Array.FindIndex(install, each => each.Text.StartsWith("kubectl delete", StringComparison.Ordinal));
-        Assert.True(IsInstall(install[0]) && end > 0);
+        Assert.True(IsInstall(install[0]));
         await FollowAsync(NotesIn(await FollowAsync(install[0])));
-        await FollowAsync(install[1..end]);
+        await FollowAsync(install[1..]);
         await EndProcessAsync("demo-0");
         await FollowAsync([.. Runbooks()]);
         foreach (string page in TaskPages)
@@ -126,7 +130,7 @@ public sealed class FollowTests : IAsyncLifetime
             new DocCommand("", "kubectl wait --for=create pod/demo-4 --timeout=2m"),
             new DocCommand("", "kubectl wait --for=condition=Ready kvc/demo --timeout=2m"));
 
-        await FollowAsync(install[end..]);
+        await FollowAsync([.. Of(UninstallPage)]);
 
         await FollowAsync(new DocCommand("", "kubectl wait --for=delete pods --all --timeout=1m"));
         Assert.Empty((await _sandbox.Client.GetAsync(ObjectPath.Core("pods", "default"))).Items("items"));
@@ -145,7 +149,9 @@ public sealed class FollowTests : IAsyncLifetime
     {
         await FollowAsync(Of(InstallPage).First());
 
-        string output = await FollowAsync([.. Of(SecurityPage)]);
+        // The last command of the first page rotates the CA, and so replaces the certificates that the second uses.
+        DocCommand[] tls = [.. Of(TlsPage)];
+        string output = await FollowAsync([.. tls[..^1], .. Of(UsersPage), tls[^1]]);
 
         Assert.Contains("Authentication Enabled", output, StringComparison.Ordinal);
         string asApp = await FollowAsync(
@@ -211,7 +217,7 @@ public sealed class FollowTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    internal static bool IsInstall(DocCommand command) =>
+    private static bool IsInstall(DocCommand command) =>
         command.Text.StartsWith("helm install", StringComparison.Ordinal);
 
     /// <summary>A page's runnable commands, excluding the alternative installation without Helm.</summary>

@@ -29,15 +29,16 @@ public sealed partial class LinkTests
         Assert.Equal(isBroken, BrokenLinks(new DocPage("docs/example.md", text)).Any());
 
     [Theory]
-    [InlineData("README.md", "docs")]
+    [InlineData("docs/README.md", "docs")]
     [InlineData("docs/troubleshooting.md", "charts/kv-operator/runbooks")]
     public void An_index_links_to_every_page_of_its_folder(string index, string folder)
     {
         DocPage page = DocPage.All.Single(each => each.Name == index);
-        string[] pages = Directory.GetFiles(Path.GetFullPath(Path.Combine(ChartFiles.Root, folder)), "*.md");
+        string[] pages = Directory.GetFiles(
+            Path.GetFullPath(Path.Combine(ChartFiles.Root, folder)), "*.md", SearchOption.AllDirectories);
 
         Assert.NotEmpty(pages);
-        Assert.Empty(pages.Except(RelativeLinks(page).Select(link => PathOf(page, link))));
+        Assert.Empty(pages.Except(RelativeLinks(page).Append("README.md").Select(link => PathOf(page, link))));
     }
 
     private static IEnumerable<string> BrokenLinks(DocPage page) =>

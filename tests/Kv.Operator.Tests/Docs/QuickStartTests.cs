@@ -8,6 +8,7 @@ namespace Kv.Operator.Tests.Docs;
 [Collection(DocsCollection.Name)]
 public sealed class QuickStartTests : IDisposable
 {
+    internal const string SandboxPage = "docs/start/quick-start.md";
     internal const string StandalonePage = "docs/standalone/run.md";
 
     private const string InSandbox =
@@ -40,8 +41,7 @@ public sealed class QuickStartTests : IDisposable
         string sandbox = Path.Combine(AppContext.BaseDirectory, "kv-sandbox");
         try
         {
-            string output = await FollowAsync(
-                FollowTests.Of("README.md").TakeWhile(each => !FollowTests.IsInstall(each)), InSandbox, sandbox);
+            string output = await FollowAsync(FollowTests.Of(SandboxPage), InSandbox, sandbox);
 
             Assert.Contains("OK\nhello\nworld\n", output, StringComparison.Ordinal);
             Assert.Contains("/demo-restored condition met\nhello\nworld\n", output, StringComparison.Ordinal);

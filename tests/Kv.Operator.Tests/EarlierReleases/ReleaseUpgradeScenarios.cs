@@ -9,9 +9,9 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.EarlierReleases;
 
-/// <summary>Follows docs/operate/upgrade.md from the previous release to this build, and back. That release's own operator,
-/// CRDs, rights and node create the clusters. The test has a Kubernetes of its own, because it replaces the CRDs.
-/// </summary>
+/// <summary>Follows docs/operate/upgrade.md from the previous release to this build, and back. That release's own
+/// operator, CRDs, rights and node create the clusters. The test has a Kubernetes of its own, because it replaces the
+/// CRDs.</summary>
 [Kubernetes(KubernetesAttribute.Own)]
 public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHelper output)
     : IClassFixture<ScenarioFixture>

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Planning;
 using Kv.Operator.Tests.RealNodes;
 using Kv.Operator.Tests.Scenarios;
 using Metadata = Grpc.Core.Metadata;
@@ -72,6 +73,12 @@ public sealed class StoredByReleaseTests
         await using var site = new ScenarioFixture { Space = StoredRelease.Space };
         await site.InitializeAsync();
         await site.Operator.KillAsync();
+
+        // A pod whose tag is a release must run that release. With an etcd version as its tag, it runs this build.
+        string image = $"{release.ObjectsOf("KvCluster")[0]["status"]!["image"]}";
+        bool hasReleaseTag = Releases.OfImage(image) is not null;
+        if (hasReleaseTag)
+            site.Images.Add(image, (await ReleaseBuild.PreviousAsync(commit)).Node);
         await release.LoadAsync(site);
         await using var cluster = new ScenarioCluster(site, "demo");
         await cluster.UntilPodsAsync("serve", pods => pods.Count(ScenarioCluster.IsServing) == 3);
@@ -84,6 +91,13 @@ public sealed class StoredByReleaseTests
         Assert.Equal(
             release.ObjectsOf("Pod").Select(pod => $"{pod["metadata"]!["uid"]}").Order(),
             cluster.Pods.Select(pod => pod.Uid()).Order());
+        if (hasReleaseTag)
+        {
+            await cluster.ChangeAsync($$"""{"version":"{{Releases.Current}}"}""");
+            await cluster.UntilAsync("run this build", current =>
+                current.Status.Release == Releases.Current && ScenarioCluster.IsReady(current));
+        }
+
         Metadata root = await LogInAsRootAsync(cluster);
         await MustAnswerAsync(cluster, root, release.AnswersAt("end"));
         if (!WithoutArchive.Contains(commit))

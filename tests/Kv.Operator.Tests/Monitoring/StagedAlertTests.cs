@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net.Http.Json;
+using System.Text;
 using System.Text.Json.Nodes;
 using Kv.Operator.Planning;
 using Kv.Sandbox.Client;
@@ -27,6 +28,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         ["KvMemberDataUnchecked"] = "takes two days",
         ["KvMemberRepaired"] = "takes a damaged disk",
         ["KvMemberFileDamaged"] = "takes a damaged disk",
+        ["KvMemberAuditGap"] = "takes a full or slow disk",
         ["KvMemberLagging"] = "takes a member that answers while it is 5000 entries behind",
         ["KvMemberFragmented"] = "takes a store of more than 1 GiB",
         ["KvMemberSlowFsync"] = "takes a slow disk",
@@ -49,7 +51,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         await StageAsync(
             staged, FillAsync,
             ("KvMemberStoreNearQuota", "small"), ("KvMemberAlarm", "small"), ("KvClusterStoreFull", "small"),
-            ("KvClusterSnapshotFailing", "small"));
+            ("KvClusterSnapshotFailing", "small"), ("KvMemberPrefixOverQuota", "small"));
         await StageAsync(
             staged, CrowdAsync, ("KvClusterMembersOnOneNode", "crowd"), ("KvClusterMembersInOneZone", "narrow"),
             ("KvClusterQuorumInOnePlace", "crowd"));
@@ -123,6 +125,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
     private async Task FillAsync()
     {
         await ChangeAsync("demo", """{ "paused": false }""");
+        await ChangeAsync("small", """{ "prefixQuotas": [{ "prefix": "/fill/", "size": "1Mi", "mode": "Warn" }] }""");
         await site.Kubectl.RunAsync(
             "create", "secret", "generic", "access", "--from-literal=accessKeyId=a",
             "--from-literal=secretAccessKey=b");
@@ -142,7 +145,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
             new Random(number).NextBytes(value);
             JsonObject put = new()
             {
-                ["key"] = Convert.ToBase64String(BitConverter.GetBytes(number)),
+                ["key"] = Convert.ToBase64String(Encoding.ASCII.GetBytes($"/fill/{number}")),
                 ["value"] = Convert.ToBase64String(value),
             };
             using HttpResponseMessage answer = await http.PostAsJsonAsync(url, put);

@@ -110,6 +110,21 @@ public sealed class GoldenTests
         Assert.Equal(silent, MemberPod.HashOf(new ClusterLayout(cluster, Defaults)));
     }
 
+    [Theory]
+    [InlineData("kvoperator/kv-node:10.3.0", "Never")]
+    [InlineData("example.org/kvoperator/kv-node:10.3.0", "IfNotPresent")]
+    public void A_local_default_image_is_not_pulled_and_that_restarts_no_member(string image, string policy)
+    {
+        V1KvCluster cluster = KubernetesJson.Clone(Layout("small").Cluster);
+        (cluster.Spec.Version, cluster.Spec.Image) = (null, image);
+        var layout = new ClusterLayout(cluster, Defaults with { PullsDefaultImage = false });
+
+        V1Pod pod = MemberPod.Build(layout, "demo-0", PodStart.FormCluster, "", isServing: true);
+
+        Assert.Equal(policy, pod.Spec.Containers![0].ImagePullPolicy);
+        Assert.Equal(MemberPod.HashOf(new ClusterLayout(cluster, Defaults)), MemberPod.HashOf(layout));
+    }
+
     [Fact]
     public void A_newer_default_version_does_not_change_the_pod_hash()
     {

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Tests.Docs;
 using Kv.Operator.Tests.Pages;
 using Kv.Operator.Tests.Programs;
 using Kv.Plugin.Clusters;
@@ -35,6 +36,15 @@ public sealed class PluginTests
 
         Assert.All(screen.Split('\n'), line => Assert.True(line.Length <= 40 && !line.Any(char.IsControl), line));
         Assert.Matches("(?s)This status is 3h old.*Fault: QuorumLost.*demo-2 +None +down 12m", screen);
+    }
+
+    [Fact]
+    public void Every_documented_command_is_complete()
+    {
+        string[] commands = [.. DocCommand.All.Where(each => each.IsOfPlugin).Select(each => each.Text)];
+
+        Assert.InRange(commands.Length, 20, 200);
+        Assert.All(commands, command => Assert.Empty(new CommandTree(default).Parse(command.Split(' ')[2..]).Errors));
     }
 
     [Fact]

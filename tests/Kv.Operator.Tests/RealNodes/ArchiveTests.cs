@@ -41,7 +41,7 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
                 "age-keygen -o $IDENTITY_FILE",
                 "kubectl create secret generic s3-access --from-literal=accessKeyId=S3RVER " +
                     "--from-literal=secretAccessKey=S3RVER",
-                .. CommandsOf("docs/backup/archive.md"),
+                .. DocCommand.On("docs/backup/archive.md"),
             ]);
         Assert.Equal(member, cluster.Pods.Single().Uid());
         await PutAsync(cluster, "/config/main");
@@ -51,7 +51,7 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
         long last = await PutAsync(cluster, "/later");
         await cluster.UntilAsync("archive it", current => current.Status.Archive?.UntilRevision >= last);
 
-        Assert.Contains("with 1 keys", await RunAsync(store, folder, CommandsOf("docs/backup/restore.md")), Ordinal);
+        Assert.Contains("with 1 keys", await RunAsync(store, folder, DocCommand.On("docs/backup/restore.md")), Ordinal);
         await cluster.ChangeAsync("""{"replicas":3}""");
         await UntilRestoredAsync(cluster, recovery: 1);
 
@@ -124,9 +124,6 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
             }
         }
     }
-
-    private static string[] CommandsOf(string page) =>
-        [.. DocCommand.All.Where(each => each.Document == page).Select(each => each.Text)];
 
     private static Task<V1KvCluster> UntilRestoredAsync(ScenarioCluster cluster, int recovery) => cluster.UntilAsync(
         "be restored and archive again",

@@ -12,8 +12,8 @@ using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Follows docs/migrate/bitnami.md, from a StatefulSet of real etcd with the names, Secrets and tokens of that chart.
-/// </summary>
+/// <summary>Follows docs/migrate/bitnami.md, from a StatefulSet of real etcd with the names, Secrets and tokens of that
+/// chart.</summary>
 public sealed class BitnamiTests(ITestOutputHelper output) : RealNodeTest
 {
     private const string Password = "from-the-chart";

@@ -8,7 +8,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Archives the store of the real Kubernetes itself, deletes a namespace, and follows docs/backup/undo.md.</summary>
+/// <summary>Archives the store of the real Kubernetes itself, deletes a namespace, and follows
+/// docs/backup/undo.md.</summary>
 [Kubernetes(KubernetesAttribute.Real)]
 [OutsideGate("ArchiveCommandTests undoes changes to a prefix.")]
 public sealed class NamespaceUndoTests : IDisposable
@@ -48,8 +49,7 @@ public sealed class NamespaceUndoTests : IDisposable
             string time = await UntilArchivedAsync(status, DateTime.UtcNow);
             await RunAsync("", "kubectl delete namespace shop --timeout=3m");
 
-            string output = await RunAsync(
-                time, [.. DocCommand.All.Where(each => each.Document == "docs/backup/undo.md").Select(each => each.Text)]);
+            string output = await RunAsync(time, DocCommand.On("docs/backup/undo.md"));
 
             Assert.Contains("create \"/registry/secrets/shop/till\"", output, StringComparison.Ordinal);
             Assert.Equal(before, await RunAsync("", Read));

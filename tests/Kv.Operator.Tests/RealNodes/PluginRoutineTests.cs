@@ -9,7 +9,8 @@ using static System.StringComparison;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>Follows docs/operate/plugin.md on three members that have additions to their pods, and then breaks them.</summary>
+/// <summary>Follows docs/operate/plugin.md on three members that have additions to their pods, and then breaks
+/// them.</summary>
 [OutsideGate("PluginBackupTests runs the plugin, and RollScenarios and RecoveryScenarios run these operations.")]
 public sealed class PluginRoutineTests : RealNodeTest
 {

@@ -128,7 +128,7 @@ public sealed class ReadmeTests : IAsyncLifetime
     private static string Documented(string start)
     {
         DocCommand? found = DocCommand.All.Where(command => command.Document != DisasterTests.Page)
-            .OrderBy(command => command.Document != "README.md")
+            .OrderBy(command => !command.Document.StartsWith("docs/start/", Ordinal))
             .FirstOrDefault(command => command.Text.StartsWith(start, Ordinal));
         Assert.True(found is not null, $"No document has a command that starts with '{start}'.");
         return found.Text.Replace("REGISTRY", "localhost", Ordinal).Replace("pod/demo-", "pod/store-", Ordinal);

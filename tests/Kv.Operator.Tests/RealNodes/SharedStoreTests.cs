@@ -6,8 +6,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-/// <summary>A real kube-apiserver and a real Patroni share a cluster, as docs/adopters describes. Their pods get the
-/// programs from this machine, and the address and credentials only from their Secrets.</summary>
+/// <summary>A real kube-apiserver and a real Patroni share a cluster, as docs/applications describes. Their pods get
+/// the programs from this machine, and the address and credentials only from their Secrets.</summary>
 [OutsideGate("UserScenarios checks the logins that these programs use.")]
 public sealed class SharedStoreTests : RealNodeTest
 {

@@ -12,7 +12,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
-/// <summary>Applies the manifests in docs/adopters with one member each, and connects as each adopter does.</summary>
+/// <summary>Applies the manifests in docs/applications with one member each, and connects as each adopter
+/// does.</summary>
 [OutsideGate("ExampleTests validates these manifests, and UserScenarios tests users and their Secrets.")]
 public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioFixture>
 {
@@ -87,7 +88,7 @@ public sealed class AdopterTests(ScenarioFixture site) : IClassFixture<ScenarioF
 
     private async Task<ScenarioCluster> ApplyAsync(string page, string name)
     {
-        string manifest = DocPage.Blocks($"docs/adopters/{page}.md", "yaml")[0]
+        string manifest = DocPage.Blocks($"docs/applications/{page}.md", "yaml")[0]
             .Replace($"name: {name} }}\nspec:", $"name: {name} }}\nspec:\n  replicas: 1", StringComparison.Ordinal);
         await site.Kubectl.RunWithAsync(manifest, "apply", "-n", site.Space, "-f", "-");
         var cluster = new ScenarioCluster(site, name);

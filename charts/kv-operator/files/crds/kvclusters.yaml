@@ -433,7 +433,7 @@ spec:
                     minimum: 1
                     maximum: 3600
                   keepFor:
-                    description: How far back the cluster can be restored, such as 12h or 4w. What that does not need is deleted.
+                    description: How far back the cluster can be restored, such as 12h or 4w. Older archive files are deleted.
                     type: string
                     default: "7d"
                     minLength: 2
@@ -1146,7 +1146,7 @@ spec:
                             maxLength: 63
                             pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                     x-kubernetes-validations:
-                    - message: set exactly one of spec.bootstrap.fromSnapshot.name and spec.bootstrap.fromSnapshot.location or newest, or archive
+                    - message: set exactly one of name, location, newest and archive in spec.bootstrap.fromSnapshot
                       rule: "(has(self.name) ? 1 : 0) + (has(self.location) ? 1 : 0) + (has(self.newest) ? 1 : 0) + (has(self.archive) ? 1 : 0) == 1"
                 x-kubernetes-validations:
                 - message: "set exactly one source in spec.bootstrap: fromSnapshot or fromEtcd"
@@ -1670,7 +1670,7 @@ spec:
                     maxLength: 253
                     pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                   serviceAccountName:
-                    description: Name of the ServiceAccount of the member pods. Members do not call the Kubernetes API, so the default account is enough.
+                    description: Name of the ServiceAccount of the member pods. Members do not call the Kubernetes API, but they need an account with workload identity to restore from a bucket without a credentials Secret.
                     type: string
                     minLength: 1
                     maxLength: 253

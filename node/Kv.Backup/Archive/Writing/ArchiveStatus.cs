@@ -57,10 +57,10 @@ public sealed record ArchiveStatus
         (string Name, string Help, double? Value)[] gauges =
         [
             ("kv_archive_timeline", "Number of the timeline that is being archived.", Timeline),
-            ("kv_archive_from_timestamp_seconds", "Unix time from which it can be restored.", Seconds(From)),
-            ("kv_archive_until_timestamp_seconds", "Unix time until which it can be restored.", Seconds(Until)),
-            ("kv_archive_until_revision", "Revision until which it can be restored.", UntilRevision),
-            ("kv_archive_gap_timestamp_seconds", "Unix time at which it began after a gap.", Seconds(GapEnded)),
+            ("kv_archive_from_timestamp_seconds", "Unix time of the first restorable moment.", Seconds(From)),
+            ("kv_archive_until_timestamp_seconds", "Unix time of the last restorable moment.", Seconds(Until)),
+            ("kv_archive_until_revision", "The last restorable revision.", UntilRevision),
+            ("kv_archive_gap_timestamp_seconds", "Unix time at which the last gap ended.", Seconds(GapEnded)),
             ("kv_archive_failing", "1 while the archiver has a problem.", (Problem ?? UpkeepProblem) is null ? 0 : 1),
             ("kv_archive_clocks_differ", "1 while a clock differs from the leader's.", ClockProblem is null ? 0 : 1),
         ];
