@@ -67,8 +67,10 @@ build_on_local_bases() { # IMAGE
 }
 
 use_local_bases() {
-    local folder
+    local folder image
     [ "$(id -u)" = 0 ] || fail "--local-bases needs root."
+    # publish.sh pushes from the default storage, and must not find the images of an earlier build there.
+    for image in "${images[@]}"; do buildah manifest rm "localhost/kv-release/$image" &> /dev/null || true; done
     folder=$(realpath -m "${KV_IMAGE_STORAGE:-artifacts/images}")
     storage=(--root "$folder/root" --runroot "$folder/run")
     [ -z "${KV_IMAGE_STORAGE:-}" ] || return 0

@@ -8,8 +8,8 @@
 #   --push-only   installs nothing
 #
 # The Helm release and its namespace are both named kv-operator. An upgrade keeps the values that you gave before.
-# Needs skopeo, and Helm 3.14 or later.
-set -euo pipefail
+# Needs skopeo, and Helm 3.14 or later. Choose another cluster with KUBECONFIG or HELM_KUBECONTEXT.
+set -eo pipefail # Bash 3 takes an empty array for an unset variable
 version=@RELEASE@ etcd_version=@ETCD_VERSION@
 folder=$(dirname "$(realpath "$0")")
 installs=yes push_options=() helm_options=()
@@ -30,6 +30,7 @@ for argument in "${@:2}"; do
     case $argument in
         --insecure) push_options+=(--dest-tls-verify=false) ;;
         --push-only) installs=no ;;
+        -n | --namespace* | --kube-context* | --kubeconfig*) fail "$argument is not supported. See --help." ;;
         *) helm_options+=("$argument") ;;
     esac
 done
@@ -56,10 +57,23 @@ install_operator() { # HELM-OPTION...
         "${helm_options[@]}" "$@"
 }
 
-if [ "$installs" = yes ]; then
+# A cluster that sets spec.version takes its image from the operator's repository. If that changed, its members would
+# restart with an image that was never pushed there, or with other code under the same tag.
+check_installation() {
+    local manual="Use --push-only, and upgrade with Helm yourself." wanted present
     command -v helm > /dev/null || fail "install Helm first."
-    install_operator --dry-run=server > /dev/null || fail "Helm cannot install the operator. No image was pushed."
-fi
+    wanted=$(install_operator --dry-run=server) || fail "Helm cannot install the operator. No image was pushed."
+    grep -qF "image: $registry/kvoperator/kv-operator:$version" <<< "$wanted" &&
+        grep -qF -- "--image-repository=$registry/kvoperator/kv-node" <<< "$wanted" ||
+        fail "the Helm values name other images, by a repository, a tag or a digest. $manual"
+    present=$(helm get manifest kv-operator --namespace kv-operator 2> /dev/null) || return 0
+    present=$(sed -n 's/.*--image-repository=//p' <<< "$present")
+    [ "$present" = "$registry/kvoperator/kv-node" ] ||
+        fail "members get their images from $present, and another registry would restart them." \
+            "First copy the images that they run to $registry. $manual"
+}
+
+[ "$installs" = no ] || check_installation
 
 # The tag of the etcd version is shared by several releases, and clusters may run it. Pushing it would change their
 # code at the next restart of a pod, so an existing tag stays.

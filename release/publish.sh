@@ -16,6 +16,8 @@ out=artifacts/release
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 [ -f "$out/kv-operator-$version.tgz" ] || fail "$out does not hold release $version. Run release/build.sh first."
+buildah manifest inspect "localhost/kv-release/${images[0]}" > /dev/null ||
+    fail "the images are not in buildah's storage. Run release/build.sh without --local-bases."
 rm -f "$out/digests.txt"
 
 for image in "${images[@]}"; do

@@ -74,7 +74,7 @@ default
 {{- end -}}
 
 {{- define "kv-operator.membersAreLocal" -}}
-{{- if and (not .Values.image.pullPolicy) (not .Values.members.registry) (eq .Values.members.repository "kvoperator/kv-node") }}true{{ end -}}
+{{- if and (has .Values.image.pullPolicy (list "" "Never")) (not .Values.members.registry) (eq .Values.members.repository "kvoperator/kv-node") }}true{{ end -}}
 {{- end -}}
 
 {{- define "kv-operator.image" -}}

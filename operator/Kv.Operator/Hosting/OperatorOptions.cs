@@ -101,7 +101,7 @@ public sealed record OperatorOptions
             (options, text) => options with { TrustSettling = TimeSpan.FromSeconds(Number(text, 1, 86_400)) }),
         ("image-repository", "Repository of the kv-node image, without a tag.",
             (options, text) => options with { Defaults = options.Defaults with { ImageRepository = text } }),
-        ("pull-default-image", "If false, nodes never pull images of that repository (default: true).",
+        ("pull-default-image", "If false, nodes never pull kvoperator/kv-node from Docker Hub (default: true).",
             (options, text) => options with
             {
                 Defaults = options.Defaults with { PullsDefaultImage = bool.Parse(text) },

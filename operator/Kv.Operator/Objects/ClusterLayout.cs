@@ -137,7 +137,7 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public string PullPolicyOf(string image) =>
         !defaults.PullsDefaultImage && Spec.ImagePullPolicy == ImagePullPolicy.IfNotPresent &&
-        image.StartsWith($"{defaults.ImageRepository}:", StringComparison.Ordinal)
+        image.StartsWith($"{OperatorDefaults.UnpublishedRepository}:", StringComparison.Ordinal)
             ? nameof(ImagePullPolicy.Never)
             : Spec.ImagePullPolicy.ToString();
 

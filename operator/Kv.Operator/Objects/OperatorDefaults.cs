@@ -6,11 +6,14 @@ namespace Kv.Operator.Objects;
 /// <summary>Operator-wide settings that apply to all clusters.</summary>
 public sealed record OperatorDefaults
 {
-    /// <summary>The kv-node image without a tag. The version is used as the tag.</summary>
-    public string ImageRepository { get; init; } = "kvoperator/kv-node";
+    /// <summary>Without a registry, this name stands for Docker Hub, where the project publishes nothing.</summary>
+    public const string UnpublishedRepository = "kvoperator/kv-node";
 
-    /// <summary>Whether nodes may pull images of <see cref="ImageRepository"/>. The chart turns this off for a name
-    /// without a registry, which would be pulled from Docker Hub, where the project publishes nothing.</summary>
+    /// <summary>The kv-node image without a tag. The version is used as the tag.</summary>
+    public string ImageRepository { get; init; } = UnpublishedRepository;
+
+    /// <summary>Whether nodes may pull images of <see cref="UnpublishedRepository"/>, or must already have them.
+    /// </summary>
     public bool PullsDefaultImage { get; init; } = true;
 
     /// <summary>The release or etcd version for new clusters that do not specify one.</summary>

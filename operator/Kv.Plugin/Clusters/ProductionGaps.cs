@@ -14,11 +14,13 @@ internal static class ProductionGaps
         bool Has(string path) => spec.At(path) is not null;
         JsonNode[] destinations =
             [.. new[] { spec.At("snapshots.destination"), cluster.ArchiveDestination }.OfType<JsonNode>()];
+        bool isSpread = Has("scheduling.affinity")
+            ? Has("scheduling.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution")
+            : spec.Text("scheduling.nodeSpread") == "Required";
         (bool IsSet, string Safeguard)[] safeguards =
         [
             (spec.Number("replicas") >= 3, "three members (spec.replicas)"),
-            (spec.Text("scheduling.nodeSpread") == "Required" || Has("scheduling.affinity.podAntiAffinity"),
-                "a node for each member (spec.scheduling.nodeSpread: Required)"),
+            (isSpread, "a node for each member (spec.scheduling.nodeSpread: Required, which an affinity overrides)"),
             (Has("resources.limits.memory") && (Has("resources.requests.cpu") || Has("resources.limits.cpu")),
                 "a CPU request and a memory limit (spec.resources)"),
             (Has("compaction.keepMinutes") || Has("compaction.keepRevisions"),
@@ -31,8 +33,8 @@ internal static class ProductionGaps
             (spec.IsTrue("networkPolicy.enabled"), "a network policy (spec.networkPolicy.enabled)"),
             (Has("snapshots") && !spec.IsTrue("snapshots.suspend"), "a running snapshot schedule (spec.snapshots)"),
             (Has("archive"), "the archive (spec.archive)"),
-            (destinations.Length == 0 || destinations.Any(IsBucket) || IsBucket(spec.At("snapshots.copyTo")),
-                "backups in a bucket, which outlast this Kubernetes cluster (spec.snapshots.destination)"),
+            (destinations.All(IsBucket) || IsBucket(spec.At("snapshots.copyTo")),
+                "backups in a bucket, which outlast this Kubernetes cluster (each destination)"),
             (destinations.All(each => each.At("encryption") is not null),
                 "encrypted backups (encryption in each destination)"),
             (spec.IsTrue("deletionProtection"), "deletion protection (spec.deletionProtection)"),

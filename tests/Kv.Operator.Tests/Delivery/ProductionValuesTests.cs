@@ -31,17 +31,19 @@ public sealed class ProductionValuesTests : IDisposable
     [Theory]
     [InlineData("spec.replicas=2", "spec.replicas")]
     [InlineData("spec.scheduling.nodeSpread=Preferred", "nodeSpread")]
+    [InlineData("spec.scheduling.affinity.nodeAffinity.any=thing", "nodeSpread")]
     [InlineData("spec.networkPolicy.enabled=false", "network policy")]
     [InlineData("spec.tls.client.allowPlainText=true", "client certificates")]
     [InlineData("spec.auth.enabled=false", "authentication")]
     [InlineData("spec.snapshots.suspend=true", "snapshot schedule")]
-    [InlineData("spec.archive.destination.persistentVolumeClaim.claimName=a", "encrypted")]
+    [InlineData("spec.archive.destination.s3.bucket=other", "encrypted")]
     [InlineData("spec.deletionProtection=false", "deletion protection")]
     public async Task A_weakened_setting_is_the_only_gap(string change, string gap) =>
         Assert.Contains(gap, Assert.Single(await GapsAsync("--set", change)), Ordinal);
 
     [Theory]
     [InlineData("replicaCount=1", "Never", false)]
+    [InlineData("image.pullPolicy=Never", "Never", false)]
     [InlineData("image.registry=example.org", "IfNotPresent", false)]
     [InlineData("image.registry=example.org,members.registry=example.org", "IfNotPresent", true)]
     [InlineData("image.repository=me/operator,members.repository=me/node", "IfNotPresent", true)]

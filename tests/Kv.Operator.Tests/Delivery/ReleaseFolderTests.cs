@@ -71,14 +71,17 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
             "kubectl kv ctl demo -n prod get /config/a",
             "! kubectl delete namespace prod 2>&1",
             "./install.sh $REGISTRY --insecure",
+            "! ./install.sh $REGISTRY/other --insecure 2>&1",
             "kubectl get -n kv-operator deploy/kv-operator -o 'jsonpath=replicas={.spec.replicas}'",
             "kubectl get -n prod pod/demo-0 -o 'jsonpath= {.spec.containers[0].image}'",
         ]);
 
         Assert.Contains("Production  has every recommended setting", output, Ordinal);
+        Assert.Contains("another registry would restart them", output, Ordinal);
         Assert.Contains("/config/a\nkept\n", output, Ordinal);
         Assert.Contains($"replicas=2 {RealCluster.Gateway}:5000/kvoperator/kv-node:", output, Ordinal);
         Assert.Contains(_store.Objects, path => path.Contains(".db.zst.age", Ordinal));
+        await MustSurviveDisasterAsync();
     }
 
     [RealFact]
@@ -147,6 +150,25 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
         _store?.Dispose();
         _folder.Dispose();
         _home.Dispose();
+    }
+
+    /// <summary>Keeps only the bucket, the key and the saved values.</summary>
+    private async Task MustSurviveDisasterAsync()
+    {
+        string[] page = DocCommand.On(DisasterTests.Page);
+        string output = await RunAsync(
+        [
+            "last=$(kubectl kv ctl demo -n prod put /last write -w json | jq .header.revision)",
+            "kubectl wait -n prod --for=jsonpath={.status.archive.untilRevision}=$last kvc/demo --timeout=3m",
+            RemoveCluster,
+            "IDENTITY_FILE=backup-key.txt",
+            .. page.Where(command => command.StartsWith("kubectl create", Ordinal)),
+            page.Single(command => command.StartsWith(DisasterTests.WithChart, Ordinal)),
+            "kubectl wait -n prod --for=condition=Ready kvc/demo --timeout=5m",
+            "kubectl kv ctl demo -n prod get --prefix /",
+        ]);
+
+        Assert.EndsWith("/config/a\nkept\n/last\nwrite\n/other\nb\n", output, Ordinal);
     }
 
     private Task<string> RemoveOperatorAsync() =>

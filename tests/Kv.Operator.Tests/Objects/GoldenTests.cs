@@ -117,7 +117,8 @@ public sealed class GoldenTests
     {
         V1KvCluster cluster = KubernetesJson.Clone(Layout("small").Cluster);
         (cluster.Spec.Version, cluster.Spec.Image) = (null, image);
-        var layout = new ClusterLayout(cluster, Defaults with { PullsDefaultImage = false });
+        var layout = new ClusterLayout(
+            cluster, Defaults with { PullsDefaultImage = false, ImageRepository = image.Split(':')[0] });
 
         V1Pod pod = MemberPod.Build(layout, "demo-0", PodStart.FormCluster, "", isServing: true);
 

@@ -14,6 +14,9 @@ public sealed class DisasterTests : IAsyncLifetime
 {
     public const string Page = "docs/backup/disaster.md";
 
+    /// <summary>The page's alternative for the values for production, which ReleaseFolderTests runs.</summary>
+    public const string WithChart = "helm install demo ";
+
     private const string ReadAll = "kubectl exec -n prod demo-0 -- etcdctl get '' --prefix";
 
     private const string FillAndBackUp = """
@@ -35,7 +38,8 @@ public sealed class DisasterTests : IAsyncLifetime
         _store = await S3rver.StartAsync(host: RealCluster.Gateway!);
         string[] page =
         [
-            .. DocCommand.All.Where(command => command.Document == Page).Select(command => command.Text
+            .. DocCommand.On(Page).Where(command => !command.StartsWith(WithChart, Ordinal)).Select(command => command
+
                 .Replace("REGISTRY", "localhost", Ordinal).Replace("VERSION", Releases.Current, Ordinal)),
         ];
         await RunAsync(
