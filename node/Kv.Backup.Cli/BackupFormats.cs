@@ -1,4 +1,3 @@
-using Kv.Backup;
 using Kv.Backup.Cli.Age;
 using Kv.Backup.Cli.Clouds;
 using ZstdSharp;

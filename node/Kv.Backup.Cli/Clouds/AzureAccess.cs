@@ -4,7 +4,6 @@ using Azure.Core.Pipeline;
 using Azure.Identity;
 using Azure.Storage;
 using Azure.Storage.Blobs;
-using Kv.Backup;
 using Kv.Primitives;
 
 namespace Kv.Backup.Cli.Clouds;

@@ -8,7 +8,6 @@ using Azure.Identity;
 using Azure.Storage.Blobs;
 using Azure.Storage.Blobs.Models;
 using Azure.Storage.Blobs.Specialized;
-using Kv.Backup;
 using Microsoft.Identity.Client;
 
 namespace Kv.Backup.Cli.Clouds;

@@ -2,7 +2,6 @@ using Google.Apis.Auth.OAuth2;
 using Google.Apis.Http;
 using Google.Apis.Services;
 using Google.Apis.Storage.v1;
-using Kv.Backup;
 using Kv.Primitives;
 
 namespace Kv.Backup.Cli.Clouds;

@@ -4,7 +4,6 @@ using System.Security.Authentication;
 using Google;
 using Google.Apis.Auth.OAuth2.Responses;
 using Google.Apis.Storage.v1;
-using Kv.Backup;
 
 namespace Kv.Backup.Cli.Clouds;
 

@@ -5,7 +5,6 @@ using System.Runtime.CompilerServices;
 using Google;
 using Google.Apis.Storage.v1;
 using Google.Apis.Storage.v1.Data;
-using Kv.Backup;
 using GoogleObject = Google.Apis.Storage.v1.Data.Object;
 
 namespace Kv.Backup.Cli.Clouds;

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using Google;
 using Google.Apis.Storage.v1;
-using Kv.Backup;
 using Kv.Files;
 using GoogleObject = Google.Apis.Storage.v1.Data.Object;
 

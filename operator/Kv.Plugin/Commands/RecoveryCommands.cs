@@ -12,7 +12,6 @@ namespace Kv.Plugin.Commands;
 /// lost, and asks for confirmation.</summary>
 internal static class RecoveryCommands
 {
-
     /// <summary>Spec fields that --into omits. They would make the new cluster share backups or names with the
     /// original, or keep it from starting.</summary>
     private static readonly string[] NotCopied =
@@ -70,9 +69,25 @@ internal static class RecoveryCommands
             : JsonPaths.Nest("oldVolumes.recovery", old));
     }
 
+    /// <summary>The operator would not restore over the volumes of a deleted cluster, but wait for a decision.
+    /// </summary>
+    private static async Task RefuseLeftVolumesAsync(Kubectl kubectl, string name)
+    {
+        if (await kubectl.FindAsync($"{ClusterView.Resource}/{name}") is not null)
+            throw new PluginException($"the cluster {name} already exists. Give --into another name");
+        JsonNode? claims =
+            await kubectl.FindAsync("pvc", $"--selector=kvoperator.io/cluster={name},!kvoperator.io/retained");
+        if (claims.Items("items") is [var claim, ..])
+        {
+            throw new PluginException(
+                $"a deleted cluster named {name} left volumes, such as {claim.Name()}. Give --into another name");
+        }
+    }
+
     private static async Task<int> CopyAsync(
         Invocation run, ClusterView cluster, string name, ArchiveMoment? moment, JsonNode? snapshot)
     {
+        await RefuseLeftVolumesAsync(run.Kubectl, name);
         JsonObject spec = cluster.Spec!.DeepClone().AsObject();
         Array.ForEach(NotCopied, field => spec.Remove(field));
         spec["storage"]!.AsObject().Remove("resumeFrom");

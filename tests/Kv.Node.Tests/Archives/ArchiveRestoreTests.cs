@@ -106,7 +106,7 @@ public sealed class ArchiveRestoreTests
 
         await MustRefuseAsync(world, new RestoreTarget { Revision = 6 }, "(revision 1) to ", "(revision 5)");
         await MustRefuseAsync(world, new RestoreTarget { Time = world.Now.AddSeconds(1) }, "(revision 5)");
-        await MustRefuseAsync(world, new RestoreTarget { Time = world.Now.AddDays(-1) }, "no timeline has the target");
+        await MustRefuseAsync(world, new RestoreTarget { Time = world.Now.AddDays(-1) }, "before the archive begins");
     }
 
     [Fact]

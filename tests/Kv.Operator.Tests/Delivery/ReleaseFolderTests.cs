@@ -165,6 +165,8 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
             .. page.Where(command => command.StartsWith("kubectl create", Ordinal)),
             page.Single(command => command.StartsWith(DisasterTests.WithChart, Ordinal)),
             "kubectl wait -n prod --for=condition=Ready kvc/demo --timeout=5m",
+            DocCommand.On(Page)[^1],
+            "kubectl get -n prod kvc/demo -o json | jq -e '.spec.bootstrap == null'",
             "kubectl kv ctl demo -n prod get --prefix /",
         ]);
 

@@ -203,8 +203,11 @@ public sealed class ArchiveReader
         {
             bool isAhead = Windows is [.., var last]
                 && (target.Revision > last.Until.Revision || target.Time > ArchiveTime.ToTime(last.Until.Time));
+            bool isBehind = Windows.Count > 0 && Windows.All(each =>
+                target.Revision < each.From.Revision || target.Time < ArchiveTime.ToTime(each.From.Time));
             return Unreachable(
                 "no timeline has the target" + (isAhead ? ", which is after the end of the archive" : "")
+                + (isBehind && !isAhead ? ", which is before the archive begins" : "")
                 + (Contents.NewestLoss is { } loss ? $", and {loss.Message}" : ""));
         }
 
