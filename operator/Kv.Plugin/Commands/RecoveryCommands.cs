@@ -77,7 +77,7 @@ internal static class RecoveryCommands
             throw new PluginException($"the cluster {name} already exists. Give --into another name");
         JsonNode? claims =
             await kubectl.FindAsync("pvc", $"--selector=kvoperator.io/cluster={name},!kvoperator.io/retained");
-        if (claims.Items("items") is [var claim, ..])
+        if (Array.Find(claims.Items("items"), each => each.At("metadata.deletionTimestamp") is null) is { } claim)
         {
             throw new PluginException(
                 $"a deleted cluster named {name} left volumes, such as {claim.Name()}. Give --into another name");

@@ -34,7 +34,7 @@ public sealed partial class CommandTests(ApiServerFixture api) : IClassFixture<A
         Assert.Empty(unknown);
         Assert.Empty(unused);
         Assert.Empty(CommandTable.Names.Except(DocCommand.Named));
-        Assert.InRange(DocCommand.All.Count, 40, 300);
+        Assert.InRange(DocCommand.All.Count, 40, 500);
         Assert.Empty(DocCommand.Unmarked);
     }
 

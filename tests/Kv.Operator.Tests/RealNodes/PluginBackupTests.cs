@@ -74,6 +74,9 @@ public sealed class PluginBackupTests : RealNodeTest
         await Kv.RunAsync("restore", "demo", "--snapshot", "monday", "--into", "copy");
         Assert.Equal($"{Key}\n{Value}\n", await Kv.RunAsync("ctl", "copy", "get", "--prefix", "/"));
 
+        await KubectlAsync(
+            "patch", "kvc/copy", "--type=merge",
+            """--patch={"spec":{"storage":{"retention":{"whenDeleted":"Retain"}}}}""");
         await KubectlAsync("delete", "kvc/copy");
         string refusal = await Kv.ExpectAsync(1, "", "restore", "demo", "--snapshot", "monday", "--into", "copy");
         Assert.Contains("left volumes", refusal, Ordinal);
