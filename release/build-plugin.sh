@@ -3,9 +3,10 @@
 #
 #   release/build-plugin.sh FOLDER URL [PLATFORM...]
 #
-# URL is where the archives will be published. A platform is written as linux/amd64; the default is all six.
+# URL is where the archives will be published. If it is empty, no manifest is written.
+# A platform is written as linux/amd64; the default is all six.
 set -euo pipefail
-url=${2:?usage: release/build-plugin.sh FOLDER URL [PLATFORM...]}
+url=${2?usage: release/build-plugin.sh FOLDER URL [PLATFORM...]}
 out=$(realpath -m "$1")
 platforms=("${@:3}")
 [ "${#platforms[@]}" -gt 0 ] || platforms=({linux,darwin,windows}/{amd64,arm64})
@@ -19,7 +20,7 @@ tar -c --exclude packages.lock.json global.json Directory.* .editorconfig node o
     tar -x -C "$scratch"
 mkdir -p "$out"
 
-cat > "$out/kv.yaml" <<MANIFEST
+cat > "$scratch/kv.yaml" <<MANIFEST
 apiVersion: krew.googlecontainertools.github.com/v1alpha2
 kind: Plugin
 metadata:
@@ -43,10 +44,11 @@ for platform in "${platforms[@]}"; do
         -p:RestorePackagesWithLockFile=false -p:RunAnalyzers=false -p:GenerateDocumentationFile=false
     cp LICENSE "$scratch/$runtime"
     tar -czf "$out/$archive" -C "$scratch/$runtime" "$program" sbom.cdx.json LICENSE
-    cat >> "$out/kv.yaml" <<MANIFEST
+    cat >> "$scratch/kv.yaml" <<MANIFEST
     - selector: { matchLabels: { os: $os, arch: $architecture } }
       uri: ${url%/}/$archive
       sha256: $(sha256sum < "$out/$archive" | cut -d' ' -f1)
       bin: $program
 MANIFEST
 done
+[ -z "$url" ] || mv "$scratch/kv.yaml" "$out"

@@ -38,12 +38,19 @@ buildah() { command buildah "${storage[@]}" "$@"; }
 earlier_files() {
     local name
     [ -d "$out" ] || return 0
+    [ ! -e "$out/digests.txt" ] ||
+        fail "$out holds the digests and signatures of a published release. Move it, or choose another folder with --out."
     while read -r name; do
         [[ $name == SHA256SUMS* ]] || { grep -qs '  kv-operator-.*\.tgz$' "$out/SHA256SUMS" &&
             cut -c 67- "$out/SHA256SUMS" | grep -qxF -- "$name"; } ||
             fail "$out contains $name, which is not part of a release. Move it, or choose another folder with --out."
         echo "$out/$name"
-    done < <(ls -A "$out")
+    done < <(ls -A --ignore "${draft##*/}" "$out")
+}
+
+remove_earlier_lists() {
+    local image
+    for image in "${images[@]}"; do buildah manifest rm "localhost/kv-release/$image" &> /dev/null || true; done
 }
 
 # Each of these two functions adds the images to the manifest lists localhost/kv-release/NAME:TAG.
@@ -67,10 +74,10 @@ build_on_local_bases() { # IMAGE
 }
 
 use_local_bases() {
-    local folder image
+    local folder
     [ "$(id -u)" = 0 ] || fail "--local-bases needs root."
     # publish.sh pushes from the default storage, and must not find the images of an earlier build there.
-    for image in "${images[@]}"; do buildah manifest rm "localhost/kv-release/$image" &> /dev/null || true; done
+    remove_earlier_lists
     folder=$(realpath -m "${KV_IMAGE_STORAGE:-artifacts/images}")
     storage=(--root "$folder/root" --runroot "$folder/run")
     [ -z "${KV_IMAGE_STORAGE:-}" ] || return 0
@@ -82,7 +89,6 @@ use_local_bases() {
 # The name inside an archive is the one that kind and containerd give the image when they load it.
 write_image() { # IMAGE
     echo "Building the image $1"
-    buildah manifest rm "localhost/kv-release/$1" &> /dev/null || true # left by an earlier build
     "build_on_${bases}_bases" "$1"
     buildah manifest push --quiet --all --format oci "localhost/kv-release/$1" \
         "oci-archive:$draft/${1/:/-}.oci.tar:localhost/kvoperator/$1"
@@ -111,25 +117,27 @@ write_tarball() { # ARCHITECTURE
 parse_arguments "$@"
 command -v helm > /dev/null || PATH=$(bash tests/tools/get-kubectl.sh):$PATH
 require buildah helm dotnet jq tar sha256sum
+# A build that fails, even on a full disk, leaves the earlier release as it is.
+draft=$out/.kv-release-draft
 earlier_files > /dev/null
 scratch=$(mktemp -d "${TMPDIR:-/var/tmp}/kv-release.XXXXXX")
-trap 'rm -rf "$scratch"' EXIT
-draft=$scratch/release # a build that fails leaves the earlier release as it is
-mkdir "$draft"
+trap 'rm -rf "$scratch" "$draft"' EXIT
+rm -rf "$draft"
+mkdir -p "$draft"
 
 [ "$bases" = pulled ] || use_local_bases
+remove_earlier_lists
 for image in "${images[@]}"; do write_image "$image"; done
 for architecture in "${architectures[@]}"; do write_tarball "$architecture"; done
 echo "Building the plugin"
-bash release/build-plugin.sh "$draft" "${url:-unpublished}" "${plugins[@]}"
-[ -n "$url" ] || rm "$draft/kv.yaml"
+bash release/build-plugin.sh "$draft" "$url" "${plugins[@]}"
 package_charts "$draft" "$scratch"
-sed "s/@RELEASE@/$version/; s/@ETCD_VERSION@/$etcd_version/" release/install.sh > "$draft/install.sh"
+sed "s/@RELEASE@/$version/; s/@ETCD_VERSION@/$etcd_version/; s/@IMAGES@/${images[*]}/" release/install.sh \
+    > "$draft/install.sh"
 chmod +x "$draft/install.sh"
 write_checksums "$draft"
 
 earlier=$(earlier_files)
-mkdir -p "$out"
 [ -z "$earlier" ] || xargs -d '\n' rm <<< "$earlier"
 mv "$draft"/* "$out"
 echo "Release $version is in $out. To install it, run install.sh REGISTRY there."

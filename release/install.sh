@@ -8,9 +8,9 @@
 #   --push-only   installs nothing
 #
 # The Helm release and its namespace are both named kv-operator. An upgrade keeps the values that you gave before.
-# Needs skopeo, and Helm 3.14 or later. Choose another cluster with KUBECONFIG or HELM_KUBECONTEXT.
+# Needs skopeo, kubectl, and Helm 3.14 or later. Choose another cluster with KUBECONFIG or HELM_KUBECONTEXT.
 set -eo pipefail # Bash 3 takes an empty array for an unset variable
-version=@RELEASE@ etcd_version=@ETCD_VERSION@
+version=@RELEASE@ etcd_version=@ETCD_VERSION@ images=(@IMAGES@)
 folder=$(dirname "$(realpath "$0")")
 installs=yes push_options=() helm_options=()
 
@@ -30,7 +30,7 @@ for argument in "${@:2}"; do
     case $argument in
         --insecure) push_options+=(--dest-tls-verify=false) ;;
         --push-only) installs=no ;;
-        -n | --namespace* | --kube-context* | --kubeconfig*) fail "$argument is not supported. See --help." ;;
+        -n* | --namespace* | --kube-* | --kubeconfig* | --dry-run*) fail "$argument is not supported. See --help." ;;
         *) helm_options+=("$argument") ;;
     esac
 done
@@ -41,7 +41,6 @@ done
 [ -f "$folder/SHA256SUMS" ] || fail "$folder is not a release. Run release/build.sh, and use the install.sh that it writes."
 command -v skopeo > /dev/null || fail "install skopeo first."
 
-images=("kv-node:$version" "kv-node:$version-etcd" "kv-operator:$version")
 chart=kv-operator-$version.tgz
 archive_of() { echo "${1/:/-}.oci.tar"; }
 
@@ -57,6 +56,17 @@ install_operator() { # HELM-OPTION...
         "${helm_options[@]}" "$@"
 }
 
+# With older CRDs, the API server drops newer fields from every object. The CRDs can outlast the Helm release.
+check_definitions() {
+    local present
+    present=$(kubectl --context "${HELM_KUBECONTEXT:-}" get crd kvclusters.kvoperator.io --ignore-not-found \
+        -o 'jsonpath={.metadata.labels.app\.kubernetes\.io/version}') ||
+        fail "kubectl cannot read the installed CRDs. No image was pushed."
+    [ "$(printf '%s\n' "$present" "$version" | sort -V | tail -n 1)" = "$version" ] ||
+        fail "the cluster has the CRDs of release $present, and those of $version would drop fields from your objects." \
+            "See \"Roll back the operator\" in docs/operate/upgrade.md of $present."
+}
+
 # A cluster that sets spec.version takes its image from the operator's repository. If that changed, its members would
 # restart with an image that was never pushed there, or with other code under the same tag.
 check_installation() {
@@ -66,7 +76,11 @@ check_installation() {
     grep -qF "image: $registry/kvoperator/kv-operator:$version" <<< "$wanted" &&
         grep -qF -- "--image-repository=$registry/kvoperator/kv-node" <<< "$wanted" ||
         fail "the Helm values name other images, by a repository, a tag or a digest. $manual"
-    present=$(helm get manifest kv-operator --namespace kv-operator 2> /dev/null) || return 0
+    ! grep -qx 'kind: CustomResourceDefinition' <<< "$wanted" || check_definitions
+    if ! present=$(helm get manifest kv-operator --namespace kv-operator 2>&1); then
+        [[ $present != *"release: not found"* ]] || return 0
+        fail "Helm cannot read the installed release. No image was pushed. $present"
+    fi
     present=$(sed -n 's/.*--image-repository=//p' <<< "$present")
     [ "$present" = "$registry/kvoperator/kv-node" ] ||
         fail "members get their images from $present, and another registry would restart them." \

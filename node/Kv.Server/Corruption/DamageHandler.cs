@@ -9,7 +9,7 @@ namespace Kv.Server.Corruption;
 
 /// <summary>Takes a member with a damaged database out of service. It refuses calls at once, records the damage on
 /// disk, transfers the leadership and restarts the process, which then repairs the file (<see cref="StartupRepair"/>).
-/// Only a restart is safe regardless of which thread found the damage, and of the state that it left behind.
+/// Any thread can find the damage and leave its work half done, so only a restart is safe.
 /// <see cref="DifferenceResolver"/> describes the whole protocol.</summary>
 /// <param name="restart">Replaces or ends the process.</param>
 internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restart, ILogger log)

@@ -34,7 +34,7 @@ public sealed class UsageKeeper
     /// <summary>The prefixes that use the most space. Any thread may read this property.</summary>
     public IReadOnlyList<PrefixRow> Largest => _largest;
 
-    /// <summary>Formats the quotas as JSON. Members parse the text as YAML, of which JSON is a subset.</summary>
+    /// <summary>Formats the quotas as JSON. Members parse the text as YAML, and JSON is valid YAML.</summary>
     public static string TextOf(IList<PrefixQuotaSpec>? quotas) => quotas is not { Count: > 0 }
         ? ""
         : $"[{string.Join(",\n", quotas.Select(JsonOf))}]";

@@ -10,7 +10,7 @@ namespace Kv.Plugin.Commands;
 /// </summary>
 internal static class HistoryCommand
 {
-    // The result must fit in the pod's log, of which the kubelet keeps 10 MiB.
+    // The result must fit in the pod's log. The kubelet keeps 10 MiB of it.
     private const int ChangesMax = 5000;
 
     private static readonly Option<string?> Key = Text("--of", "the key");

@@ -32,11 +32,14 @@ public sealed class ProductionValuesTests : IDisposable
     [InlineData("spec.replicas=2", "spec.replicas")]
     [InlineData("spec.scheduling.nodeSpread=Preferred", "nodeSpread")]
     [InlineData("spec.scheduling.affinity.nodeAffinity.any=thing", "nodeSpread")]
+    [InlineData("spec.compaction=null", "compaction")]
     [InlineData("spec.networkPolicy.enabled=false", "network policy")]
     [InlineData("spec.tls.client.allowPlainText=true", "client certificates")]
     [InlineData("spec.auth.enabled=false", "authentication")]
     [InlineData("spec.snapshots.suspend=true", "snapshot schedule")]
     [InlineData("spec.archive.destination.s3.bucket=other", "encrypted")]
+    [InlineData(
+        "spec.snapshots.destination.s3=null,spec.snapshots.destination.persistentVolumeClaim.claimName=a", "bucket")]
     [InlineData("spec.deletionProtection=false", "deletion protection")]
     public async Task A_weakened_setting_is_the_only_gap(string change, string gap) =>
         Assert.Contains(gap, Assert.Single(await GapsAsync("--set", change)), Ordinal);

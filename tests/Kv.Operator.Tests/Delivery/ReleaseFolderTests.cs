@@ -72,12 +72,15 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
             "! kubectl delete namespace prod 2>&1",
             "./install.sh $REGISTRY --insecure",
             "! ./install.sh $REGISTRY/other --insecure 2>&1",
+            "kubectl label --overwrite crd/kvclusters.kvoperator.io app.kubernetes.io/version=10.100.0",
+            "! ./install.sh $REGISTRY --insecure 2>&1",
             "kubectl get -n kv-operator deploy/kv-operator -o 'jsonpath=replicas={.spec.replicas}'",
             "kubectl get -n prod pod/demo-0 -o 'jsonpath= {.spec.containers[0].image}'",
         ]);
 
         Assert.Contains("Production  has every recommended setting", output, Ordinal);
         Assert.Contains("another registry would restart them", output, Ordinal);
+        Assert.Contains("has the CRDs of release 10.100.0", output, Ordinal);
         Assert.Contains("/config/a\nkept\n", output, Ordinal);
         Assert.Contains($"replicas=2 {RealCluster.Gateway}:5000/kvoperator/kv-node:", output, Ordinal);
         Assert.Contains(_store.Objects, path => path.Contains(".db.zst.age", Ordinal));
@@ -89,13 +92,15 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
     {
         string output = await RunAsync(
             "! ./install.sh you 2>&1",
+            "! ./install.sh $REGISTRY --dry-run 2>&1",
             "! ./install.sh $REGISTRY --set replicaCount=many 2>&1",
             "! ./install.sh $REGISTRY --insecure 2>&1",
             "echo >> $(ls kv-operator-*.oci.tar)",
             "! ./install.sh $REGISTRY --insecure 2>&1",
             "! helm status kv-operator -n kv-operator 2>&1");
 
-        Assert.Matches("(?s)is not a registry.*No image was pushed.*could not push.*checksum.*not found", output);
+        Assert.Matches(
+            "(?s)is not a registry.*not supported.*No image was pushed.*could not push.*checksum.*not found", output);
     }
 
     [RealFact]
