@@ -59,6 +59,6 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
 
         throw new PluginException(
             $"{entity} is not done after {Screen.Age(Timeout)}. To see what the operator does, run " +
-            $"kubectl kv status {Name}");
+            $"kubectl kv status {Name}{(Kubectl.Namespace is { } space ? $" -n {space}" : "")}");
     }
 }

@@ -16,6 +16,11 @@ internal sealed class ClusterView(JsonNode json)
 
     public string Namespace => json.Text("metadata.namespace");
 
+    /// <summary>Names the cluster in a suggested command. Another namespace may have a cluster of this name.</summary>
+    public string Arguments => $"{Name} -n {Namespace}";
+
+    public string WakeCommand => $"kubectl kv wake {Arguments}";
+
     public JsonNode? Spec => json["spec"];
 
     public JsonNode? Status => json["status"];

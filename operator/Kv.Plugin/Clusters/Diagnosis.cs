@@ -16,7 +16,7 @@ internal static partial class Diagnosis
 
     private const string CheckOperator = "Check that the operator runs and watches this namespace.";
 
-    /// <summary>The conditions to report, the most urgent first. NAME is replaced by the cluster's name.</summary>
+    /// <summary>The conditions to report, the most urgent first. NAME stands for the name and namespace.</summary>
     private static readonly (string Type, string Status, bool IsFault, string Advice)[] Watched =
     [
         ("Available", "False", true, ""),
@@ -70,7 +70,7 @@ internal static partial class Diagnosis
             // Without a quorum, advice about a single member or about the number of members would be misleading.
             if (cluster.Says("Available", "False") && (type == "FaultTolerant" || reason == "MemberDown"))
                 continue;
-            string text = (AdviceFor(reason) ?? advice).Replace("NAME", cluster.Name, StringComparison.Ordinal);
+            string text = (AdviceFor(reason) ?? advice).Replace("NAME", cluster.Arguments, StringComparison.Ordinal);
             yield return new Finding(
                 isFault ? reason : $"{type}={status} ({reason})", condition.Text("message"), text, isFault);
         }

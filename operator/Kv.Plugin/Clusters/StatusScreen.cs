@@ -73,7 +73,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         foreach (var volumes in cluster.Status.Items("oldVolumes").GroupBy(each => each.Number("recovery")))
         {
             string way = volumes.Key > 0
-                ? $" To return to them, run kubectl kv restore {cluster.Name} --old-volumes {volumes.Key}"
+                ? $" To return to them, run kubectl kv restore {cluster.Arguments} --old-volumes {volumes.Key}"
                 : "";
             screen.Fact(
                 "Set aside",

@@ -25,8 +25,9 @@ internal static class RestoreInPlace
         string plan = await AskAsync(run, entity);
         await run.Kubectl.RunAsync(
             "patch", entity, "--type=merge", $"--patch={JsonPaths.Nest("spec.confirm", plan).ToJsonString()}");
+        string withdrawal = $"kubectl delete kvr {created.Name()} -n {created.Text("metadata.namespace")}";
         if (from["survivor"] is null)
-            run.Screen.Line($"Until the restored cluster serves, kubectl delete kvr {created.Name()} withdraws it.");
+            run.Screen.Line($"Until the restored cluster serves, {withdrawal} withdraws it.");
         JsonNode restore = await run.Change.FollowAsync(entity, HasEnded, "status.message");
         if (restore.Text("status.phase") != "Done")
             throw new PluginException(restore.Text("status.message"));

@@ -34,10 +34,10 @@ internal static class RoutineCommands
     {
         ClusterView cluster = await run.Change.ReadAsync();
         if (cluster.IsAsleep)
-            throw new PluginException($"{run.Name} is hibernated. To wake it, run kubectl kv wake {run.Name}");
+            throw new PluginException($"{run.Name} is hibernated. To wake it, run {cluster.WakeCommand}");
         JsonNode destination = DestinationOf(cluster) ?? throw new PluginException(
             $"{run.Name} has no spec.snapshots.destination. To save a snapshot on this machine, run " +
-            $"kubectl kv ctl {run.Name} snapshot save FILE");
+            $"kubectl kv ctl {cluster.Arguments} snapshot save FILE");
         string name = run.Of(SnapshotName) ?? $"{run.Name}-{DateTime.UtcNow:yyyyMMdd-HHmmss}";
         await run.Kubectl.CreateAsync(new JsonObject
         {
@@ -104,8 +104,8 @@ internal static class RoutineCommands
         cluster = await run.Change.FollowAsync(each =>
             each.IsAsleep || (each.IsObserved && each.Condition("Degraded").Text("reason") == "HibernationBlocked"));
         if (!cluster.IsAsleep)
-            throw new PluginException($"{cluster.Status.Text("message")} To withdraw, run kubectl kv wake {run.Name}");
-        run.Screen.Line($"{run.Name} is hibernated. To wake it, run kubectl kv wake {run.Name}", Tone.Good);
+            throw new PluginException($"{cluster.Status.Text("message")} To withdraw, run {cluster.WakeCommand}");
+        run.Screen.Line($"{run.Name} is hibernated. To wake it, run {cluster.WakeCommand}", Tone.Good);
         return 0;
     }
 

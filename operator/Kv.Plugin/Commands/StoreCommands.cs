@@ -6,7 +6,8 @@ namespace Kv.Plugin.Commands;
 /// <summary>The commands that call a member through a forwarded port.</summary>
 internal static class StoreCommands
 {
-    private static readonly Argument<string[]> Etcdctl = new("arguments") { Description = "as for etcdctl" };
+    private static readonly Argument<string[]> Etcdctl =
+        new("arguments") { Description = "as for etcdctl; put the options below, such as -n, before these" };
 
     public static Subcommand[] All { get; } =
     [

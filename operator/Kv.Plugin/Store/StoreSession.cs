@@ -33,7 +33,7 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
         Task<JsonNode?> listing = kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
         ClusterView cluster = await ClusterView.ReadAsync(kubectl, name);
         if (cluster.IsAsleep)
-            throw new PluginException($"{name} is hibernated. To wake it, run kubectl kv wake {name}");
+            throw new PluginException($"{name} is hibernated. To wake it, run {cluster.WakeCommand}");
         Credentials credentials = await Credentials.FindAsync(kubectl, cluster, secret);
         JsonNode pod = (await listing).Items("items")
             .Where(each => each.Text("status.phase") == "Running" && (member ?? each.Name()) == each.Name())
@@ -41,7 +41,8 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
             .ThenBy(each => !each.Items("status.conditions").Any(
                 condition => condition.Text("type") == "Ready" && condition.Text("status") == "True"))
             .ThenBy(each => each.Name() != cluster.Status.Text("leader")).FirstOrDefault() ??
-            throw new PluginException($"{member ?? name} has no running pod that you may list");
+            throw new PluginException(
+                $"{member ?? name} has no running pod that you may list. Run kubectl kv status {cluster.Arguments}");
 
         // The port is forwarded to localhost, so verify the certificate against the member's advertised host name,
         // which the certificates of all issuers contain.

@@ -50,7 +50,7 @@ public sealed class PluginRoutineTests : RealNodeTest
         await cluster.UntilAsync(
             "report the loss", current => current.Status.Conditions!.Count(each => each.Reason == "QuorumLost") > 2 &&
                 DateTime.UtcNow - current.Status.QuorumLostSince > TimeSpan.FromSeconds(31));
-        Assert.Matches("(?s)Fault: QuorumLost.*kubectl kv recover demo", await Kv.ExpectAsync(2, "", "status"));
+        Assert.Matches("(?s)Fault: QuorumLost.*kubectl kv recover demo -n ", await Kv.ExpectAsync(2, "", "status"));
         Assert.Contains("add --yes", await Kv.ExpectAsync(1, "", "recover", "demo"), Ordinal);
         await cluster.ChangeAsync("""{"replicas":1}""");
         Assert.Contains("rebuilt from demo-2", await Kv.ExpectAsync(0, "demo\n", "recover", "demo"), Ordinal);
