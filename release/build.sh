@@ -39,18 +39,13 @@ earlier_files() {
     local name
     [ -d "$out" ] || return 0
     [ ! -e "$out/digests.txt" ] ||
-        fail "$out holds the digests and signatures of a published release. Move it, or choose another folder with --out."
+        fail "$out holds the digests and signatures of a published release. Move it, or use --out."
     while read -r name; do
         [[ $name == SHA256SUMS* ]] || { grep -qs '  kv-operator-.*\.tgz$' "$out/SHA256SUMS" &&
             cut -c 67- "$out/SHA256SUMS" | grep -qxF -- "$name"; } ||
             fail "$out contains $name, which is not part of a release. Move it, or choose another folder with --out."
         echo "$out/$name"
     done < <(ls -A --ignore "${draft##*/}" "$out")
-}
-
-remove_earlier_lists() {
-    local image
-    for image in "${images[@]}"; do buildah manifest rm "localhost/kv-release/$image" &> /dev/null || true; done
 }
 
 # Each of these two functions adds the images to the manifest lists localhost/kv-release/NAME:TAG.
@@ -76,8 +71,6 @@ build_on_local_bases() { # IMAGE
 use_local_bases() {
     local folder
     [ "$(id -u)" = 0 ] || fail "--local-bases needs root."
-    # publish.sh pushes from the default storage, and must not find the images of an earlier build there.
-    remove_earlier_lists
     folder=$(realpath -m "${KV_IMAGE_STORAGE:-artifacts/images}")
     storage=(--root "$folder/root" --runroot "$folder/run")
     [ -z "${KV_IMAGE_STORAGE:-}" ] || return 0
@@ -89,6 +82,7 @@ use_local_bases() {
 # The name inside an archive is the one that kind and containerd give the image when they load it.
 write_image() { # IMAGE
     echo "Building the image $1"
+    buildah manifest rm "localhost/kv-release/$1" &> /dev/null || true # left by an earlier build
     "build_on_${bases}_bases" "$1"
     buildah manifest push --quiet --all --format oci "localhost/kv-release/$1" \
         "oci-archive:$draft/${1/:/-}.oci.tar:localhost/kvoperator/$1"
@@ -117,6 +111,7 @@ write_tarball() { # ARCHITECTURE
 parse_arguments "$@"
 command -v helm > /dev/null || PATH=$(bash tests/tools/get-kubectl.sh):$PATH
 require buildah helm dotnet jq tar sha256sum
+helm version > /dev/null || fail "install Helm first." # the fetched one runs only on amd64
 # A build that fails, even on a full disk, leaves the earlier release as it is.
 draft=$out/.kv-release-draft
 earlier_files > /dev/null
@@ -126,7 +121,6 @@ rm -rf "$draft"
 mkdir -p "$draft"
 
 [ "$bases" = pulled ] || use_local_bases
-remove_earlier_lists
 for image in "${images[@]}"; do write_image "$image"; done
 for architecture in "${architectures[@]}"; do write_tarball "$architecture"; done
 echo "Building the plugin"

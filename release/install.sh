@@ -5,6 +5,7 @@
 #
 #   REGISTRY      a host with an optional port and path, such as ghcr.io/you. Log in first, with skopeo or docker.
 #   --insecure    allows a registry that has plain HTTP or an unknown certificate
+#   --overwrite   replaces another build of this release in the registry. Members get it when they restart.
 #   --push-only   installs nothing
 #
 # The Helm release and its namespace are both named kv-operator. An upgrade keeps the values that you gave before.
@@ -12,7 +13,7 @@
 set -eo pipefail # Bash 3 takes an empty array for an unset variable
 version=@RELEASE@ etcd_version=@ETCD_VERSION@ images=(@IMAGES@)
 folder=$(dirname "$(realpath "$0")")
-installs=yes push_options=() helm_options=()
+installs=yes overwrites=no push_options=() helm_options=()
 
 fail() {
     echo "install.sh: $*" >&2
@@ -29,6 +30,7 @@ registry=${1%/}
 for argument in "${@:2}"; do
     case $argument in
         --insecure) push_options+=(--dest-tls-verify=false) ;;
+        --overwrite) overwrites=yes ;;
         --push-only) installs=no ;;
         -n* | --namespace* | --kube-* | --kubeconfig* | --dry-run*) fail "$argument is not supported. See --help." ;;
         *) helm_options+=("$argument") ;;
@@ -56,15 +58,31 @@ install_operator() { # HELM-OPTION...
         "${helm_options[@]}" "$@"
 }
 
+get() { kubectl --context "${HELM_KUBECONTEXT:-}" get "$@"; }
+
 # With older CRDs, the API server drops newer fields from every object. The CRDs can outlast the Helm release.
 check_definitions() {
     local present
-    present=$(kubectl --context "${HELM_KUBECONTEXT:-}" get crd kvclusters.kvoperator.io --ignore-not-found \
+    present=$(get crd kvclusters.kvoperator.io --ignore-not-found \
         -o 'jsonpath={.metadata.labels.app\.kubernetes\.io/version}') ||
         fail "kubectl cannot read the installed CRDs. No image was pushed."
     [ "$(printf '%s\n' "$present" "$version" | sort -V | tail -n 1)" = "$version" ] ||
-        fail "the cluster has the CRDs of release $present, and those of $version would drop fields from your objects." \
-            "See \"Roll back the operator\" in docs/operate/upgrade.md of $present."
+        fail "the cluster has the CRDs of release $present, and those of $version would drop fields from" \
+            "your objects. See \"Roll back the operator\" in docs/operate/upgrade.md of $present."
+}
+
+# Prints the repositories of the members' images. Clusters keep running after the operator is uninstalled.
+present_repositories() {
+    local answer
+    if answer=$(helm get manifest kv-operator --namespace kv-operator 2>&1); then
+        sed -n 's/.*--image-repository=//p' <<< "$answer"
+        return
+    fi
+    [[ $answer == *"release: not found"* ]] || { echo "$answer" >&2; return 1; }
+    answer=$(get kvclusters.kvoperator.io --all-namespaces -o 'go-template={{range .items}}
+        {{- if and .spec.version (not .spec.image) .status.image}}{{println .status.image}}{{end}}{{end}}' 2>&1) ||
+        { [[ $answer == *"doesn't have a resource type"* ]] && return; echo "$answer" >&2; return 1; }
+    sed 's/:[^:/]*$//' <<< "$answer"
 }
 
 # A cluster that sets spec.version takes its image from the operator's repository. If that changed, its members would
@@ -77,28 +95,41 @@ check_installation() {
         grep -qF -- "--image-repository=$registry/kvoperator/kv-node" <<< "$wanted" ||
         fail "the Helm values name other images, by a repository, a tag or a digest. $manual"
     ! grep -qx 'kind: CustomResourceDefinition' <<< "$wanted" || check_definitions
-    if ! present=$(helm get manifest kv-operator --namespace kv-operator 2>&1); then
-        [[ $present != *"release: not found"* ]] || return 0
-        fail "Helm cannot read the installed release. No image was pushed. $present"
-    fi
-    present=$(sed -n 's/.*--image-repository=//p' <<< "$present")
-    [ "$present" = "$registry/kvoperator/kv-node" ] ||
+    present=$(present_repositories) || fail "cannot find out which images members run. $manual"
+    ! present=$(grep -vxF -m 1 -e "$registry/kvoperator/kv-node" -e '' <<< "$present") ||
         fail "members get their images from $present, and another registry would restart them." \
             "First copy the images that they run to $registry. $manual"
 }
 
+digest_of() { # IMAGE-REFERENCE
+    skopeo inspect --raw "${push_options[@]/--dest-/--}" "$1" 2> /dev/null | sha256sum | cut -c -64
+}
+
+push() { # IMAGE TARGET
+    echo "Pushing $registry/kvoperator/$2"
+    skopeo copy --quiet --all "${push_options[@]}" "oci-archive:$folder/$(archive_of "$1")" "$target/$2" ||
+        fail "could not push to $registry. Check that you are logged in. For a registry without TLS, add --insecure."
+}
+
 [ "$installs" = no ] || check_installation
 
-# The tag of the etcd version is shared by several releases, and clusters may run it. Pushing it would change their
-# code at the next restart of a pod, so an existing tag stays.
+# If a tag moves, members that run it get other code at their next restart, without a snapshot.
+target=docker://$registry/kvoperator missing=()
 for image in "${images[@]}"; do
-    source=oci-archive:$folder/$(archive_of "$image") target=docker://$registry/kvoperator
-    echo "Pushing $registry/kvoperator/$image"
-    skopeo copy --quiet --all "${push_options[@]}" "$source" "$target/$image" ||
-        fail "could not push to $registry. Check that you are logged in. For a registry without TLS, add --insecure."
+    if [ "$overwrites" = yes ] || ! pushed=$(digest_of "$target/$image"); then
+        missing+=("$image")
+    elif [ "$pushed" != "$(digest_of "oci-archive:$folder/$(archive_of "$image")")" ]; then
+        grep -qs "^$image .*:$pushed$" "$folder/digests.txt" || # publish.sh pushes another format
+            fail "$registry has another build of $image, which members may run. To replace it, add --overwrite."
+    fi
+done
+for image in "${missing[@]}"; do push "$image" "$image"; done
+
+# Several releases share the tag of the etcd version, so it is only pushed where it is certain to be missing.
+for image in "${images[@]}"; do
     shared=${image/:$version/:$etcd_version}
     tags=$(skopeo list-tags "${push_options[@]/--dest-/--}" "$target/${image%:*}") || continue
-    grep -qF "\"${shared#*:}\"" <<< "$tags" || skopeo copy --quiet --all "${push_options[@]}" "$source" "$target/$shared"
+    grep -qF "\"${shared#*:}\"" <<< "$tags" || push "$image" "$shared"
 done
 
 [ "$installs" = no ] || install_operator --wait ||

@@ -9,15 +9,21 @@ set -euo pipefail
 registry=${1:?usage: release/publish.sh REGISTRY [options of cosign]}
 signing=(--yes "${@:2}")
 source "$(dirname "$0")/common.sh"
-require buildah helm cosign syft
+require buildah helm jq cosign syft
 export SYFT_CHECK_FOR_APP_UPDATE=false
 
 out=artifacts/release
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 [ -f "$out/kv-operator-$version.tgz" ] || fail "$out does not hold release $version. Run release/build.sh first."
-buildah manifest inspect "localhost/kv-release/${images[0]}" > /dev/null ||
-    fail "the images are not in buildah's storage. Run release/build.sh without --local-bases."
+
+# The images come from buildah's storage, because the archives lack the health check. Any later build replaces them.
+for image in "${images[@]}"; do
+    archived=$(tar -xOf "$out/${image/:/-}.oci.tar" index.json | jq -r '.manifests[0].digest')
+    buildah manifest push --quiet --all --format oci --digestfile "$scratch/digest" \
+        "localhost/kv-release/$image" "oci-archive:$scratch/stored.tar" && [ "$(< "$scratch/digest")" = "$archived" ] ||
+        fail "buildah's storage does not hold the $image of $out. Run release/build.sh without --local-bases."
+done
 rm -f "$out/digests.txt"
 
 for image in "${images[@]}"; do

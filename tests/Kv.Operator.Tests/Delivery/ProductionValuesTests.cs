@@ -32,17 +32,26 @@ public sealed class ProductionValuesTests : IDisposable
     [InlineData("spec.replicas=2", "spec.replicas")]
     [InlineData("spec.scheduling.nodeSpread=Preferred", "nodeSpread")]
     [InlineData("spec.scheduling.affinity.nodeAffinity.any=thing", "nodeSpread")]
-    [InlineData("spec.compaction=null", "compaction")]
     [InlineData("spec.networkPolicy.enabled=false", "network policy")]
     [InlineData("spec.tls.client.allowPlainText=true", "client certificates")]
     [InlineData("spec.auth.enabled=false", "authentication")]
     [InlineData("spec.snapshots.suspend=true", "snapshot schedule")]
     [InlineData("spec.archive.destination.s3.bucket=other", "encrypted")]
-    [InlineData(
-        "spec.snapshots.destination.s3=null,spec.snapshots.destination.persistentVolumeClaim.claimName=a", "bucket")]
     [InlineData("spec.deletionProtection=false", "deletion protection")]
     public async Task A_weakened_setting_is_the_only_gap(string change, string gap) =>
         Assert.Contains(gap, Assert.Single(await GapsAsync("--set", change)), Ordinal);
+
+    [Fact]
+    public async Task A_cluster_without_compaction_and_with_backups_on_a_volume_has_two_gaps()
+    {
+        ClusterView cluster = await RenderAsync();
+        cluster.Spec!.AsObject().Remove("compaction");
+        JsonObject destination = cluster.Spec["snapshots"]!["destination"]!.AsObject();
+        destination.Remove("s3");
+        destination["persistentVolumeClaim"] = new JsonObject { ["claimName"] = "backups" };
+
+        Assert.Matches("^compaction [^|]*[|]backups in a bucket[^|]*$", string.Join('|', ProductionGaps.Of(cluster)));
+    }
 
     [Theory]
     [InlineData("replicaCount=1", "Never", false)]
@@ -63,7 +72,9 @@ public sealed class ProductionValuesTests : IDisposable
 
     public void Dispose() => _helm.Dispose();
 
-    private async Task<IEnumerable<string>> GapsAsync(params string[] flags) => ProductionGaps.Of(new ClusterView(
-        Assert.Single(await _helm.RenderAsync(
-            ChartFiles.Cluster, ["--values", Values, "--set", Bucket, "--set", Key, .. flags]))));
+    private async Task<IEnumerable<string>> GapsAsync(params string[] flags) =>
+        ProductionGaps.Of(await RenderAsync(flags));
+
+    private async Task<ClusterView> RenderAsync(params string[] flags) => new(Assert.Single(
+        await _helm.RenderAsync(ChartFiles.Cluster, ["--values", Values, "--set", Bucket, "--set", Key, .. flags])));
 }

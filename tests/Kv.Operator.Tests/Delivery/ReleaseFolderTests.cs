@@ -104,6 +104,25 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
     }
 
     [RealFact]
+    public async Task The_installer_replaces_another_build_only_on_request()
+    {
+        string output = await RunAsync(
+            StartRegistry,
+            "./install.sh $REGISTRY --insecure --push-only",
+            "test -z \"$(./install.sh $REGISTRY --insecure --push-only)\"",
+            "release=$(sed -n 's/^version=\\([^ ]*\\).*/\\1/p' install.sh)",
+            """
+            skopeo copy --quiet --all --dest-tls-verify=false oci-archive:kv-node-$release.oci.tar \
+                docker://$REGISTRY/kvoperator/kv-operator:$release
+            """,
+            "! ./install.sh $REGISTRY --insecure --push-only 2>&1",
+            "./install.sh $REGISTRY --insecure --push-only --overwrite",
+            "./install.sh $REGISTRY --insecure --push-only");
+
+        Assert.Matches("(?s)has another build of kv-operator.*Pushing", output);
+    }
+
+    [RealFact]
     public async Task The_tarball_runs_three_members_and_an_archive()
     {
         string[] commands =
