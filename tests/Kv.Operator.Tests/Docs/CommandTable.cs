@@ -8,6 +8,11 @@ internal static class CommandTable
     private const string NoForwarding =
         "the API server of the sandbox forwards no ports; what is served at localhost of a pod is tested";
 
+    private static readonly Verification Drill = Verification.Test(
+        "Kv.Operator.Tests/RealNodes/PluginBackupTests.cs",
+        "Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data",
+        "pvc,secret", "kvoperator.io/cluster=copy");
+
     public static IReadOnlyList<(string Begins, Verification Verification)> Lines { get; } =
     [
         ("docs/operate/plugin.md", Verification.Test(
@@ -63,6 +68,8 @@ internal static class CommandTable
         ("kubectl get certificates",
             Verification.Not("cert-manager is not there; CertManagerTests defines its Certificate")),
         ("kubectl get", Verification.Run),
+        ("kubectl delete kvc restored", Drill),
+        ("kubectl delete pvc,secret", Drill),
         ("kubectl delete kvc --all", Verification.Followed),
         ("kubectl delete --ignore-not-found -f charts/uninstall.yaml", Verification.Test(
             "Kv.Operator.Tests/RealNodes/UninstallTests.cs", "Backups_and_volumes_outlive_the_operator_and_its_CRDs",

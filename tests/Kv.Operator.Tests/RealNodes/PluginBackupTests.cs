@@ -70,7 +70,11 @@ public sealed class PluginBackupTests : RealNodeTest
 
         await Kv.RunAsync("restore", "demo", "--old-volumes", "1", "--yes");
         Assert.Equal($"/later\nx\n{Key}\n{Value}\n", await Kv.RunAsync("ctl", "demo", "get", "--prefix", "/"));
+        await MustAllowTwoDrillsAsync();
+    }
 
+    private async Task MustAllowTwoDrillsAsync()
+    {
         await Kv.RunAsync("restore", "demo", "--snapshot", "monday", "--into", "copy");
         Assert.Equal($"{Key}\n{Value}\n", await Kv.RunAsync("ctl", "copy", "get", "--prefix", "/"));
 
@@ -80,6 +84,10 @@ public sealed class PluginBackupTests : RealNodeTest
         await KubectlAsync("delete", "kvc/copy");
         string refusal = await Kv.ExpectAsync(1, "", "restore", "demo", "--snapshot", "monday", "--into", "copy");
         Assert.Contains("left volumes", refusal, Ordinal);
+
+        await KubectlAsync("delete", "pvc,secret", "-l", "kvoperator.io/cluster=copy");
+        await Kv.RunAsync("restore", "demo", "--snapshot", "monday", "--into", "copy");
+        Assert.Equal($"{Key}\n{Value}\n", await Kv.RunAsync("ctl", "copy", "get", "--prefix", "/"));
     }
 
     private async Task MustReportNoDataAsync()
