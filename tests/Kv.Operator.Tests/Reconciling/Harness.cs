@@ -26,6 +26,7 @@ public sealed class Harness : IDisposable
     private readonly LaggingObjects _rivalCache;
     private ClusterReconciler _reconciler;
     private ClusterReconciler _rival;
+    private PlanTimeouts _times = new();
 
     /// <param name="replicas">The desired number of members.</param>
     /// <param name="tls">The TLS spec.</param>
@@ -105,6 +106,14 @@ public sealed class Harness : IDisposable
     public void Change(Action<V1KvCluster> change) => Api.Change("demo", change);
 
     public void RestartOperator() => _reconciler = NewReconciler(_cached);
+
+    /// <summary>Restarts the operator and its former leader with other timeouts.</summary>
+    public void Use(PlanTimeouts times)
+    {
+        _times = times;
+        RestartOperator();
+        _rival = NewReconciler(_rivalCache);
+    }
 
     /// <summary>Deletes the KvCluster, and then the objects that the garbage collector would delete.</summary>
     public async Task DeleteAsync()
@@ -299,7 +308,7 @@ public sealed class Harness : IDisposable
         new OperatorDefaults(),
         Clock)
     {
-        Times = new PlanTimeouts(),
+        Times = _times,
         Deletions = Deletions,
     };
 

@@ -22,6 +22,9 @@ public sealed class StormTests
             harness.Members.AreViewsLate = true;
             harness.CallFaultInjector.Strike = CallFaultStrategies.Storm(random, percent: random.Next(5, 25));
 
+            // The faults can delay a pod for minutes. A restore then rightly gives up, as RestoreTests checks.
+            harness.Use(new PlanTimeouts { SwitchDeadline = TimeSpan.FromDays(1) });
+
             scenario.Change(harness);
             bool isOver = false;
             for (int step = 0; step < StepsMax && !isOver; step++)
