@@ -68,9 +68,9 @@ public sealed class RightsTests : IAsyncLifetime
         Assert.Empty(_heard.Where(each => !each.Value).Select(each => each.Key));
         Assert.Empty(_heard.Keys.Except(Granted(role)));
         Assert.Equal(
-            [.. OfFinalizers, .. OfOtherPlaces],
+            OfFinalizers.Concat(OfOtherPlaces).Order(),
             Granted(role).Except(_heard.Keys).Where(each => !OfCertManager.Contains(each.Resource))
-                .Where(each => each.Verb != "update" || !OfEarlierVersions.Contains(each.Resource)));
+                .Where(each => each.Verb != "update" || !OfEarlierVersions.Contains(each.Resource)).Order());
         Assert.DoesNotContain(_heard.Keys, each => each.Verb == "update");
     }
 
