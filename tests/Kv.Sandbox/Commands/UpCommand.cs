@@ -37,12 +37,13 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         if (folder.Owner is { } owner && !IsBackground && !IsMarked)
             return RefuseSecond(owner);
 
-        // 'down' finds processes by their initial environment, so relaunch with the marker variable set.
-        if (!IsMarked)
-            return await RunMarkedAsync();
         using var stop = new CancellationTokenSource();
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Stop(signal, stop));
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Stop(signal, stop));
+
+        // 'down' finds processes by their initial environment, so relaunch with the marker variable set.
+        if (!IsMarked)
+            return await RunMarkedAsync(stop.Token);
         try
         {
             if (!IsBackground)
@@ -137,20 +138,13 @@ internal sealed class UpCommand(IAnsiConsole console, SandboxFolder folder)
         stop.Cancel();
     }
 
-    private async Task<int> RunMarkedAsync()
+    private async Task<int> RunMarkedAsync(CancellationToken stop)
     {
-        using Process child = Start([Program, .. Environment.GetCommandLineArgs().Skip(1)]);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Forward);
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Forward);
-        await child.WaitForExitAsync();
-        return child.ExitCode;
-
         // A terminal signals both processes, but a signal sent only to the parent must stop the sandbox too.
-        void Forward(PosixSignalContext signal)
-        {
-            signal.Cancel = true;
-            SystemCalls.Send(child.Id, SystemCalls.Term);
-        }
+        using Process child = Start([Program, .. Environment.GetCommandLineArgs().Skip(1)]);
+        await using (stop.Register(() => SystemCalls.Send(child.Id, SystemCalls.Term)))
+            await child.WaitForExitAsync(CancellationToken.None);
+        return child.ExitCode;
     }
 
     private Process Start(IReadOnlyList<string> command)
