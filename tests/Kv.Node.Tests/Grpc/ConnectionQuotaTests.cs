@@ -123,6 +123,9 @@ public sealed class ConnectionQuotaTests
     public async Task Only_the_stalled_client_loses_its_connection_when_memory_is_short(int windowBytes)
     {
         var quota = new ConnectionQuota(memory: new MemoryBudget(64 << 20));
+
+        // Only responses lack memory. Without room for its streams, a connection is read just once a second.
+        quota.Memory.Streams.BytesMax = MemoryBudget.Unlimited;
         await using GrpcServer server = await StartAsync(quota);
         using Socket stalled = Open(server, windowBytes), slow = Open(server, windowBytes: 1 << 30);
         stalled.Send(Calls(1000));
