@@ -66,7 +66,8 @@ check_definitions() {
     present=$(get crd kvclusters.kvoperator.io --ignore-not-found \
         -o 'jsonpath={.metadata.labels.app\.kubernetes\.io/version}') ||
         fail "kubectl cannot read the installed CRDs. No image was pushed."
-    [ "$(printf '%s\n' "$present" "$version" | sort -V | tail -n 1)" = "$version" ] ||
+    # With a tilde, sort puts a release candidate before its release.
+    printf '%s\n' "$present" "$version" | tr - '~' | sort -V -C ||
         fail "the cluster has the CRDs of release $present, and those of $version would drop fields from" \
             "your objects. See \"Roll back the operator\" in docs/operate/upgrade.md of $present."
 }
@@ -101,8 +102,17 @@ check_installation() {
             "First copy the images that they run to $registry. $manual"
 }
 
-digest_of() { # IMAGE-REFERENCE
-    skopeo inspect --raw "${push_options[@]/--dest-/--}" "$1" 2> /dev/null | sha256sum | cut -c -64
+digest_of() { skopeo inspect --raw "${push_options[@]/--dest-/--}" "$1" | sha256sum | cut -c -64; }
+
+# Prints the digest that a tag has in the registry, or nothing if the registry says that the tag is missing.
+pushed_digest() { # IMAGE
+    local answer absent='(manifest|name) unknown|unknown: .*not found'
+    if answer=$(digest_of "$target/$1" 2>&1); then
+        echo "${answer: -64}"
+    elif [[ ! $answer =~ $absent ]]; then
+        echo "${answer%$'\n'*}" >&2
+        fail "cannot find out whether $registry has $1. Run this script again when the registry works."
+    fi
 }
 
 push() { # IMAGE TARGET
@@ -116,20 +126,26 @@ push() { # IMAGE TARGET
 # If a tag moves, members that run it get other code at their next restart, without a snapshot.
 target=docker://$registry/kvoperator missing=()
 for image in "${images[@]}"; do
-    if [ "$overwrites" = yes ] || ! pushed=$(digest_of "$target/$image"); then
+    built=$(digest_of "oci-archive:$folder/$(archive_of "$image")") pushed=
+    if [ "$overwrites" = no ] && ! pushed=$(pushed_digest "$image" 2> /dev/null); then
+        # Some registries deny access to a repository that does not exist yet. This creates it, and moves no tag.
+        push "$image" "${image%:*}@sha256:$built"
+        pushed=$(pushed_digest "$image")
+    fi
+    if [ -z "$pushed" ]; then
         missing+=("$image")
-    elif [ "$pushed" != "$(digest_of "oci-archive:$folder/$(archive_of "$image")")" ]; then
+    elif [ "$pushed" != "$built" ]; then
         grep -qs "^$image .*:$pushed$" "$folder/digests.txt" || # publish.sh pushes another format
             fail "$registry has another build of $image, which members may run. To replace it, add --overwrite."
     fi
 done
 for image in "${missing[@]}"; do push "$image" "$image"; done
 
-# Several releases share the tag of the etcd version, so it is only pushed where it is certain to be missing.
+# Several releases share the tag of the etcd version, so it is only pushed where it is missing.
 for image in "${images[@]}"; do
     shared=${image/:$version/:$etcd_version}
-    tags=$(skopeo list-tags "${push_options[@]/--dest-/--}" "$target/${image%:*}") || continue
-    grep -qF "\"${shared#*:}\"" <<< "$tags" || push "$image" "$shared"
+    pushed=$(pushed_digest "$shared")
+    [ -n "$pushed" ] || push "$image" "$shared"
 done
 
 [ "$installs" = no ] || install_operator --wait ||

@@ -116,10 +116,14 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
                 docker://$REGISTRY/kvoperator/kv-operator:$release
             """,
             "! ./install.sh $REGISTRY --insecure --push-only 2>&1",
+
+            // The registry answers with an internal error if it cannot read a tag.
+            "echo damaged > $(find $HOME/registry -path \"*/kv-operator/_manifests/tags/$release/current/link\")",
+            "! ./install.sh $REGISTRY --insecure --push-only 2>&1",
             "./install.sh $REGISTRY --insecure --push-only --overwrite",
             "./install.sh $REGISTRY --insecure --push-only");
 
-        Assert.Matches("(?s)has another build of kv-operator.*Pushing", output);
+        Assert.Matches("(?s)has another build of kv-operator.*cannot find out.*Pushing", output);
     }
 
     [RealFact]
