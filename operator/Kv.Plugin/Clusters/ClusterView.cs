@@ -21,6 +21,8 @@ internal sealed class ClusterView(JsonNode json)
 
     public string WakeCommand => $"kubectl kv wake {Arguments}";
 
+    public string HibernationNotice => $"{Name} is hibernated. To wake it, run {WakeCommand}";
+
     public JsonNode? Spec => json["spec"];
 
     public JsonNode? Status => json["status"];

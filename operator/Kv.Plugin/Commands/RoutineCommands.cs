@@ -34,7 +34,7 @@ internal static class RoutineCommands
     {
         ClusterView cluster = await run.Change.ReadAsync();
         if (cluster.IsAsleep)
-            throw new PluginException($"{run.Name} is hibernated. To wake it, run {cluster.WakeCommand}");
+            throw new PluginException(cluster.HibernationNotice);
         JsonNode destination = DestinationOf(cluster) ?? throw new PluginException(
             $"{run.Name} has no spec.snapshots.destination. To save a snapshot on this machine, run " +
             $"kubectl kv ctl {cluster.Arguments} snapshot save FILE");
@@ -105,7 +105,7 @@ internal static class RoutineCommands
             each.IsAsleep || (each.IsObserved && each.Condition("Degraded").Text("reason") == "HibernationBlocked"));
         if (!cluster.IsAsleep)
             throw new PluginException($"{cluster.Status.Text("message")} To withdraw, run {cluster.WakeCommand}");
-        run.Screen.Line($"{run.Name} is hibernated. To wake it, run {cluster.WakeCommand}", Tone.Good);
+        run.Screen.Line(cluster.HibernationNotice, Tone.Good);
         return 0;
     }
 

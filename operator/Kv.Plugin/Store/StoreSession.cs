@@ -33,7 +33,7 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
         Task<JsonNode?> listing = kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
         ClusterView cluster = await ClusterView.ReadAsync(kubectl, name);
         if (cluster.IsAsleep)
-            throw new PluginException($"{name} is hibernated. To wake it, run {cluster.WakeCommand}");
+            throw new PluginException(cluster.HibernationNotice);
         Credentials credentials = await Credentials.FindAsync(kubectl, cluster, secret);
         JsonNode pod = (await listing).Items("items")
             .Where(each => each.Text("status.phase") == "Running" && (member ?? each.Name()) == each.Name())
