@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Kv.Files;
 using Kv.Testing;
 
@@ -97,7 +98,7 @@ public sealed class RealDiskTests : IDisposable
     }
 
     [Fact]
-    public async Task A_large_file_is_unlinked_at_once_and_truncated_gradually()
+    public async Task A_large_file_is_unlinked_at_once_and_then_truncated()
     {
         const long Bytes = 20 << 20;
         using IFile file = _disk.Open(_temp["f"], FileAccessMode.Create);
@@ -105,9 +106,20 @@ public sealed class RealDiskTests : IDisposable
         _disk.DeleteLargeFile(_temp["f"]);
         Assert.False(_disk.FileExists(_temp["f"]));
 
-        HashSet<long> seen = [];
-        await Eventually.HoldsAsync(() => seen.Add(file.Length) && file.Length == 0, "nothing is left");
-        Assert.True(seen.Count > 2, string.Join(' ', seen));
+        await Eventually.HoldsAsync(() => file.Length == 0, "nothing is left");
+    }
+
+    [Fact]
+    public async Task A_large_file_is_truncated_in_small_steps()
+    {
+        var lengths = new ConcurrentQueue<long>();
+        using var file = new ResizeRecorder(_temp["f"], lengths);
+        file.SetLength(10 << 20);
+        File.Delete(_temp["f"]);
+        new LargeFileDeleter().Free(file);
+
+        await Eventually.HoldsAsync(() => !file.CanWrite, "the file is closed");
+        Assert.Equal([10 << 20, 6 << 20, 2 << 20, 0], lengths);
     }
 
     [Fact]
@@ -143,4 +155,14 @@ public sealed class RealDiskTests : IDisposable
     }
 
     private static string Failure(Action action) => Assert.ThrowsAny<IOException>(action).Message;
+
+    private sealed class ResizeRecorder(string path, ConcurrentQueue<long> lengths)
+        : FileStream(path, FileMode.CreateNew)
+    {
+        public override void SetLength(long value)
+        {
+            base.SetLength(value);
+            lengths.Enqueue(value);
+        }
+    }
 }
