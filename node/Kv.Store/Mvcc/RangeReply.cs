@@ -86,8 +86,8 @@ public sealed class RangeReply : IStoreResponse
 
     public void Dispose()
     {
-        if (Interlocked.Exchange(ref _isRented, 0) == 0)
-            return;
+        // A second call is a bug: if the reply has been rented again by then, it empties another read's response.
+        Invariant.Require(Interlocked.Exchange(ref _isRented, 0) == 1);
         if (_view is { } view)
             Backend.Release(view);
         _view = null;

@@ -66,9 +66,7 @@ internal static class StoreTargets
     private static RangeResponse? ReadRange(FuzzedStore store, byte[] request)
     {
         using RangeReply reply = store.Parts.Kv.Range(request, default);
-        if (reply.Error != KvError.None)
-            return null;
-        return RangeResponse.Parser.ParseFrom(reply.TakeEncoded());
+        return reply.Error == KvError.None ? RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 61)) : null;
     }
 
     private static bool Write(int field, byte[] request, MessageParser response)
