@@ -4,7 +4,10 @@ using OpenTelemetry.Metrics;
 
 namespace Kv.Node.Tests.Metrics;
 
-/// <summary>Tests the metrics that the OpenTelemetry SDK collects through the meter.</summary>
+/// <summary>Tests the metrics that the OpenTelemetry SDK collects through the meter. These tests run alone, because the
+/// SDK listens to every meter of that name in the process.</summary>
+[CollectionDefinition(nameof(MeterBridgeTests), DisableParallelization = true)]
+[Collection(nameof(MeterBridgeTests))]
 public sealed class MeterBridgeTests
 {
     private static readonly double[] Observed = [0.0004, 0.001, 0.0015, 3, 5000];
