@@ -307,6 +307,13 @@ internal sealed unsafe class Http2Session : IDisposable
             return copied;
         }
 
+        // A failed handler resets the stream and then completes its body. The client must not see a normal end.
+        if (isLast && stream.IsReset)
+        {
+            stream.Response.OnSent(body.Start, 0);
+            return Nghttp2.Deferred;
+        }
+
         int count = (int)Math.Min(body.Length, bytesMax);
         if (isLast && count == body.Length)
         {

@@ -49,6 +49,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     private readonly Action _onRead;
     private CancellationTokenSource? _aborted;
     private volatile bool _isGone;
+    private volatile bool _isReset;
     private int _signals;
     private bool _isSeen;
     private bool _isShowing;
@@ -118,6 +119,9 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
 
     /// <summary>The HTTP/2 error code with which the application resets the stream.</summary>
     public int ResetCode { get; private set; }
+
+    /// <summary>Whether the application has reset the stream. The I/O loop may not have the signal yet.</summary>
+    public bool IsReset => _isReset;
 
     public CancellationToken RequestAborted
     {
@@ -208,6 +212,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
         Owed = 0;
         IsRequestWhole = false;
         _isSeen = false;
+        _isReset = false;
         IsSubmitted = false;
         IsDeferred = false;
         IsBegun = false;
@@ -355,6 +360,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     public void Reset(int errorCode)
     {
         ResetCode = errorCode;
+        _isReset = true;
         Connection.Signal(this, StreamSignals.Resets);
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -19,14 +20,14 @@ public sealed class NotesServer : Notes.NotesBase, IAsyncDisposable
 
     private NotesServer(GrpcServerOptions options)
     {
-        Server = new GrpcServer(options with { Faulted = (_, fault) => Faults.Add(fault) });
+        Server = new GrpcServer(options with { Faulted = (_, fault) => Faults.Enqueue(fault) });
         Server.Add(Notes.BindService(this));
         Server.AddUnary(RawPath, RawEcho.AnswerAsync);
     }
 
     public GrpcServer Server { get; }
 
-    public List<Exception> Faults { get; } = [];
+    public ConcurrentQueue<Exception> Faults { get; } = new();
 
     public int Port => ((IPEndPoint)Server.EndPoints[0]).Port;
 

@@ -92,9 +92,12 @@ public sealed class RawUnaryTests : IAsyncLifetime
     [Fact]
     public async Task A_response_that_violates_its_declared_length_is_reset()
     {
-        await Assert.ThrowsAnyAsync<HttpRequestException>(() => CallAsync([RawEcho.BreakPromise]));
+        // With many calls, some fail while the connection is sending their bytes.
+        const int Count = 2000;
+        await Parallel.ForAsync(0, Count, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, _) =>
+            await Assert.ThrowsAnyAsync<HttpRequestException>(() => CallAsync([RawEcho.BreakPromise])));
 
-        Assert.Single(_server.Faults);
+        await Eventually.HoldsAsync(() => _server.Faults.Count == Count, "each failure is reported");
         Assert.Equal(StatusCode.OK, (await CallAsync([1])).Status.StatusCode);
     }
 
