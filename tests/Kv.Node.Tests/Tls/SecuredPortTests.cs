@@ -153,7 +153,7 @@ public sealed class SecuredPortTests
     public async Task A_stalled_handshake_times_out()
     {
         await using SecuredServer server = await SecuredServer.StartAsync(
-            options: new GrpcServerOptions { FirstBytesTimeout = TimeSpan.FromMilliseconds(200) });
+            options: new GrpcServerOptions { FirstBytesTimeout = TimeSpan.FromSeconds(1) });
         byte[] hello = await HelloAsync();
         foreach (byte[] beginning in new[] { [], hello[..1], hello[..50], hello })
         {
