@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 
 namespace Kv;
 
-/// <summary>Indicates a bug, not bad input. It is never handled: the process exits and recovers from disk, because a
-/// short outage is better than data loss.</summary>
+/// <summary>Indicates a bug, not bad input. In a call's handler, it is logged and fails that call. Elsewhere the
+/// process exits and recovers from disk, because a short outage is better than data loss.</summary>
 public sealed class InvariantViolationException(string message) : Exception(message);
 
 /// <summary>Assertions that stay enabled in production.</summary>
