@@ -65,8 +65,11 @@ internal static class StoreTargets
 
     private static RangeResponse? ReadRange(FuzzedStore store, byte[] request)
     {
-        using RangeReply reply = store.Parts.Kv.Range(request, default);
-        return reply.Error == KvError.None ? RangeResponse.Parser.ParseFrom(StoreHarness.Copy(reply, 61)) : null;
+        RangeReply reply = store.Parts.Kv.Range(request, default);
+        if (reply.Error == KvError.None)
+            return RangeResponse.Parser.ParseFrom(reply.TakeEncoded());
+        reply.Dispose();
+        return null;
     }
 
     private static bool Write(int field, byte[] request, MessageParser response)
