@@ -1,5 +1,5 @@
 using System.Net;
-using System.Net.Sockets;
+using Kv.Testing;
 using Kv.Tools;
 
 namespace Kv.Node.Tests.Cli;
@@ -26,8 +26,9 @@ public sealed class HealthProbeTests
     public async Task An_unreachable_endpoint_fails_the_probe()
     {
         var error = new StringWriter();
+        string url = $"http://127.0.0.1:{TestPorts.Next(IPAddress.Loopback)}/health";
 
-        int code = await HealthProbe.RunAsync($"http://127.0.0.1:{FreePort()}/health", TextWriter.Null, error);
+        int code = await HealthProbe.RunAsync(url, TextWriter.Null, error);
 
         Assert.Equal(1, code);
         Assert.NotEmpty(error.ToString());
@@ -47,7 +48,7 @@ public sealed class HealthProbeTests
 
     private static HttpListener Listen(out string url)
     {
-        url = $"http://127.0.0.1:{FreePort()}/";
+        url = $"http://127.0.0.1:{TestPorts.Next(IPAddress.Loopback)}/";
         var listener = new HttpListener();
         listener.Prefixes.Add(url);
         listener.Start();
@@ -60,12 +61,5 @@ public sealed class HealthProbeTests
         context.Response.StatusCode = status;
         await context.Response.OutputStream.WriteAsync("as it is\n"u8.ToArray());
         context.Response.Close();
-    }
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 }

@@ -9,6 +9,7 @@ using Kv.Peers.Outbound;
 using Kv.Primitives;
 using Kv.Raft;
 using Kv.Store;
+using Kv.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Node.Tests.Peers;
@@ -36,7 +37,7 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     public PeerNode(ulong id, Func<PeerTransportOptions, PeerTransportOptions>? change = null)
     {
         Id = new NodeId(id);
-        var address = new IPEndPoint(IPAddress.Loopback, FreePort());
+        var address = new IPEndPoint(IPAddress.Loopback, TestPorts.Next(IPAddress.Loopback));
         Url = $"http://{address}";
         EndPoint = address;
         var options = new PeerTransportOptions
@@ -240,12 +241,5 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     {
         if (!isActive)
             Interlocked.Increment(ref _losses);
-    }
-
-    private static int FreePort()
-    {
-        using var probe = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
-        probe.Start();
-        return ((IPEndPoint)probe.LocalEndpoint).Port;
     }
 }

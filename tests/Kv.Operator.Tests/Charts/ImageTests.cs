@@ -3,7 +3,6 @@ using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Programs;
-using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Json;
 using Kv.Testing;
 
@@ -84,8 +83,8 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
         using var data = new TempDirectory();
         File.SetUnixFileMode(data.Path, (UnixFileMode)0x1FF);
         var address = IPAddress.Parse("127.0.0.9");
-        string client = $"http://{address}:{StoreNode.FreePort(address)}";
-        string peer = $"http://{address}:{StoreNode.FreePort(address)}";
+        string client = $"http://{address}:{TestPorts.Next(address)}";
+        string peer = $"http://{address}:{TestPorts.Next(address)}";
         string[] command =
         [
             "/app/kv-node", "--name", "one", "--data-dir", "/var/lib/kv/data", "--listen-client-urls", client,

@@ -7,7 +7,6 @@ using Kv.Operator.Planning;
 using Kv.Operator.Tests.Kubernetes;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
-using Kv.Sandbox.ApiServer.Storage;
 using Kv.Testing;
 using Microsoft.AspNetCore.Http;
 
@@ -41,7 +40,7 @@ public sealed partial class HostTests : IAsyncLifetime
 
     private readonly TempDirectory _folder = new();
     private readonly HttpClient _http = new();
-    private readonly string _metrics = $"127.0.0.1:{StoreNode.FreePort(IPAddress.Loopback)}";
+    private readonly string _metrics = $"127.0.0.1:{TestPorts.Next(IPAddress.Loopback)}";
     private FakeApiServer _server = null!;
     private Process? _process;
     private Task<string> _output = null!;

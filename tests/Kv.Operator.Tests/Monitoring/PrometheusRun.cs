@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
-using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Json;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Monitoring;
 
@@ -20,7 +20,7 @@ internal sealed class PrometheusRun : IDisposable
     public PrometheusRun(string folder)
     {
         IPAddress address = IPAddress.Loopback;
-        string at = $"{address}:{StoreNode.FreePort(address)}";
+        string at = $"{address}:{TestPorts.Next(address)}";
         _http = new HttpClient { BaseAddress = new Uri($"http://{at}/api/v1/") };
         var start = new ProcessStartInfo(
             "prometheus",

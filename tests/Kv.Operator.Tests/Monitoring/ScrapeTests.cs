@@ -5,7 +5,6 @@ using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
-using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Json;
 using Kv.Testing;
 
@@ -54,7 +53,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
                 "destination": { "persistentVolumeClaim": { "claimName": "backups" } } } }
             """);
         using var folder = new TempDirectory();
-        string client = $"127.0.0.1:{StoreNode.FreePort(IPAddress.Loopback)}";
+        string client = $"127.0.0.1:{TestPorts.Next(IPAddress.Loopback)}";
         using Process etcd = StartEtcd(folder["etcd"], client);
         await site.AddTargetAsync(client, new JsonObject
         {
@@ -101,7 +100,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
     private static Process StartEtcd(string folder, string client)
     {
         RealEtcd.MustBeThere();
-        string peer = $"http://127.0.0.1:{StoreNode.FreePort(IPAddress.Loopback)}";
+        string peer = $"http://127.0.0.1:{TestPorts.Next(IPAddress.Loopback)}";
         return Process.Start(new ProcessStartInfo(
             RealEtcd.Program,
             [

@@ -35,7 +35,7 @@ public sealed class NamespaceUndoTests : IDisposable
     [RealFact]
     public async Task A_deleted_namespace_comes_back_with_its_contents()
     {
-        var status = new Uri($"http://127.0.0.1:{StoreNode.FreePort(IPAddress.Loopback)}/status");
+        var status = new Uri($"http://127.0.0.1:{TestPorts.Next(IPAddress.Loopback)}/status");
         using var archiver = Process.Start(
             StoreNode.Program,
             [

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Net;
-using Kv.Sandbox.ApiServer.Storage;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
@@ -38,8 +38,8 @@ internal sealed class OperatorRun(string kubeconfig, string space, params string
             program ?? Program,
             [
                 "--kubeconfig", kubeconfig, "--namespaces", space, "--leader-elect", "false", "--log-format", "text",
-                "--health-address", $"{address}:{StoreNode.FreePort(address)}",
-                "--metrics-address", $"{address}:{StoreNode.FreePort(address)}",
+                "--health-address", $"{address}:{TestPorts.Next(address)}",
+                "--metrics-address", $"{address}:{TestPorts.Next(address)}",
                 // sandbox pods share one network
                 "--member-address", ScenarioFixture.IsForeign ? "0.0.0.0" : "$(POD_IP)",
                 .. flags,

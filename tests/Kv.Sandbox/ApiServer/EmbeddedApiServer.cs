@@ -8,6 +8,7 @@ using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.ApiServer.Types;
 using Kv.Sandbox.ApiServer.Verbs;
 using Kv.Sandbox.Json;
+using Kv.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -76,7 +77,7 @@ internal sealed class EmbeddedApiServer : IApiServer
             var resources = new ResourceHandler(parts, writer);
             await LoadDefinitionsAsync(parts, cancellationToken);
             await CreateNamespacesAsync(parts, writer, cancellationToken);
-            int port = options.Port > 0 ? options.Port : StoreNode.FreePort(options.Address);
+            int port = options.Port > 0 ? options.Port : TestPorts.Next(options.Address);
             var url = new Uri($"https://{options.Address}:{port}");
             WebApplication web = Build(new IPEndPoint(options.Address, port), certificate);
             web.Run(new ApiRequestDispatcher(parts, resources, url.Authority).AnswerAsync);

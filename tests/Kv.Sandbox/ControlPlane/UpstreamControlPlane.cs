@@ -3,6 +3,7 @@ using Kv.Sandbox.ApiServer.Access;
 using Kv.Sandbox.ApiServer.Storage;
 using Kv.Sandbox.Client;
 using Kv.Sandbox.Processes;
+using Kv.Testing;
 
 namespace Kv.Sandbox.ControlPlane;
 
@@ -43,7 +44,7 @@ internal sealed class UpstreamControlPlane : IApiServer
     {
         Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         using var certificate = ServerCertificate.Create(network.Server);
-        int port = StoreNode.FreePort(network.Server);
+        int port = TestPorts.Next(network.Server);
         var url = new Uri($"https://{network.Server}:{port}");
         var files = ControlFiles.Write(directory, certificate, url, tokens);
         StoreNode store =

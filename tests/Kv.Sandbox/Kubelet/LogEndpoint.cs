@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
+using Kv.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -19,7 +20,7 @@ internal sealed class LogEndpoint(Func<string, string, PodWorker?> find) : IAsyn
     public async Task StartAsync(string address, CancellationToken cancellationToken)
     {
         var host = IPAddress.Parse(address);
-        Port = ApiServer.Storage.StoreNode.FreePort(host);
+        Port = TestPorts.Next(host);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton<IHostLifetime, ApiServer.SilentLifetime>();
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>

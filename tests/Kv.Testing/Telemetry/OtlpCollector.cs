@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 
 namespace Kv.Testing;
 
@@ -90,11 +89,7 @@ public sealed class OtlpCollector : IAsyncDisposable
     {
         int process = Environment.ProcessId;
         var address = IPAddress.Parse($"127.{31 + (process % 60)}.{process / 60 % 250}.77");
-
-        // It must not listen: a child process that is just starting holds a copy, which would block the port.
-        using var probe = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        probe.Bind(new IPEndPoint(address, 0));
-        return probe.LocalEndPoint!.ToString()!;
+        return $"{address}:{TestPorts.Next(address)}";
     }
 
     /// <summary>Whether any request body contained these bytes.</summary>

@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
+using Kv.Testing;
 using Microsoft.AspNetCore.Http;
 
 namespace Kv.Interop.Tests.Snapshots.Stores;
@@ -85,7 +87,7 @@ public sealed class SeaweedServer : RealS3Server
                 "server", $"-dir={Data.Path}", $"-ip={Host}", $"-ip.bind={Host}", "-s3", $"-s3.port={Port}",
                 "-s3.port.iceberg=0", $"-s3.config={Data["s3.json"]}", "-master.telemetry=false",
                 "-master.volumeSizeLimitMB=256", "-volume.max=32", "-volume.minFreeSpace=64MiB",
-                .. listeners.Zip(FreePorts(listeners.Length), (name, port) => $"-{name}={port}"),
+                .. listeners.Select(name => $"-{name}={TestPorts.Next(IPAddress.Parse(Host))}"),
             ]);
         await StartAsync(start, CreateBucketAsync);
     }

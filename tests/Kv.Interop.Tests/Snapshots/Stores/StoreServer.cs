@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Kv.Backup;
 using Kv.Backup.Cli;
@@ -74,17 +72,6 @@ public abstract class StoreServer : IAsyncLifetime
     protected string Host => Address.Split(':')[0];
 
     protected string Port => Address.Split(':')[1];
-
-    /// <summary>Further ports of the server's address. No other test uses that address at the same time.</summary>
-    protected int[] FreePorts(int count)
-    {
-        TcpListener[] probes =
-            [.. Enumerable.Range(0, count + 1).Select(_ => new TcpListener(IPAddress.Parse(Host), 0))];
-        Array.ForEach(probes, probe => probe.Start());
-        int[] ports = [.. probes.Select(probe => ((IPEndPoint)probe.LocalEndpoint).Port)];
-        Array.ForEach(probes, probe => probe.Dispose());
-        return [.. ports.Where(port => $"{port}" != Port).Take(count)];
-    }
 
     /// <summary>Starts the server, and repeats <paramref name="prepare"/> until it succeeds.</summary>
     protected async Task StartAsync(ProcessStartInfo start, Func<Task> prepare)

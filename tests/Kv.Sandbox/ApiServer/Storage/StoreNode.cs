@@ -1,6 +1,6 @@
 using System.Net;
-using System.Net.Sockets;
 using Kv.Sandbox.Processes;
+using Kv.Testing;
 
 namespace Kv.Sandbox.ApiServer.Storage;
 
@@ -31,8 +31,8 @@ internal sealed class StoreNode : IAsyncDisposable
     public static async Task<StoreNode> StartAsync(
         string directory, IPAddress address, CancellationToken cancellationToken)
     {
-        string client = $"http://{address}:{FreePort(address)}";
-        string peer = $"http://{address}:{FreePort(address)}";
+        string client = $"http://{address}:{TestPorts.Next(address)}";
+        string peer = $"http://{address}:{TestPorts.Next(address)}";
         var process = ServerProcess.Start(
             Program,
             [
@@ -53,14 +53,6 @@ internal sealed class StoreNode : IAsyncDisposable
             await process.DisposeAsync();
             throw;
         }
-    }
-
-    public static int FreePort(IPAddress address)
-    {
-        // It must not listen: a child process that is just starting holds a copy, which would block the port.
-        using var probe = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        probe.Bind(new IPEndPoint(address, 0));
-        return ((IPEndPoint)probe.LocalEndPoint!).Port;
     }
 
     public ValueTask DisposeAsync() => _process.DisposeAsync();
