@@ -3,8 +3,7 @@ using System.Globalization;
 
 namespace Kv.Interop.Tests.Processes;
 
-/// <summary>A memory cgroup, v1 or v2, below the cgroup of the test process. Its processes must have exited before
-/// it is disposed.</summary>
+/// <summary>A memory cgroup, v1 or v2. Its processes must have exited before it is disposed.</summary>
 public sealed class MemoryCgroup : IDisposable
 {
     private static readonly TimeSpan RemovalMax = TimeSpan.FromSeconds(10);
@@ -37,7 +36,7 @@ public sealed class MemoryCgroup : IDisposable
         refusal = "";
         try
         {
-            (string parent, bool isV2) = OwnCgroup();
+            (string parent, bool isV2) = FindParent();
             string folder = Path.Combine(parent, $"kv-test-{Guid.NewGuid():N}");
             cgroup = new MemoryCgroup(Directory.CreateDirectory(folder).FullName, isV2);
             cgroup.Configure(limitBytes);
@@ -67,7 +66,7 @@ public sealed class MemoryCgroup : IDisposable
 
     // A line of /proc/self/cgroup is "ID:CONTROLLERS:PATH". One of mountinfo is
     // "ID PARENT DEVICE ROOT MOUNT_POINT ... - TYPE SOURCE OPTIONS". In a container, ROOT is often not "/".
-    private static (string Folder, bool IsV2) OwnCgroup()
+    private static (string Folder, bool IsV2) FindParent()
     {
         string[][] groups = [.. File.ReadLines("/proc/self/cgroup").Select(line => line.Split(':', 3))];
         string[]? v1 = groups.FirstOrDefault(group => group[1].Split(',').Contains("memory"));
@@ -77,12 +76,13 @@ public sealed class MemoryCgroup : IDisposable
             .Where(each => v1 is null ? each[^3] == "cgroup2" : each[^1].Split(',').Contains("memory"))
             .FirstOrDefault(each => path.StartsWith(each[3], StringComparison.Ordinal))
             ?? throw new IOException($"The cgroup {path} is not mounted.");
-        return (Path.Join(mount[4], path[mount[3].Length..]), v1 is null);
+
+        // With v2, only the root may both have processes and give its children a controller.
+        return v1 is null ? (mount[4], true) : (Path.Join(mount[4], path[mount[3].Length..]), false);
     }
 
     private void Configure(long limitBytes)
     {
-        // Cgroups v2 refuse this if the parent has processes, unless it is the root.
         if (_isV2 && !Has(LimitFile))
             Write("../cgroup.subtree_control", "+memory");
         LimitBytes = limitBytes;
