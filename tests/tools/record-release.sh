@@ -14,13 +14,16 @@ fixture=$root/tests/fixtures/files/releases/${release##*-}.tar.xz
 PATH=$(bash "$root/tests/tools/get-kubectl.sh"):$PATH
 work=$(mktemp -d)
 out=$work/out
+space=released
 sandbox=("$root/artifacts/bin/Kv.Sandbox/release/kv-sandbox" --directory "$work/sandbox")
 export KUBECONFIG=$work/sandbox/kubeconfig KUBECACHEDIR=$work/cache KV_NODE=$release/node/kv-node
-trap '"${sandbox[@]}" down; rm -rf "$work"' EXIT
+trap 'jobs -pr | xargs -r kill -KILL; "${sandbox[@]}" down; rm -rf "$work"' EXIT
 
 has_field() { grep -q "^ *$1:" "$release/crds/kvclusters.yaml"; }
 
-kubectl() { command kubectl --namespace released "$@"; }
+has_restores() { [ -e "$release/crds/kvrestores.yaml" ]; }
+
+kubectl() { command kubectl --namespace "$space" "$@"; }
 
 volume_of() { kubectl get pv "$(kubectl get pvc "$1" -o jsonpath='{.spec.volumeName}')" -o jsonpath='{..hostPath.path}'; }
 
@@ -33,6 +36,7 @@ start_cluster() {
         features="auth: { enabled: true }, archive: { destination: { $encoded }, intervalSeconds: 1,
             keepFor: 9000d, baseEvery: 9000d, verifyEvery: never }"
     fi
+    ! has_field prefixQuotas || features+=", prefixQuotas: [{ prefix: /limited/, size: 1k }]"
     cat > "$work/cluster.yaml" << END
 { apiVersion: v1, kind: Namespace, metadata: { name: released } }
 ---
@@ -83,11 +87,75 @@ END
 }
 
 # The members still run, so their volumes are as after a crash.
-save_state() {
+save_state() { # FOLDER
     local claim kinds=kvclusters,kvsnapshots,kvusers,secrets,services,pvc,poddisruptionbudgets
-    { kubectl get "$kinds" -o json; kubectl get pods demo-{0,1,2} -o json; } |
-        jq -s '[.[].items[] | del(.metadata.managedFields)]' > "$out/objects.json"
-    for claim in backups data-demo-{0,1,2}; do cp -r --sparse=always "$(volume_of "$claim")" "$out/$claim"; done
+    ! has_restores || kinds+=,kvrestores
+    { kubectl get "$kinds" -o json; kubectl get pods -l kvoperator.io/serving=true -o json; } |
+        jq -s '[.[].items[] | del(.metadata.managedFields)]' > "$1/objects.json"
+    for claim in $(kubectl get pvc -o 'jsonpath={.items[*].metadata.name}'); do
+        cp -r --sparse=always "$(volume_of "$claim")" "$1/$claim"
+    done
+}
+
+# A cluster of one that a KvRestore has taken back to a snapshot, in a namespace of its own.
+record_restore() {
+    local space=restored plan
+    sed 's/released/restored/; /replicas: 3/,$d' "$work/cluster.yaml" > "$work/restored.yaml"
+    echo '  spec: { replicas: 1, storage: { size: 1Gi } } }' >> "$work/restored.yaml"
+    { echo ---; cat "$work/restored.yaml"; } | kubectl apply -f -
+    put_when_ready kept
+    take_snapshot plain "persistentVolumeClaim: { claimName: backups }"
+    put_when_ready discarded
+    kubectl apply -f - <<< '{ "apiVersion": "kvoperator.io/v1", "kind": "KvRestore", "metadata": { "name": "back" },
+        "spec": { "cluster": "demo", "from": { "snapshot": { "name": "plain" } } } }'
+    kubectl wait --for=jsonpath='{.status.plan.id}' kvr/back --timeout=3m
+    plan=$(kubectl get kvr back -o jsonpath='{.status.plan.id}')
+    kubectl patch kvr back --type merge --patch "{\"spec\":{\"confirm\":\"$plan\"}}"
+    kubectl wait --for=jsonpath='{.status.phase}'=Done kvr/back --timeout=3m
+    put_when_ready later
+    mkdir "$out/restored"
+    save_answers restored/end
+    save_state "$out/restored"
+}
+
+put_when_ready() { # KEY
+    kubectl wait --for=condition=Ready kvc/demo --timeout=3m
+    ETCDCTL_ENDPOINTS=http://$(kubectl get pods -l kvoperator.io/serving=true -o jsonpath='{..podIP}'):2379
+    etcdctl put "$1" yes
+}
+
+start_member() { # NUMBER
+    local host=http://127.77.0
+    "$KV_NODE" --name "m$1" --data-dir "$work/m$1" --data-check-time 200ms \
+        --{listen,advertise}-client-urls="$host.$1:2379" --{listen,initial-advertise}-peer-urls="$host.$1:2380" \
+        --initial-cluster "m1=$host.1:2380,m2=$host.2:2380,m3=$host.3:2380" &>> "$work/m$1.log" &
+    members[$1]=$!
+}
+
+kill_member() { kill -KILL "${members[$1]}"; wait "${members[$1]}" 2> /dev/null || true; }
+
+wait_for() { timeout 120 bash -c "until $1; do sleep 0.05; done"; }
+
+# Member 2 copies the database of member 1, and member 1 then finds damage. With member 3 absent, both markers stay.
+record_markers() {
+    local members=() db=$work/m1/member/snap/db offset
+    start_member 1
+    start_member 2
+    wait_for "ETCDCTL_ENDPOINTS=http://127.77.0.2:2379 etcdctl put key sound-value"
+    wait_for "grep -q sound-value $db && grep -q sound-value $work/m2/member/snap/db"
+    kill_member 2
+    dd if=/dev/zero of="$work/m2/member/snap/db" bs=8192 count=1 conv=notrunc status=none
+    start_member 2
+    wait_for "compgen -G '$work/m2/member/unconfirmed-*' && [ -e $work/m2/member/snap/db.damaged ]"
+    wait_for "[ -e $work/m2/member/snap/db ]"
+    kill_member 2
+    for offset in $(grep -abo sound-value "$db" | cut -d: -f1); do
+        printf wrong | dd of="$db" bs=1 seek="$offset" conv=notrunc,fsync status=none
+    done
+    wait_for "[ -e $work/m1/member/damaged ]"
+    kill_member 1
+    cp -r --sparse=always "$work/m1" "$out/damaged"
+    cp -r --sparse=always "$work/m2" "$out/copied"
 }
 
 mkdir "$out"
@@ -100,10 +168,16 @@ save_answers snapshot
 take_snapshot plain "persistentVolumeClaim: { claimName: backups }"
 [ -z "$encoded" ] || take_snapshot encoded "$encoded"
 write_keys /late/
+! has_field prefixQuotas || seq 1000 | etcdctl put /limited/full
 save_answers end
 [ -z "$encoded" ] ||
     kubectl wait --for=jsonpath='{.status.archive.untilRevision}'="$(jq .revision "$out/end.json")" kvc/demo --timeout=2m
-save_state
+save_state "$out"
+if has_restores; then # the first release with KvRestore is also the first with markers
+    unset ETCDCTL_USER
+    record_restore
+    record_markers
+fi
 mkdir -p "${fixture%/*}"
 tar -C "$out" --sparse --owner=0 --group=0 --numeric-owner -cJf "$fixture" .
 echo "wrote $fixture"

@@ -3,10 +3,14 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using k8s.Models;
+using Kv.Files;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Operator.Tests.RealNodes;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Replication;
+using Kv.Store;
+using Kv.Testing;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Operator.Tests.EarlierReleases;
@@ -16,9 +20,14 @@ public sealed class StoredByReleaseTests
 {
     private static readonly string[] WithoutArchive = ["0ce90c7e", "e94ff0af"];
 
+    /// <summary>These also lack checksums, quotas and KvRestore.</summary>
+    private static readonly string[] WithoutMarkers = [.. WithoutArchive, "ecc98cd2"];
+
     public static TheoryData<string> All => [.. StoredRelease.Commits];
 
     public static TheoryData<string> WithArchive => [.. StoredRelease.Commits.Except(WithoutArchive)];
+
+    public static TheoryData<string> WithMarkers => [.. StoredRelease.Commits.Except(WithoutMarkers)];
 
     [Theory]
     [MemberData(nameof(All))]
@@ -66,38 +75,107 @@ public sealed class StoredByReleaseTests
     }
 
     [Theory]
-    [MemberData(nameof(All))]
-    public async Task The_operator_continues_the_cluster_with_its_pods_its_volumes_and_its_backups(string commit)
+    [MemberData(nameof(WithMarkers))]
+    public void The_checksums_and_markers_of_a_member_keep_their_meaning(string commit)
     {
         using var release = new StoredRelease(commit);
-        await using var site = new ScenarioFixture { Space = StoredRelease.Space };
+        var disk = new RealDisk();
+        MemberMarks MarksOf(string member) => new(disk, new MemberFiles(release[member]));
+        bool HasSoundRows(string member) =>
+            StoreSnapshot.Read(disk, new MemberFiles(release[member]).PageFile, store => store.CheckRows());
+
+        Assert.True(HasSoundRows("copied"));
+        Assert.True(MarksOf("copied").IsCopy);
+        Assert.Null(MarksOf("copied").ReadDamage());
+        Assert.Throws<CorruptDataException>(() => HasSoundRows("damaged"));
+        Assert.False(MarksOf("damaged").IsCopy);
+        Assert.Contains("checksum", MarksOf("damaged").ReadDamage()!.Finding, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [MemberData(nameof(WithMarkers))]
+    public async Task A_finished_restore_is_not_repeated_and_its_old_volume_is_kept(string commit)
+    {
+        using var release = new StoredRelease(commit, "restored");
+        await using var site = new ScenarioFixture { Space = release.Space };
+        await using ScenarioCluster cluster = await StartMembersAsync(site, release, ReleaseBuild.Current);
+
+        await UpgradeAsync(cluster);
+
+        await MustAnswerAsync(cluster, [], release.AnswersAt("end"));
+        KvRestoreStatus restore = (await site.Client.GetAsync<V1KvRestore>("back", site.Space))!.Status;
+        Assert.Equal(RestorePhase.Done, restore.Phase);
+        string old = Assert.Single(restore.OldVolumes!).Name;
+        Assert.Null((await site.Client.GetAsync<V1PersistentVolumeClaim>(old, site.Space))!.DeletionTimestamp());
+    }
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public Task The_operator_continues_the_cluster_with_its_volumes_and_its_backups(string commit) =>
+        ContinueAsync(commit, ReleaseBuild.Current);
+
+    [Theory]
+    [MemberData(nameof(WithArchive))]
+    [OutsideGate("It builds the releases. The gate runs this build in their pods.")]
+    public async Task The_operator_keeps_the_pods_that_run_the_release_until_it_upgrades_them(string commit) =>
+        await ContinueAsync(commit, await ReleaseBuild.PreviousAsync(commit));
+
+    /// <summary>Starts the stored pods with the node of a build, and no operator.</summary>
+    private static async Task<ScenarioCluster> StartMembersAsync(
+        ScenarioFixture site, StoredRelease release, ReleaseBuild build)
+    {
         await site.InitializeAsync();
         await site.Operator.KillAsync();
-
-        // A pod whose tag is a release must run that release. With an etcd version as its tag, it runs this build.
-        string image = $"{release.ObjectsOf("KvCluster")[0]["status"]!["image"]}";
-        bool hasReleaseTag = Releases.OfImage(image) is not null;
-        if (hasReleaseTag)
-            site.Images.Add(image, (await ReleaseBuild.PreviousAsync(commit)).Node);
+        site.Images.Add(release.Image, build.Node);
         await release.LoadAsync(site);
-        await using var cluster = new ScenarioCluster(site, "demo");
-        await cluster.UntilPodsAsync("serve", pods => pods.Count(ScenarioCluster.IsServing) == 3);
-        V1KvCluster before = await cluster.GetAsync();
+        var cluster = new ScenarioCluster(site, "demo");
+        int count = release.ObjectsOf("Pod").Length;
+        await cluster.UntilPodsAsync("serve", pods => pods.Count(ScenarioCluster.IsServing) == count);
+        return cluster;
+    }
 
-        site.Operator.Start();
+    private static async Task UpgradeAsync(ScenarioCluster cluster)
+    {
+        await cluster.ChangeAsync($$"""{"version":"{{Releases.Current}}"}""");
+        cluster.Site.Operator.Start();
         await cluster.UntilReconciledAgainAsync();
+        await cluster.UntilAsync("run this build", current =>
+            current.Status.Release == Releases.Current && ScenarioCluster.IsReady(current));
+    }
 
-        Assert.Equal(IdentityOf(before), IdentityOf(await cluster.GetAsync()));
-        Assert.Equal(
-            release.ObjectsOf("Pod").Select(pod => $"{pod["metadata"]!["uid"]}").Order(),
-            cluster.Pods.Select(pod => pod.Uid()).Order());
-        if (hasReleaseTag)
+    private static async Task MustEnforceQuotaAsync(ScenarioCluster cluster)
+    {
+        Metadata root = await LogInAsRootAsync(cluster);
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("/limited/key") };
+        RpcException refusal = await Assert.ThrowsAsync<RpcException>(
+            async () => await new KV.KVClient(cluster.Channels.For(cluster.Serving()[0])).PutAsync(put, root));
+        Assert.Equal(StatusCode.ResourceExhausted, refusal.StatusCode);
+    }
+
+    private static async Task ContinueAsync(string commit, ReleaseBuild build)
+    {
+        using var release = new StoredRelease(commit);
+        await using var site = new ScenarioFixture { Space = release.Space };
+        await using ScenarioCluster cluster = await StartMembersAsync(site, release, build);
+        V1KvCluster before = await cluster.GetAsync();
+        if (!WithoutMarkers.Contains(commit))
+            await MustEnforceQuotaAsync(cluster);
+
+        // A pod whose tag is a release must run that release. With an etcd version as its tag, it may run any.
+        string? tag = Releases.OfImage(release.Image)?.ToString();
+        if (tag is null || tag == Releases.Current || build != ReleaseBuild.Current)
         {
-            await cluster.ChangeAsync($$"""{"version":"{{Releases.Current}}"}""");
-            await cluster.UntilAsync("run this build", current =>
-                current.Status.Release == Releases.Current && ScenarioCluster.IsReady(current));
+            site.Operator.Start();
+            await cluster.UntilReconciledAgainAsync();
+            Assert.Equal(
+                release.ObjectsOf("Pod").Select(pod => $"{pod["metadata"]!["uid"]}").Order(),
+                cluster.Pods.Select(pod => pod.Uid()).Order());
         }
 
+        if (tag is not null)
+            await UpgradeAsync(cluster);
+
+        Assert.Equal(IdentityOf(before), IdentityOf(await cluster.GetAsync()));
         Metadata root = await LogInAsRootAsync(cluster);
         await MustAnswerAsync(cluster, root, release.AnswersAt("end"));
         if (!WithoutArchive.Contains(commit))

@@ -11,12 +11,10 @@ namespace Kv.Operator.Tests.EarlierReleases;
 
 /// <summary>The objects and volumes that a release left behind, as <c>tests/tools/record-release.sh</c> saved them.
 /// </summary>
-internal sealed class StoredRelease(string commit) : IDisposable
+/// <param name="folder">The folder of a further cluster in the fixture.</param>
+internal sealed class StoredRelease(string commit, string folder = "") : IDisposable
 {
-    /// <summary>The members' data has this namespace in its peer URLs.</summary>
-    public const string Space = "released";
-
-    private static readonly string[] OwnKinds = ["KvCluster", "KvSnapshot", "KvUser"];
+    private static readonly string[] OwnKinds = ["KvCluster", "KvSnapshot", "KvUser", "KvRestore"];
 
     private readonly TempDirectory _files = Fixture.Unpack($"releases/{commit}");
 
@@ -24,15 +22,20 @@ internal sealed class StoredRelease(string commit) : IDisposable
         File.ReadLines(Path.Combine(ChartFiles.Root, "tests", "releases.txt"))
             .Where(line => line.Length > 0).Select(line => line[..8]);
 
-    public string this[string path] => _files[path];
+    /// <summary>The members' data has this namespace in its peer URLs.</summary>
+    public string Space => ObjectsOf("KvCluster")[0].Text("metadata", "namespace")!;
+
+    public string Image => ObjectsOf("KvCluster")[0].Text("status", "image")!;
+
+    public string this[string path] => _files[Path.Combine(folder, path)];
 
     /// <summary>What the release answered: the revision, the keys and values, their hash, and the leases.</summary>
     /// <param name="moment"><c>snapshot</c> or <c>end</c>.</param>
-    public JsonNode AnswersAt(string moment) => JsonNode.Parse(File.ReadAllText(_files[$"{moment}.json"]))!;
+    public JsonNode AnswersAt(string moment) => JsonNode.Parse(File.ReadAllText(this[$"{moment}.json"]))!;
 
     public JsonObject[] ObjectsOf(params string[] kinds) =>
     [
-        .. JsonNode.Parse(File.ReadAllText(_files["objects.json"]))!.AsArray().OfType<JsonObject>()
+        .. JsonNode.Parse(File.ReadAllText(this["objects.json"]))!.AsArray().OfType<JsonObject>()
             .Where(each => kinds.Contains(each.Text("kind"))),
     ];
 
@@ -52,7 +55,7 @@ internal sealed class StoredRelease(string commit) : IDisposable
         {
             await BackupTool.UntilBoundAsync(site, claim);
             await Tool.RunAsync(
-                new ProcessStartInfo("cp", ["-a", $"{_files[claim]}/.", await site.VolumeOfAsync(claim)]),
+                new ProcessStartInfo("cp", ["-a", $"{this[claim]}/.", await site.VolumeOfAsync(claim)]),
                 ScenarioCluster.WaitTimeout);
         }
 
