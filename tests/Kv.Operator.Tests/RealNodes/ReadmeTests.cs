@@ -125,7 +125,7 @@ public sealed class ReadmeTests : IAsyncLifetime
             "kubectl delete services --field-selector 'metadata.name!=kubernetes'");
     }
 
-    private static string Documented(string start)
+    internal static string Documented(string start)
     {
         DocCommand? found = DocCommand.All.Where(command => command.Document != DisasterTests.Page)
             .OrderBy(command => !command.Document.StartsWith("docs/start/", Ordinal))

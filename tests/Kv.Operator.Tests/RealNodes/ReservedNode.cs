@@ -40,7 +40,10 @@ internal sealed class ReservedNode : IAsyncDisposable
                 }
               }] },
               "podAntiAffinity": { "requiredDuringSchedulingIgnoredDuringExecution": [
-                { "labelSelector": {}, "topologyKey": "kubernetes.io/hostname" }
+                {
+                  "labelSelector": { "matchExpressions": [{ "key": "{{Names.Cluster}}", "operator": "Exists" }] },
+                  "topologyKey": "kubernetes.io/hostname"
+                }
               ] }
             }
             """),

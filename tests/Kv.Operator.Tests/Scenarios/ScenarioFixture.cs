@@ -58,11 +58,14 @@ public sealed class ScenarioFixture : IAsyncLifetime
 
     internal string Space { get; init; } = $"kv-scenarios-{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
 
+    /// <summary>False if the test installs an operator itself.</summary>
+    internal bool HasOperator { get; init; } = true;
+
     /// <summary>The images of a sandbox. A test may add one before a pod uses it.</summary>
     internal ImageTable Images { get; } = new();
 
     /// <summary>Operator and sandbox logs, for failure messages.</summary>
-    internal string Log => $"operator:\n{Operator.Output}\nsandbox:\n{string.Join('\n', _log.TakeLast(40))}";
+    internal string Log => $"operator:\n{_operator?.Output}\nsandbox:\n{string.Join('\n', _log.TakeLast(40))}";
 
     /// <summary>Returns a healthy three-member cluster, reused from the previous test if possible. The caller must
     /// leave it healthy.</summary>
@@ -171,8 +174,10 @@ public sealed class ScenarioFixture : IAsyncLifetime
         _client =
             new KubernetesApiClient(KubernetesClientConfiguration.BuildConfigFromConfigFile(kubeconfig), _metrics);
         Kubectl = new Kubectl(kubeconfig, _folder["cache"]);
-        string account = await InstallAsync(kubeconfig);
         await _client.CreateAsync(new V1Namespace { Metadata = new V1ObjectMeta { Name = Space } });
+        if (!HasOperator)
+            return;
+        string account = await InstallAsync(kubeconfig);
         string repository = Environment.GetEnvironmentVariable("KV_SCENARIOS_IMAGE") ?? "kv-node";
         _operator = new OperatorRun(
             account,
