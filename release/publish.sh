@@ -16,6 +16,7 @@ out=artifacts/release
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 [ -f "$out/kv-operator-$version.tgz" ] || fail "$out does not hold release $version. Run release/build.sh first."
+bash release/audit.sh
 
 # The images come from buildah's storage, because the archives lack the health check. Any later build replaces them.
 for image in "${images[@]}"; do

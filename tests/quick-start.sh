@@ -26,7 +26,7 @@ folder=$PWD/.sandbox
 build() {
     [ -z "${KV_SANDBOX_PROGRAM:-}" ] || return 0
     echo "Building the sandbox, the operator and the node. The first build takes a minute or two."
-    dotnet build "$root/tests/Kv.Sandbox" -c Release -v q --nologo -p:RunAnalyzers=false
+    dotnet build "$root/tests/Kv.Sandbox" -c Release -v q --nologo
 }
 
 # etcdctl is a script, so that the variables that kv-node needs stay out of the user's shell.

@@ -1,126 +1,107 @@
 #!/usr/bin/env bash
-# Builds and runs the tests.
+# Builds and runs the tests, in phases. The first phase that fails ends the run.
 #
-#   tests/run.sh                  the quick tier; needs only the .NET SDK, and no root
+#   tests/run.sh                  the quick tier, as in "dotnet test"; needs only the .NET SDK, and no root
 #   tests/run.sh --gate           the gate, which every change must pass; continuous integration runs this
-#   tests/run.sh --all            the gate, and then every other test
-#   tests/run.sh Kv.Node.Tests    every test of the named projects; builds only what they need
-#   tests/run.sh --fresh-seeds    gives seeded tests new seeds; can be added to each of the above
+#   tests/run.sh --all            every phase
+#   tests/run.sh --phase A,B      the named phases; --list shows them all
+#   tests/run.sh --failed         the tests and checks that have failed in this checkout, and not passed since
 #
-# --gate, --all, Kv.Interop.Tests and Kv.Operator.Tests need Debian, root and micromamba, and install missing packages.
+# These choose tests from every phase, or narrow --gate or --phase:
+#
+#   --filter TEXT                 the tests whose full name contains the text; can be repeated
+#   Kv.Node.Tests                 the tests of the named projects
+#
+# Further options:
+#
+#   --keep-going                  runs the later phases after a failure
+#   --fresh-seeds                 gives seeded tests new seeds
+#
+# Tests of whole programs need Debian, root and micromamba, and install missing packages.
 # The last line of output counts test methods. The exit code is not 0 if anything failed.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 
 source tests/tools/prerequisites.sh
-source tests/count-tests.sh
-source tests/phases.sh
+for part in processes results steps needs selection phases; do source "tests/runner/$part.sh"; done
 
 # The compiler and most programs that the tests start end before profile-guided optimization pays off, and
 # compile faster if their code is not mapped twice.
 # Threads that spin while they wait take the CPU from the other programs of a test.
 export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 
+scratch=$PWD/artifacts/test-results  # the report of each test program and the log of each background job
 hang_seconds=${KV_HANG_SECONDS:-720} # a test that takes this long counts as hung
-project_seconds_max=2700 # the limit for a whole test program
-wrap=()                  # command that wraps each test run
-tier=quick               # quick, gate, all, or named for the projects on the command line
-projects=()
-declare -A quick_classes=() # for each project
+project_seconds_max=5400             # the limit for a whole test program
+wrap=()                              # the command that wraps each test program
+mode=                                # quick, gate, all, phase or failed
+keep_going=no
+plan=()     # the phases to run
+patterns=() # a test runs if its full name matches one of these
 
 usage() { sed -n '2,/^set /s/^# \?//p' tests/run.sh; }
 
 refuse() {
-    echo "$*" >&2
-    usage >&2
+    printf '%s\nSee tests/run.sh --help.\n' "$*" >&2
     exit 2
 }
 
-all_projects() { basename -s .csproj tests/*.Tests/*.Tests.csproj; }
-
-choose_tier() {
-    [[ $tier == quick || $tier == "$1" ]] || refuse "Give only one of --gate, --all and a list of projects."
-    tier=$1
+choose_mode() {
+    [[ ${mode:-$1} == "$1" ]] || refuse "Give only one of --gate, --all, --phase and --failed."
+    mode=$1
 }
 
 parse_arguments() {
-    local argument
-    for argument; do
-        case $argument in
-            --gate | --all) choose_tier "${argument#--}" ;;
+    local named=() filters=() projects=() name
+    while [ $# -gt 0 ]; do
+        case $1 in
+            --phase=* | --filter=*) set -- "${1%%=*}" "${1#*=}" "${@:2}"; continue ;;
+            --gate | --all | --failed) choose_mode "${1#--}" ;;
+            --phase)
+                [[ ${2:-} =~ ^[a-z][a-z0-9,-]*$ ]] || refuse "--phase needs one or more of:" $(phases_of all)
+                choose_mode phase
+                named+=(${2//,/ })
+                shift
+                ;;
+            --filter)
+                [[ ${2:-} =~ ^[A-Za-z0-9_.*]+$ ]] ||
+                    refuse "--filter needs a part of a test's name, such as FlagTableTests, without its arguments."
+                filters+=("$2")
+                shift
+                ;;
+            --keep-going) keep_going=yes ;;
             # Tests multiply a seed by up to 1,000, and the product must fit in 32 bits.
             --fresh-seeds) export KV_FIRST_SEED=$(((RANDOM * 32768 + RANDOM) % 1000000 + 2000)) ;;
+            --list) echo "$phase_table"; exit ;;
             -h | --help) usage; exit ;;
             *)
-                [[ $argument == *.Tests && -f tests/$argument/$argument.csproj ]] ||
-                    refuse "$argument is neither an option nor a test project:" $(all_projects)
-                choose_tier named
-                selected "$argument" || projects+=("$argument")
+                is_among "$1" "${all_projects[@]}" ||
+                    refuse "$1 is neither an option nor a test project: ${all_projects[*]}"
+                projects+=("$1")
                 ;;
         esac
+        shift
     done
-    case $tier in
-        quick) projects=(Kv.Node.Tests Kv.Operator.Tests Kv.Simulation.Tests) ;;
-        gate | all) mapfile -t projects < <(all_projects) ;;
+    for name in "${named[@]}"; do
+        is_among "$name" $(phases_of all) || refuse "There is no phase $name. The phases are:" $(phases_of all)
+    done
+    choose_patterns
+    case ${mode:=$(is_whole && echo quick || echo all)} in
+        phase) for name in $(phases_of all); do ! is_among "$name" "${named[@]}" || plan+=("$name"); done ;;
+        failed)
+            is_whole && [ -z "$(seed_settings)" ] ||
+                refuse "--failed repeats tests with their own seeds, so it takes no filter, project or seed."
+            plan=($(failed_phases))
+            ;;
+        *) plan=($(phases_of "$mode")) ;;
     esac
 }
 
-selected() { [[ " ${projects[*]} " == *" $1 "* ]]; }
-
-checks_form() { [[ $tier == gate || $tier == all ]]; }
-
-# Whether a test class is in the quick tier. Such a class needs no other program.
-is_quick() {
-    [[ $1 != Kv.Node.Tests.* && $1 != Kv.Simulation.Tests.* ]] || return 0
-    case ${1#Kv.Operator.Tests.} in
-        Kv.* | Reconciling.ArgoHealthTests | Reconciling.ExposureTests) return 1 ;;
-        Kubernetes.EndToEndTests | Objects.ResumeTests) return 1 ;;
-        Planning.* | Reconciling.* | Kubernetes.* | Members.* | Objects.* | Snapshots.* | Trust.* | Api.CrdTests) ;;
-        Commands.RerunTests | Docs.ApiReferenceTests | Docs.LinkTests | Hosting.Cluster*Tests) ;;
-        *) return 1 ;;
-    esac
-}
-
-list_tests() { # PROJECT classes|methods FILTER...
-    dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor -list "${@:2}" | grep '^Kv\.'
-}
-
-find_quick_classes() {
-    local project class found
-    for project in "${projects[@]}"; do
-        found=$(list_tests "$project" classes) || { echo "$project cannot list its tests."; return 1; }
-        for class in $found; do ! is_quick "$class" || quick_classes[$project]+=" $class"; done
-    done
-}
-
-# Prints OPTION before each quick class of the project.
-quick_filters() { # PROJECT OPTION
-    local class
-    for class in ${quick_classes[$1]:-}; do echo "$2" "$class"; done
-}
-
-prerequisites() { need_dotnet && need_nghttp2 && need_program xz xz-utils; }
-
-# The analyzers make a build half as long again, so only the gate runs them.
-build() {
-    local target targets=("${projects[@]/#/tests/}") options=(-p:RunAnalyzers=false) status=0
-    ! checks_form || targets=(KvOperator.sln) options=()
-    for target in "${targets[@]}"; do
-        dotnet build "$target" -c Release -v q --nologo -p:RestoreLockedMode=true "${options[@]}" || { status=1; break; }
-    done
-    dotnet build-server shutdown --vbcscompiler > /dev/null
-    [ "$status" = 0 ] && find_quick_classes
-}
-
-# Whether slow tests run only their first seeds; see SeedsAttribute.cs. --all then runs them in full after the gate.
-has_few_seeds() { [[ $tier != named && -z ${KV_FIRST_SEED:-} ]]; }
-
-run_quick_tests() {
-    local project chosen few_seeds=0
-    ! has_few_seeds || few_seeds=1
-    for project in "${projects[@]}"; do
-        chosen=$(quick_filters "$project" -class)
-        [ -z "$chosen" ] || KV_FEW_SEEDS=$few_seeds phase "$project, in process" run_tests "$project" $chosen
+check_variables() {
+    local name
+    [[ $hang_seconds =~ ^[1-9][0-9]*$ ]] || refuse "KV_HANG_SECONDS must be a number of seconds, not $hang_seconds."
+    for name in KV_SEED KV_FIRST_SEED; do
+        [[ ${!name:-1} =~ ^[0-9]+$ ]] || refuse "$name must be a number, not ${!name}."
     done
 }
 
@@ -131,30 +112,38 @@ claim_checkout() {
         echo "Another test run (process $other) is using this checkout. Wait for it, or use another clone." >&2
         return 1
     fi
-    rm -rf "$scratch" && mkdir -p "$scratch" && echo $$ > "$scratch/pid" && return
+    rm -rf "$scratch" && mkdir -p "$scratch" "$failures" && echo $$ > "$scratch/pid" && return
     echo "Cannot write to $scratch. If root ran the tests here before, delete the folder artifacts." >&2
     return 1
 }
 
+# Leaves the phases that it did not reach in the plan.
+run_plan() {
+    local phase
+    while [ "${#plan[@]}" -gt 0 ]; do
+        phase=${plan[0]} plan=("${plan[@]:1}")
+        if [ "$mode" = failed ]; then repeat_failures; else run_phase; fi
+        [[ $keep_going == yes || ${#failed_names[@]} == 0 ]] || return 0
+    done
+    [ "${#failed_names[@]}" != 0 ] || check_that_all_ran
+}
+
+advise() {
+    [ -z "$(seed_settings)" ] || say "to get these seeds again, set" $(seed_settings)
+    [ "${#plan[@]}" = 0 ] || say "not reached: --phase $(IFS=,; echo "${plan[*]}")"
+    [ -z "$(failed_phases)" ] || say "to repeat what has failed: tests/run.sh --failed"
+    [ "$mode" != quick ] || say "this was the quick tier; a change must also pass tests/run.sh --gate"
+}
+
+check_variables
 parse_arguments "$@"
-scratch=$PWD/artifacts/test-results # the report of each test program and the log of each background job
-[[ $hang_seconds =~ ^[1-9][0-9]*$ ]] || refuse "KV_HANG_SECONDS must be a number of seconds, not $hang_seconds."
+[ "${#plan[@]}" -gt 0 ] || { echo "No failure is recorded in this checkout, so there is nothing to repeat."; exit; }
 claim_checkout || exit 1
-trap stop_jobs EXIT
-trap 'exit 130' INT
-seeds=${KV_FIRST_SEED:+"seeds start at $KV_FIRST_SEED; to repeat this run, set KV_FIRST_SEED=$KV_FIRST_SEED"}
-[ -z "$seeds" ] || say "$seeds"
-
-if step "prerequisites" prerequisites; then
-    if [ "$tier" != quick ] && { selected Kv.Interop.Tests || selected Kv.Operator.Tests; }; then
-        source tests/gate.sh
-        run_gate && [ "$tier" != gate ] && run_beyond_gate
-    else
-        step "build" build && run_quick_tests
-        [ "$tier" != quick ] || say "this was the quick tier; a change must also pass tests/run.sh --gate"
-    fi
-fi
-
+own_processes
+[ -z "$(seed_settings)" ] || say "the seeds of this run:" $(seed_settings)
+need sdk && start_ahead && run_plan
+finish_installing
 print_times
-[ -z "$seeds" ] || say "$seeds"
+print_slowest
+advise
 finish

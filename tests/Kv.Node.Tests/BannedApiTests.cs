@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Kv.Testing;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
@@ -7,6 +8,7 @@ namespace Kv.Node.Tests;
 
 /// <summary>Checks the lists in tests/banned. The analyzer ignores an entry that matches no API, and bans only the
 /// overloads that are listed.</summary>
+[Quick(ReadsSource = true)]
 public sealed class BannedApiTests
 {
     private static readonly CSharpCompilation Framework = CSharpCompilation.Create(

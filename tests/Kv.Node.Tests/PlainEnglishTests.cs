@@ -1,9 +1,11 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Kv.Testing;
 
 namespace Kv.Node.Tests;
 
 /// <summary>Keeps wording that needs a second reading out of comments, test names and Markdown pages.</summary>
+[Quick(ReadsSource = true)]
 public sealed partial class PlainEnglishTests
 {
     private static readonly (Regex Pattern, string Reason)[] Rules =

@@ -1,10 +1,12 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Kv.Testing;
 
 namespace Kv.Node.Tests;
 
 /// <summary>Enforces the style rules that can be automated but that no analyzer covers. Other style rules are advisory.
 /// Each finding has a file and line that an editor can jump to.</summary>
+[Quick(ReadsSource = true)]
 public sealed partial class TidyTests
 {
     private const int FileLinesMax = 500;

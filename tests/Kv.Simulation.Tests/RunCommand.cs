@@ -23,7 +23,8 @@ internal static class RunCommand
         ["--seed", "--hours", "--seconds", "--seeds", "--from", "--threads", "--failures", "--trace", "--rot"];
 
     /// <summary>Whether the arguments are for the simulator rather than the test runner.</summary>
-    public static bool IsSimulatorCommand(string[] arguments) => arguments is [var first, ..] && Names.Contains(first);
+    public static bool IsSimulatorCommand(string[] arguments) =>
+        arguments is [var first, ..] && Names.Contains(first) && !arguments.Contains("--server");
 
     public static int Run(string[] arguments)
     {

@@ -27,9 +27,6 @@ internal sealed class SeedRun(int from, int threads, Action<string> tell)
     /// <summary>The failure messages, each with its seed.</summary>
     public IReadOnlyCollection<string> Failures => _failures;
 
-    /// <summary>The number of seeds that ran to their end without a failure.</summary>
-    public int Passed => _reports.Count;
-
     public string Summary
     {
         get

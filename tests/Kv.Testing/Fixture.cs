@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using SharpCompress.Compressors.Xz;
 
 namespace Kv.Testing;
 
@@ -15,8 +16,12 @@ public static class Fixture
     public static TempDirectory Unpack(string name)
     {
         var target = new TempDirectory();
-        Run("tar", "-xJSf", Path.Combine(Files, name + ".tar.xz"), "-C", target.Path);
-        return target;
+        using Process tar = Process.Start(
+            new ProcessStartInfo("tar", ["-xSf", "-", "-C", target.Path]) { RedirectStandardInput = true })!;
+        using (Stream input = tar.StandardInput.BaseStream)
+            Decompress(name + ".tar", input);
+        tar.WaitForExit();
+        return tar.ExitCode == 0 ? target : throw new IOException($"tar exited with {tar.ExitCode} for {name}");
     }
 
     /// <summary>Decompresses <c>{name}.xz</c> into a new temporary directory. An example name is "3.5.30-snapshot.db".
@@ -24,8 +29,8 @@ public static class Fixture
     public static TempDirectory Decompress(string name)
     {
         var target = new TempDirectory();
-        File.Copy(Path.Combine(Files, name + ".xz"), target[name + ".xz"]);
-        Run("xz", "-d", target[name + ".xz"]);
+        using FileStream file = File.Create(target[name]);
+        Decompress(name, file);
         return target;
     }
 
@@ -41,12 +46,12 @@ public static class Fixture
             .Order(StringComparer.Ordinal),
     ];
 
-    private static void Run(string program, params string[] arguments)
+    // The program xz is missing on many machines, such as the SDK's image.
+    private static void Decompress(string name, Stream target)
     {
-        using var process = Process.Start(program, arguments);
-        process.WaitForExit();
-        if (process.ExitCode != 0)
-            throw new InvalidOperationException($"{program} {string.Join(' ', arguments)}: {process.ExitCode}");
+        using FileStream file = File.OpenRead(Path.Combine(Files, name + ".xz"));
+        using var content = new XZStream(file);
+        content.CopyTo(target);
     }
 
     private static string SourceFolder([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;

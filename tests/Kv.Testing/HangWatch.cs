@@ -5,11 +5,13 @@ using Xunit.v3;
 
 namespace Kv.Testing;
 
-/// <summary>Names the tests that run for too long, and ends the program if one hangs. Each test project has this as an
-/// assembly fixture. It is active only if <c>KV_HANG_SECONDS</c> sets the limit, as <c>tests/run.sh</c> does, so it
-/// never interrupts a debugger.</summary>
+/// <summary>Reports progress, names the tests that run for too long, and ends the program if one hangs. Each test
+/// project has this as an assembly fixture. It is active only if <c>KV_HANG_SECONDS</c> sets the limit, as
+/// <c>tests/run.sh</c> does, so it never interrupts a debugger.</summary>
 public sealed class HangWatch : INotifyTestCollectionLifecycle, INotifyTestLifecycle, IDisposable
 {
+    private const int ProgressSeconds = 30;
+
     private static readonly TimeSpan NoticeInterval = TimeSpan.FromMinutes(4);
 
     private readonly ConcurrentDictionary<string, Work> _tests = [];
@@ -17,6 +19,7 @@ public sealed class HangWatch : INotifyTestCollectionLifecycle, INotifyTestLifec
     private readonly ManualResetEventSlim _stop = new();
     private readonly Thread? _thread;
     private volatile Work _betweenTests = new("a fixture");
+    private int _finished;
 
     public HangWatch()
     {
@@ -43,6 +46,7 @@ public sealed class HangWatch : INotifyTestCollectionLifecycle, INotifyTestLifec
     {
         _betweenTests = new Work("a fixture");
         _tests.TryRemove(test.UniqueID, out _);
+        Interlocked.Increment(ref _finished);
     }
 
     public void Dispose()
@@ -55,8 +59,11 @@ public sealed class HangWatch : INotifyTestCollectionLifecycle, INotifyTestLifec
     private void Watch(TimeSpan limit)
     {
         using var errors = new StreamWriter(Console.OpenStandardError()) { AutoFlush = true };
-        while (!_stop.Wait(TimeSpan.FromSeconds(1)))
+        for (int second = 1; !_stop.Wait(TimeSpan.FromSeconds(1)); second++)
         {
+            if (second % ProgressSeconds == 0)
+                errors.WriteLine($"   {Volatile.Read(ref _finished)} test cases finished, {_tests.Count} running");
+
             // Fixtures send no events. While no test runs, one of them holds up the program.
             ICollection<Work> tests = _tests.Values;
             string where = tests.Count == 0 ? string.Concat(_collections.Values.Select(name => $" [{name}]")) : "";

@@ -18,10 +18,12 @@ public sealed class SeedsAttribute(int count) : DataAttribute, ITraitAttribute
     /// </summary>
     public static int First => Setting("KV_FIRST_SEED") ?? 1;
 
+    /// <summary>Whether slow tests run only their first seeds. <c>KV_FEW_SEEDS</c> decides if it is set.</summary>
+    public static bool AreFew => Setting("KV_FEW_SEEDS") is { } few ? few == 1 : QuickTierFramework.IsDotnetTest;
+
     public int Count { get; } = count;
 
-    /// <summary>How many of the seeds run if <c>KV_FEW_SEEDS</c> is 1, as it is in the quick tier and the gate.
-    /// </summary>
+    /// <summary>How many of the seeds run in the quick tier and the gate.</summary>
     public int Few { get; set; } = count;
 
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Few < Count ? [new("Seeds", "more")] : [];
@@ -43,6 +45,5 @@ public sealed class SeedsAttribute(int count) : DataAttribute, ITraitAttribute
         string text => throw new FormatException($"{variable} must be a number, not {text}."),
     };
 
-    private IEnumerable<int> Seeds() =>
-        Only is { } seed ? [seed] : Enumerable.Range(First, Setting("KV_FEW_SEEDS") == 1 ? Few : Count);
+    private IEnumerable<int> Seeds() => Only is { } seed ? [seed] : Enumerable.Range(First, AreFew ? Few : Count);
 }

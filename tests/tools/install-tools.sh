@@ -15,17 +15,16 @@ as_root() {
 }
 
 # A package may start its service when it is installed; policy-rc.d is Debian's way to prevent that.
-install_packages() {
-    local policy=/usr/sbin/policy-rc.d made=no status=0
+install_packages() (
+    policy=/usr/sbin/policy-rc.d
     if [ ! -e "$policy" ]; then
-        printf '#!/bin/sh\nexit 101\n' | as_root tee "$policy" >/dev/null && as_root chmod +x "$policy" && made=yes
+        trap 'as_root rm -f "$policy"' EXIT
+        printf '#!/bin/sh\nexit 101\n' | as_root tee "$policy" >/dev/null && as_root chmod +x "$policy"
     fi
     as_root apt-get update -qq &&
         as_root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 \
-            apt-get install -y -qq --no-install-recommends "$@" >/dev/null || status=$?
-    [ "$made" = no ] || as_root rm -f "$policy"
-    return "$status"
-}
+            apt-get install -y -qq --no-install-recommends "$@" >/dev/null
+)
 
 all=no tools=(s3rver minio kubernetes-models kubectl promtool actionlint kubernetes coredns)
 [ "${1:-}" != --all ] || { all=yes tools+=(azurite seaweedfs); shift; }

@@ -10,7 +10,7 @@ rewrite() { # PROJECT METHODS
     KV_REWRITE=1 dotnet "artifacts/bin/$1/release/$1.dll" -noLogo -noColor -reporter quiet -method "*.$2"
 }
 
-build() { dotnet build "$1" -c Release -v q --nologo -p:RunAnalyzers=false; }
+build() { dotnet build "$1" -c Release -v q --nologo; }
 
 build KvOperator.sln
 rewrite Kv.Node.Tests 'FlagTableTests.*'

@@ -6,6 +6,7 @@ namespace Kv.Interop.Tests.Chaos;
 /// <summary>Injects network and process faults one after another under client load. After each fault, writes must
 /// resume quickly and the member must catch up. The whole history must be linearizable.</summary>
 [Collection(MeasuredCollection.Name)]
+[OutsideGate("SimulationTests injects the same faults in simulated time.")]
 public sealed class ChaosTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(2);

@@ -9,6 +9,7 @@ namespace Kv.Interop.Tests.Clusters;
 
 /// <summary>Tests long-lived clusters whose data files disagree about the membership. A member that computes a
 /// different quorum could acknowledge writes that are then lost.</summary>
+[OutsideGate("HistoryTests opens the same data, and SimulationTests runs clusters with such a history.")]
 public sealed class HistoryClusterTests
 {
     private static readonly TimeSpan BetweenMoves = TimeSpan.FromSeconds(1);

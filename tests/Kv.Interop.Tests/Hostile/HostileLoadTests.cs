@@ -10,6 +10,7 @@ namespace Kv.Interop.Tests.Hostile;
 /// <summary>Runs <see cref="HostileClient"/>s and <see cref="WellBehavedClients"/> against three members that have
 /// 512 MiB and 1,024 descriptors each. <c>KV_HOSTILE_SECONDS</c> sets the duration.</summary>
 [Collection(MeasuredCollection.Name)]
+[OutsideGate("HostileClientTests sends hostile requests, and MemoryBudgetTests checks the limits.")]
 public sealed partial class HostileLoadTests(ITestOutputHelper output)
 {
     private const int ClientCount = 4;

@@ -38,7 +38,7 @@ public sealed class HalfClosedWatchTests
         using var deadline = new CancellationTokenSource(WaitTimeout);
 
         Task<RawAnswer> end = await HalfClosingClient.WatchAndCloseAsync(connection, deadline.Token);
-        Assert.InRange((await end.WaitAsync(TimeSpan.FromSeconds(20))).Code, 0, int.MaxValue);
+        Assert.InRange((await end.WaitAsync(TimeSpan.FromSeconds(60))).Code, 0, int.MaxValue);
     }
 
     [Fact]

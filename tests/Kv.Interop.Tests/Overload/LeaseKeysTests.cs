@@ -4,12 +4,14 @@ using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.WellBehaved;
 using Kv.Interop.Tests.Wire;
+using Kv.Testing;
 
 namespace Kv.Interop.Tests.Overload;
 
 /// <summary>Lists the keys of a large lease at a follower. The members have the heaps of 512 MiB containers.
 /// <c>KV_LEASE_MB</c> sets the size of the lease that many clients list.</summary>
 [Collection(MeasuredCollection.Name)]
+[OutsideGate("AttachedKeysTests and LargeDeletionTests check large leases and deletions.")]
 public sealed class LeaseKeysTests
 {
     private const string Lookup = "Lease/LeaseTimeToLive";

@@ -9,6 +9,7 @@ namespace Kv.Interop.Tests.Overload;
 /// <summary>Sends one value to 1,000 watchers on as many connections: 200 kB from a member with 512 MiB. If
 /// <c>KV_WATCHERS</c> asks for more watchers, the value has 1 MB and the member 1 GiB.</summary>
 [Collection(MeasuredCollection.Name)]
+[OutsideGate("PendingTotalTests and WatchCostTests count what watchers hold.")]
 public sealed class ManyWatchersTests(ITestOutputHelper output)
 {
     private const int DefaultCount = 1000;

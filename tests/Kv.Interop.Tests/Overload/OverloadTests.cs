@@ -13,6 +13,7 @@ namespace Kv.Interop.Tests.Overload;
 /// <summary>Sends four times the load that a cluster can handle. Environment variables can set the duration and the
 /// share of peak throughput that must remain; see <c>tests/Kv.Benchmarks/overload.sh</c>.</summary>
 [Collection(MeasuredCollection.Name)]
+[OutsideGate("WriteBacklogTests checks the admission of writes in simulated time.")]
 public sealed class OverloadTests
 {
     private const int ValueBytes = 256;

@@ -10,6 +10,7 @@ namespace Kv.Interop.Tests.Overload;
 /// <summary>Makes small writes whose previous values fill much of a 384 MiB heap. A rejected write is repeated, so the
 /// checks also fail if it was applied.</summary>
 [Collection(MeasuredCollection.Name)]
+[OutsideGate("ResponseMemoryTests checks the memory of previous values.")]
 public sealed class PreviousValueTests
 {
     private const int ValueBytes = 1_000_000;

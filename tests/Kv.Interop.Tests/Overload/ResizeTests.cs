@@ -14,7 +14,7 @@ public sealed class ResizeTests
     private const long LargeBytes = 1 << 30;
     private const int ValueBytes = 1_000_000;
 
-    private static readonly TimeSpan FollowMax = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan FollowMax = TimeSpan.FromSeconds(60);
 
     [Fact]
     public async Task A_member_follows_its_container_to_a_larger_limit_and_back()

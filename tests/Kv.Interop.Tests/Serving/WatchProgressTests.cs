@@ -48,7 +48,7 @@ public sealed class WatchProgressTests
 
     private static async Task<WatchResponse> AskAsync(OpenCall call, WatchRequest request)
     {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         await call.SendAsync(request, deadline.Token);
         return await call.ReadAsync<WatchResponse>(deadline.Token);
     }

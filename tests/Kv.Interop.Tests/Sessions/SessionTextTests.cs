@@ -1,5 +1,8 @@
+using Kv.Testing;
+
 namespace Kv.Interop.Tests.Sessions;
 
+[Quick]
 public sealed class SessionTextTests
 {
     private const string Short =

@@ -12,7 +12,7 @@ namespace Kv.Node.Tests.Archives;
 public sealed class ArchiveStormTests
 {
     [Theory]
-    [Seeds(200, Few = 40)]
+    [Seeds(200, Few = 25)]
     public async Task Every_revision_in_a_window_restores_with_the_hash_that_the_cluster_had(int seed)
     {
         await using var storm = new Storm(seed);

@@ -1,9 +1,11 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Kv.Backup;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Structure;
 
+[Quick(ReadsSource = true)]
 public sealed partial class DependencyTests
 {
     private const string Server = "node/Kv.Server";

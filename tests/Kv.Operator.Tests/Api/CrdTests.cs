@@ -3,9 +3,11 @@ using System.Text.Json.Nodes;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Api;
 
+[Quick(ReadsSource = true)]
 public sealed class CrdTests
 {
     private const string Rewrite = "KV_REWRITE";

@@ -25,6 +25,7 @@ public sealed partial class AlertTests : IDisposable
     private readonly TempDirectory _folder = new();
 
     [Fact]
+    [OutsideGate("The other tests here check the rules, their metrics and their runbooks.")]
     public async Task Prometheus_reads_all_rules_and_each_fires_as_its_unit_test_says()
     {
         await WriteRulesAsync();

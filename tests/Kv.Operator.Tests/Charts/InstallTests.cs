@@ -49,10 +49,11 @@ public sealed partial class InstallTests : IAsyncLifetime
     private Kubectl _kubectl = null!;
 
     [Fact]
+    [OutsideGate("ReadmeTests installs and uninstalls with Helm, and finds the volumes afterwards.")]
     public Task Clusters_and_their_data_outlive_all_that_is_done_to_the_release() => ChangeReleaseAsync("helm");
 
     [Fact]
-    [OutsideGate("The gate runs the same steps with Helm 4.")]
+    [OutsideGate("ReadmeTests installs and uninstalls with Helm 4.")]
     public Task Helm_3_leaves_clusters_and_their_data_alone_too() => ChangeReleaseAsync("helm3");
 
     private async Task ChangeReleaseAsync(string program)

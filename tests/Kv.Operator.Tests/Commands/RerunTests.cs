@@ -21,8 +21,10 @@ public sealed class RerunTests : IDisposable
     private const string Script = """
         set -uo pipefail
         scratch=$FOLDER hang_seconds=60 project_seconds_max=60 wrap=(bash -c "$1" program)
-        source tests/count-tests.sh
+        source tests/runner/processes.sh
+        source tests/runner/results.sh
         run_tests P
+        print_slowest
         finish
         """;
 
@@ -124,6 +126,7 @@ public sealed class RerunTests : IDisposable
     [Theory]
     [InlineData("test", "Kv.Operator.Tests.Commands.HangingTests.Ends_at_once_unless_it_is_asked_to_hang")]
     [InlineData("fixture", "a fixture [Test collection for Kv.Operator.Tests.Commands.HangingTests")]
+    [OutsideGate(OutsideGateAttribute.TestsTheHarness)]
     public async Task A_hang_is_named_and_its_processes_are_ended(string place, string name)
     {
         string program = $"HANG_IN={place} KV_HANG_SECONDS=8 exec dotnet '{typeof(HangingTests).Assembly.Location}' " +

@@ -1,8 +1,10 @@
 using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Programs;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Docs;
 
+[Quick(ReadsSource = true)]
 public sealed partial class ApiReferenceTests
 {
     [Fact]

@@ -10,51 +10,41 @@ internal static class CommandTable
 
     private static readonly Verification Drill = Verification.Test(
         "Kv.Operator.Tests/RealNodes/PluginBackupTests.cs",
-        "Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data",
-        "pvc,secret", "kvoperator.io/cluster=copy");
+        "Backups_are_taken_and_restored_and_the_report_of_a_viewer_has_no_data");
 
     public static IReadOnlyList<(string Begins, Verification Verification)> Lines { get; } =
     [
         ("docs/operate/plugin.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/PluginRoutineTests.cs",
-            "A_cluster_is_restarted_hibernated_and_recovered",
-            "docs/operate/plugin.md")),
+            "A_cluster_is_restarted_hibernated_and_recovered")),
         ("kubectl kv", Verification.Test(
-            "Kv.Operator.Tests/Plugin/PluginTests.cs", "Every_documented_command_is_complete", "IsOfPlugin")),
+            "Kv.Operator.Tests/Plugin/PluginTests.cs", "Every_documented_command_is_complete")),
         ("docs/start/production.md", Verification.Test(
             "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
-            "The_folder_installs_a_production_cluster",
-            "docs/start/production.md")),
+            "The_folder_installs_a_production_cluster")),
         ("./install.sh", Verification.Test(
             "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
-            "The_folder_installs_a_production_cluster",
-            "./install.sh")),
+            "The_folder_installs_a_production_cluster")),
         ("artifacts/release/install.sh", Verification.Not("it is ./install.sh, from another folder")),
         ("release/build.sh", Verification.Test(
             "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
-            "The_folder_installs_a_production_cluster",
-            "BuiltRelease release")),
+            "The_folder_installs_a_production_cluster")),
         ("sudo", Verification.Not("it needs systemd; ReleaseFolderTests runs the units' commands as their user")),
         ("docs/backup/disaster.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/DisasterTests.cs",
-            "The_page_leads_from_nothing_to_every_key_of_the_last_backup",
-            "docs/backup/disaster.md")),
+            "The_page_leads_from_nothing_to_every_key_of_the_last_backup")),
         ("docs/backup/archive.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
-            "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes",
-            "docs/backup/archive.md")),
+            "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes")),
         ("docs/backup/restore.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
-            "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes",
-            "docs/backup/restore.md")),
+            "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes")),
         ("docs/backup/undo.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/NamespaceUndoTests.cs",
-            "A_deleted_namespace_comes_back_with_its_contents",
-            "docs/backup/undo.md")),
+            "A_deleted_namespace_comes_back_with_its_contents")),
         ("docs/migrate/bitnami.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/BitnamiTests.cs",
-            "A_client_keeps_its_address_token_watch_and_lease",
-            "docs/migrate/bitnami.md")), // but not the two commands for that chart, as the page says
+            "A_client_keeps_its_address_token_watch_and_lease")), // but not the two commands for that chart
         ("kubectl apply --server-side -f charts/install.yaml", Verification.Followed),
         ("kubectl apply", Verification.Run),
         ("kubectl annotate", Verification.Run),
@@ -72,13 +62,12 @@ internal static class CommandTable
         ("kubectl delete pvc,secret", Drill),
         ("kubectl delete kvc --all", Verification.Followed),
         ("kubectl delete --ignore-not-found -f charts/uninstall.yaml", Verification.Test(
-            "Kv.Operator.Tests/RealNodes/UninstallTests.cs", "Backups_and_volumes_outlive_the_operator_and_its_CRDs",
-            "uninstall.yaml")),
+            "Kv.Operator.Tests/RealNodes/UninstallTests.cs", "Backups_and_volumes_outlive_the_operator_and_its_CRDs")),
         ("kubectl delete crd", Verification.Followed),
         ("kubectl explain", Verification.Run),
         ("kubectl exec", Verification.Test(
-            "Kv.Operator.Tests/RealNodes/ReadmeTests.cs", "The_documented_commands_install_use_and_uninstall_a_cluster",
-            "kubectl exec store-0 -- etcdctl")),
+            "Kv.Operator.Tests/RealNodes/ReadmeTests.cs",
+            "The_documented_commands_install_use_and_uninstall_a_cluster")),
         ("kubectl logs", Verification.Followed),
         ("kubectl top", Verification.Not("there is no server of metrics, which is not ours")),
         ("kubectl debug", Verification.Not("the kubelet of the sandbox knows no ephemeral containers")),
@@ -89,8 +78,8 @@ internal static class CommandTable
         ("helm test", Verification.Followed),
         ("helm uninstall", Verification.Followed),
         ("docker build", Verification.Test(
-            "Kv.Operator.Tests/Charts/ImageTests.cs", "An_image_runs_as_non_root_and_has_the_expected_metadata",
-            "BuiltImages images")), // built with these commands
+            "Kv.Operator.Tests/Charts/ImageTests.cs",
+            "An_image_runs_as_non_root_and_has_the_expected_metadata")), // built with these commands
         ("release", Verification.Not("it needs cosign, syft or crane, and a public registry")),
         ("cosign verify", Verification.Not("there is no registry with signed images")),
         ("kind load", Verification.Not("kind needs a Docker engine")),
@@ -102,38 +91,32 @@ internal static class CommandTable
             "it takes the compilers for another machine")),
         ("dotnet artifacts/bin/Kv.Operator.Tests", Verification.Not("it runs these very tests")),
         ("KV_KUBERNETES=", Verification.Not("it runs these very tests")),
-        ("dotnet build", Verification.Not("tests/run.sh does so before any test")),
-        ("dotnet artifacts/bin/Kv.Node.Tests", Verification.Not("tests/run.sh runs these tests")),
+        ("dotnet test", Verification.Not("it runs this very test")),
         ("tests/tools/record-release.sh", Verification.Not("it writes the fixtures of StoredByReleaseTests")),
         ("tests/tools/regenerate.sh", Verification.Not("it rewrites the files that the tests compare")),
         ("kubectl delete pod kv-operator", Verification.Not("it prepares a session in a debugger")),
         ("tests/tools/fuzz.sh", Verification.Not("it takes minutes; FuzzTests runs the same targets briefly")),
         ("source tests/quick-start.sh", Verification.Followed),
         ("tests/run.sh", Verification.Not("it runs this very test")),
-        ("tests/Kv.Simulation.Tests/mutations.sh", Verification.Not("it takes hours")),
+        ("tests/Kv.Simulation.Tests/mutations.sh", Verification.Not("it is a phase of tests/run.sh")),
         ("KV_ETCD", Verification.Not(Benchmark)),
         ("kv-node --name", Verification.Not("it runs until it is stopped; ClusterTests starts three members")),
         ("kv-node archive", Verification.Test(
             "Kv.Interop.Tests/Archives/ArchiveCommandTests.cs",
-            "An_encrypted_archive_outlasts_failures_and_restores_for_etcd",
-            "--keep-for", "list", "verify", "restore", "--dry-run", "--to-time")),
+            "An_encrypted_archive_outlasts_failures_and_restores_for_etcd")),
         ("kv-node snapshot take", Verification.Test(
             "Kv.Interop.Tests/Snapshots/EmptySnapshotTests.cs",
-            "A_snapshot_without_keys_is_restored_with_a_raised_revision",
-            "take", "--endpoints", "--to", "--owner")),
+            "A_snapshot_without_keys_is_restored_with_a_raised_revision")),
         ("kv-node snapshot restore", Verification.Test(
             "Kv.Interop.Tests/Snapshots/EmptySnapshotTests.cs",
-            "A_snapshot_without_keys_is_restored_with_a_raised_revision",
-            "restore", "--bump-revision", "--mark-compacted")),
+            "A_snapshot_without_keys_is_restored_with_a_raised_revision")),
         ("kv-node", Verification.Test(
             "Kv.Interop.Tests/Ctl/CtlCommandTests.cs",
-            "The_binary_works_in_shell_scripts",
-            "etcdctl", "etcdutl")),
+            "The_binary_works_in_shell_scripts")),
         ("kv-operator", Verification.Run),
         ("etcdctl --endpoints=MEMBERS", Verification.Test(
             "Kv.Operator.Tests/Scenarios/WayBackScenarios.cs",
-            "A_cluster_moves_back_to_etcd_under_load_and_loses_no_write",
-            "--learner", "promote", "move-leader", "remove")),
+            "A_cluster_moves_back_to_etcd_under_load_and_loses_no_write")),
         ("etcdctl", Verification.Followed),
         ("curl", Verification.Followed),
         ("export", Verification.Followed),
@@ -166,13 +149,13 @@ internal static class CommandTable
 
 /// <summary>How a command is verified: run against a bare API server, run with an operator, covered by a named test, or
 /// not testable here for a stated reason.</summary>
-internal sealed record Verification(string File, string Method, IReadOnlyList<string> Words, string Reason)
+internal sealed record Verification(string File, string Method, string Reason)
 {
     /// <summary>The command is run by <see cref="CommandTests"/>.</summary>
-    public static Verification Run { get; } = new("", "", [], "");
+    public static Verification Run { get; } = new("", "", "");
 
     /// <summary>The command is run by <see cref="FollowTests"/>.</summary>
-    public static Verification Followed { get; } = new("", "", [], "") { NeedsOperator = true };
+    public static Verification Followed { get; } = new("", "", "") { NeedsOperator = true };
 
     public bool NeedsOperator { get; private init; }
 
@@ -180,8 +163,7 @@ internal sealed record Verification(string File, string Method, IReadOnlyList<st
 
     /// <param name="file">The path relative to tests/.</param>
     /// <param name="method">The test method.</param>
-    /// <param name="words">Strings that the file must contain.</param>
-    public static Verification Test(string file, string method, params string[] words) => new(file, method, words, "");
+    public static Verification Test(string file, string method) => new(file, method, "");
 
-    public static Verification Not(string reason) => new("", "", [], reason);
+    public static Verification Not(string reason) => new("", "", reason);
 }

@@ -115,7 +115,7 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
-    [OutsideGate("CommandTests runs most commands of the pages, and UninstallTests uninstalls.")]
+    [OutsideGate("CommandTests runs most commands of the pages, and ReadmeTests uninstalls.")]
     public async Task The_pages_lead_from_install_to_an_uninstall_that_keeps_the_backups()
     {
         DocCommand[] install = [.. Of(InstallPage)];
@@ -144,7 +144,7 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
-    [OutsideGate("AuthScenarios scales and takes snapshots with authentication.")]
+    [OutsideGate("AccessTests simulates logins, and StoredByReleaseTests runs a cluster that needs them.")]
     public async Task Snapshots_and_scaling_work_after_authentication_is_enabled_as_documented()
     {
         await FollowAsync(Of(InstallPage).First());
@@ -173,7 +173,7 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
-    [OutsideGate("ChartTests renders the charts, and UninstallTests installs without Helm.")]
+    [OutsideGate("ChartTests renders the charts, and AppliedTests applies them.")]
     public async Task The_READMEs_of_the_charts_and_the_install_without_Helm_can_be_followed()
     {
         await FollowAsync([.. Of(OperatorReadme)]);

@@ -1,9 +1,11 @@
 using System.Text.RegularExpressions;
 using Kv.Operator.Tests.Programs;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Docs;
 
 /// <summary>Checks the relative links in all Markdown files. Anchors are derived from headings as on GitHub.</summary>
+[Quick(ReadsSource = true)]
 public sealed partial class LinkTests
 {
     [Fact]

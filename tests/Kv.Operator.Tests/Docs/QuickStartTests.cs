@@ -36,6 +36,7 @@ public sealed class QuickStartTests : IDisposable
     private readonly TempDirectory _folder = new();
 
     [Fact]
+    [OutsideGate("The scenarios of the gate run the same sandbox.")]
     public async Task The_quick_start_leads_to_a_put_a_get_a_snapshot_and_a_restore()
     {
         string sandbox = Path.Combine(AppContext.BaseDirectory, "kv-sandbox");

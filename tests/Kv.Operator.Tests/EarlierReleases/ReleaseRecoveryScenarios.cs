@@ -12,8 +12,7 @@ namespace Kv.Operator.Tests.EarlierReleases;
 /// <summary>The previous release's operator begins a recovery, and this build takes over once the first member has
 /// its pod. The test has a Kubernetes of its own, because it replaces the CRDs.</summary>
 [Kubernetes(KubernetesAttribute.Own)]
-[OutsideGate(
-    "RestoreTests simulates the earlier operator's steps.", Repeats = typeof(Reconciling.RestoreTests))]
+[OutsideGate("RestoreTests simulates the earlier operator's steps.")]
 public sealed class ReleaseRecoveryScenarios(ScenarioFixture site, ITestOutputHelper output)
     : IClassFixture<ScenarioFixture>
 {

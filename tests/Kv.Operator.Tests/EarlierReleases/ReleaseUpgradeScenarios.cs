@@ -13,6 +13,7 @@ namespace Kv.Operator.Tests.EarlierReleases;
 /// operator, CRDs, rights and node create the clusters. The test has a Kubernetes of its own, because it replaces the
 /// CRDs.</summary>
 [Kubernetes(KubernetesAttribute.Own)]
+[OutsideGate("StoredByReleaseTests continues the cluster of each release, and ReleaseTests simulates upgrades.")]
 public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHelper output)
     : IClassFixture<ScenarioFixture>
 {

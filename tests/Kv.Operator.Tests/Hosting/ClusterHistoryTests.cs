@@ -1,8 +1,10 @@
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Hosting;
 
+[Quick]
 public sealed class ClusterHistoryTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;

@@ -2,9 +2,11 @@ using k8s.Models;
 using Kv.Kubernetes.Metrics;
 using Kv.Operator.Api;
 using Kv.Operator.Hosting;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Hosting;
 
+[Quick]
 public sealed class ClusterMetricsTests
 {
     [Fact]

@@ -6,9 +6,11 @@ using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Metrics;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
+[Quick]
 public sealed class ClientTests : IAsyncLifetime
 {
     private const string Pods = "/api/v1/namespaces/n/pods";

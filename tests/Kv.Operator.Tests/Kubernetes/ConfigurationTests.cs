@@ -5,6 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
+[Quick]
 public sealed class ConfigurationTests : IDisposable
 {
     private readonly TempDirectory _folder = new();

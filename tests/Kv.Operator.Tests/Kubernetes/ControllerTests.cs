@@ -4,10 +4,12 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Reconciliation;
+using Kv.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
+[Quick]
 public sealed class ControllerTests : IAsyncLifetime
 {
     private const string Pets = "/apis/example.io/v1/pets";

@@ -8,6 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
+[Quick]
 public sealed class EventTests : IAsyncLifetime
 {
     private const string Post = "POST /apis/events.k8s.io/v1/namespaces/n/events";

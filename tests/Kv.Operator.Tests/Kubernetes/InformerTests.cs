@@ -4,10 +4,12 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Informers;
+using Kv.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
+[Quick]
 public sealed class InformerTests : IAsyncLifetime
 {
     private const string List = "GET /api/v1/namespaces/n/pods";

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
+[Quick]
 public sealed class LeaderElectionTests : IAsyncLifetime
 {
     private static readonly TimeSpan Deadline = ElectionFixture.Deadline;

@@ -3,9 +3,11 @@ using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Tests.Programs;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
+[Quick]
 public sealed class ModelTests
 {
     [Fact]

@@ -13,6 +13,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Kv.Operator.Tests.Kubernetes;
 
 /// <summary>Tests the reconcile spans and metrics that the operator exports to a collector.</summary>
+[Quick]
 public sealed class ReconcileSpanTests
 {
     private const string Pets = "/apis/example.io/v1/pets";

@@ -10,6 +10,7 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Kubernetes;
 
 /// <summary>Tests which requests are retried.</summary>
+[Quick]
 public sealed class RetryTests : IAsyncLifetime
 {
     private const string Pods = "/api/v1/namespaces/n/pods";

@@ -2,11 +2,13 @@ using System.Net;
 using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.LeaderElection;
 using Kv.Kubernetes.Reconciliation;
+using Kv.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
 /// <summary>Tests operator startup and shutdown.</summary>
+[Quick]
 public sealed class RuntimeTests : IAsyncLifetime
 {
     private const string List = "GET /apis/example.io/v1/pets";

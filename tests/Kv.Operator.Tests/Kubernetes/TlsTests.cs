@@ -7,6 +7,7 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Kubernetes;
 
 /// <summary>Tests server verification and client certificates.</summary>
+[Quick]
 public sealed class TlsTests : IDisposable
 {
     private const string Address = "127.4.7.1";

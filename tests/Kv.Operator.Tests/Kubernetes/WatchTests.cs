@@ -1,8 +1,10 @@
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
+[Quick]
 public sealed class WatchTests : IAsyncLifetime
 {
     private const string Route = "WATCH /api/v1/namespaces/n/pods";

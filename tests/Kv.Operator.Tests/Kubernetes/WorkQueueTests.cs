@@ -4,6 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Kubernetes;
 
+[Quick]
 public sealed class WorkQueueTests : IDisposable
 {
     private readonly ManualTime _time = new();

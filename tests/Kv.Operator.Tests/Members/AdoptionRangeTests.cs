@@ -9,10 +9,12 @@ using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;
 
 /// <summary>Follows <c>--adoption-ranges</c> from the command line to the socket.</summary>
+[Quick]
 public sealed class AdoptionRangeTests
 {
     [Theory]

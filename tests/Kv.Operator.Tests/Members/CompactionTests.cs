@@ -3,10 +3,12 @@ using Etcdserverpb;
 using Grpc.Core;
 using Kv.Grpc;
 using Kv.Operator.Members;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;
 
 /// <summary>Tests how the operator compacts a full database.</summary>
+[Quick]
 public sealed class CompactionTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);

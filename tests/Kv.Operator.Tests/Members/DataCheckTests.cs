@@ -4,10 +4,12 @@ using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;
 
 /// <summary>Tests what the operator reads about a member's own checks.</summary>
+[Quick]
 public sealed class DataCheckTests
 {
     [Theory]

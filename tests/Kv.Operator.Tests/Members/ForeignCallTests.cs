@@ -5,10 +5,12 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Operator.Members;
 using Kv.Operator.Trust;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;
 
 /// <summary>Tests the error messages for an external etcd that does not respond.</summary>
+[Quick]
 public sealed class ForeignCallTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);

@@ -8,9 +8,11 @@ using Etcdserverpb;
 using Grpc.Core;
 using Kv.Operator.Members;
 using Kv.Operator.Trust;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;
 
+[Quick]
 public sealed class MemberChannelsTests
 {
     private const string Host = "demo-0.demo-peers.space.svc.cluster.local";

@@ -7,11 +7,13 @@ using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Objects;
 
 /// <summary>Compares the objects built from sample specs with golden files. A change to a golden pod restarts the
 /// members of every cluster with such a spec.</summary>
+[Quick]
 public sealed class GoldenTests
 {
     // The image is part of the template hash, which must not change with the release number.

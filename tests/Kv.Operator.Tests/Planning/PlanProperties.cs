@@ -5,6 +5,7 @@ namespace Kv.Operator.Tests.Planning;
 
 /// <summary>Tests the plan under random failures, with an operator that reads stale state and can crash at any point.
 /// <see cref="SimulatedCluster"/> checks the safety rules.</summary>
+[Quick]
 public sealed class PlanProperties
 {
     private const int StormSteps = 150;

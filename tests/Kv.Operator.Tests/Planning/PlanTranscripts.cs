@@ -8,6 +8,7 @@ namespace Kv.Operator.Tests.Planning;
 
 /// <summary>Table-driven tests of the planning rules: each case describes a cluster and the expected action. By
 /// default, members are healthy voters of a formed cluster. Times are in seconds ago.</summary>
+[Quick]
 public sealed class PlanTranscripts
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch + TimeSpan.FromDays(1);

@@ -6,6 +6,7 @@ namespace Kv.Operator.Tests.Planning;
 /// <summary>Tests recovery from a permanent loss of quorum, with an operator that reads stale state and can crash at
 /// any point. <see cref="SimulatedCluster"/> checks that no old member can run once the recovered cluster starts.
 /// </summary>
+[Quick]
 public sealed class RecoveryProperties
 {
     private const int StepsMax = 3000;

@@ -1,7 +1,9 @@
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Planning;
 
+[Quick]
 public sealed class VersionStepsTests
 {
     [Theory]

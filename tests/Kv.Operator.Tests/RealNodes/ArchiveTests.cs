@@ -16,6 +16,7 @@ using static System.StringComparison;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Follows docs/backup/archive.md and docs/backup/restore.md with a cluster that uses TLS.</summary>
+[OutsideGate("WholeLifeTests restores from an archive, and ArchiveStormTests simulates its faults.")]
 public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
 {
     private const int PutsPerTick = 5;

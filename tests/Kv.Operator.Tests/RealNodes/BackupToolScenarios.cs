@@ -187,6 +187,7 @@ public sealed class BucketInUseScenarios : BackupToolScenario
     }
 }
 
+[OutsideGate("CloudDestinationTests simulates the Jobs, and EncryptionTests runs the program.")]
 public sealed class SecondDestinationScenarios : BackupToolScenario
 {
     [Fact]

@@ -1,9 +1,11 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[OutsideGate("MoveTests simulates moves.")]
 public sealed class CrowdingTests : RealNodeTest
 {
     [RealFact]

@@ -9,6 +9,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
+[OutsideGate("RollScenarios changes TLS and the CA under load, and TrustTests simulates other changes.")]
 public sealed class IssuerChangeTests : RealNodeTest
 {
     private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(6);

@@ -47,19 +47,21 @@ public abstract class NodeLoss : RealNodeTest
 }
 
 // One class each, so that they run side by side.
+[OutsideGate("WholeLifeTests switches a node off.")]
 public sealed class SwitchedOffNodeTests : NodeLoss
 {
     [RealFact]
     public Task A_member_on_a_node_that_is_switched_off_is_replaced() => LoseNodeAsync("off", "on");
 }
 
-[OutsideGate("The gate switches the node off instead.", Repeats = typeof(SwitchedOffNodeTests))]
+[OutsideGate("The gate switches the node off instead.")]
 public sealed class CutOffNodeTests : NodeLoss
 {
     [RealFact]
     public Task A_member_on_a_node_that_is_cut_off_is_replaced() => LoseNodeAsync("disconnect", "connect");
 }
 
+[OutsideGate("SimulationTests kills members, and RepairTests checks that they keep their volumes.")]
 public sealed class DrainTests : NodeLoss
 {
     [RealFact]

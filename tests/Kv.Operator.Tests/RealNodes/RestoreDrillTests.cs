@@ -161,7 +161,7 @@ public abstract class RestoreDrill : RealNodeTest
 }
 
 // One class each, so that they run side by side.
-[OutsideGate("The gate runs the drill with TLS.", Repeats = typeof(TlsRestoreDrillTests))]
+[OutsideGate("CopyTests and CloneTests simulate copies.")]
 public sealed class PlainRestoreDrillTests : RestoreDrill
 {
     [RealFact]
@@ -173,6 +173,7 @@ public sealed class PlainRestoreDrillTests : RestoreDrill
     }
 }
 
+[OutsideGate("CopyTests and CloneTests simulate copies.")]
 public sealed class RenamedCopyTests : RestoreDrill
 {
     [RealFact]
@@ -184,6 +185,7 @@ public sealed class RenamedCopyTests : RestoreDrill
     }
 }
 
+[OutsideGate("CopyTests and CloneTests simulate copies.")]
 public sealed class TlsRestoreDrillTests : RestoreDrill
 {
     [RealFact]

@@ -5,10 +5,12 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Tests.Scenarios;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
 [Kubernetes(KubernetesAttribute.RealInAll)]
+[OutsideGate("ResumeTests and LifecycleTests simulate a cluster that is deleted and applied again.")]
 public sealed class ResumeScenarios : RealNodeTest
 {
     [Fact]

@@ -11,6 +11,7 @@ namespace Kv.Operator.Tests.RealNodes;
 /// say Delete.</summary>
 [Collection(ClusterWideCollection.Name)]
 [Kubernetes(KubernetesAttribute.RealInAll)]
+[OutsideGate("ReadmeTests installs and uninstalls with Helm, and finds the volumes afterwards.")]
 public sealed class UninstallTests : IAsyncLifetime
 {
     private const string Demo = """

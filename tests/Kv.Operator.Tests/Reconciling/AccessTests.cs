@@ -1,7 +1,9 @@
 using k8s.Models;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
+[Quick]
 public sealed class AccessTests
 {
     [Fact]

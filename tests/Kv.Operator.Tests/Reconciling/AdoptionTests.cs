@@ -1,11 +1,13 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>TLS problems between the two sides of an adoption must be reported before any change, and fixes must be
 /// detected.</summary>
+[Quick]
 public sealed class AdoptionTests
 {
     private const string SecretName = "old-etcd-clients";

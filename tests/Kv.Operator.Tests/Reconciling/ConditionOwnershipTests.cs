@@ -1,10 +1,12 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>A controller changes only the conditions that it owns.</summary>
+[Quick]
 public sealed class ConditionOwnershipTests
 {
     [Fact]

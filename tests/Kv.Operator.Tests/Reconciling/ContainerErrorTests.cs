@@ -1,7 +1,9 @@
 using Kv.Operator.Objects;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
+[Quick]
 public sealed class ContainerErrorTests
 {
     private const string Fatal =

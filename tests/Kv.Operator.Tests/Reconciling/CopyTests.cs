@@ -9,6 +9,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Objects and volumes that a backup tool has restored or copied. <see cref="SimulatedMembers"/> fails a test
 /// if a member starts from a copy with the original's identity.</summary>
+[Quick]
 public sealed class CopyTests : IDisposable
 {
     private readonly Harness _world =

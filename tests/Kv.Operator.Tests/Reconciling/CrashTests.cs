@@ -7,9 +7,10 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Crashes the operator or fails its calls at every point of every operation. A new operator must finish the
 /// operation without repeating any effect.</summary>
+[Quick]
 public sealed class CrashTests
 {
-    private const int Parts = 4;
+    private const int Parts = 8;
 
     /// <summary>Points at which similar operators are known to fail, each with a scenario that reaches it.</summary>
     private static readonly (string Name, string Scenario, Func<Call, bool> IsIt)[] Points =
@@ -82,11 +83,6 @@ public sealed class CrashTests
         ("finalizer removal", "delete", call => call.What == "update V1KvCluster"),
     ];
 
-    /// <summary>These take longer than all other scenarios together, because OpenSSL reads keys slowly.</summary>
-    private static readonly string[] WithCertificates = ["create with TLS", "change of authority", "turn TLS on"];
-
-    public static TheoryData<string> Scenarios => [.. Scenario.All.Select(each => each.Name).Except(WithCertificates)];
-
     public static MatrixTheoryData<string, CallFault> PointsAndBlows { get; } =
         new([.. Points.Select(point => point.Name)],
             [.. Enum.GetValues<CallFault>().Where(fault => fault != CallFault.None)]);
@@ -112,23 +108,19 @@ public sealed class CrashTests
         await RunAsync(Scenario.Named(scenario), isIt, CallFault.DiesAfter, isCacheBehind: true, passes: 2);
     }
 
-    [Theory]
-    [MemberData(nameof(Scenarios))]
-    public Task The_operator_resumes_after_a_crash_following_any_write(string name) =>
-        CrashAfterWritesAsync(Scenario.Named(name), first: 1, step: 1);
-
-    /// <summary>Each seed takes another quarter of the writes.</summary>
+    /// <summary>Each seed takes another eighth of the writes. Scenarios that begin alike start at different ones.
+    /// </summary>
     [Theory]
     [Seeds(Parts, Few = 1)]
-    public async Task The_operator_resumes_after_a_crash_in_a_change_of_certificates(int seed)
+    public async Task The_operator_resumes_after_a_crash_following_any_write(int seed)
     {
-        foreach (string name in WithCertificates)
-            await CrashAfterWritesAsync(Scenario.Named(name), first: 1 + (seed % Parts), step: Parts);
+        foreach ((int index, Scenario scenario) in Scenario.All.Index())
+            await CrashAfterWritesAsync(scenario, first: 1 + ((seed + index) % Parts));
     }
 
-    private static async Task CrashAfterWritesAsync(Scenario scenario, int first, int step)
+    private static async Task CrashAfterWritesAsync(Scenario scenario, int first)
     {
-        for (int number = first; number < 300; number += step)
+        for (int number = first; number < 300; number += Parts)
         {
             using Harness harness = await scenario.PrepareAsync();
             harness.CallFaultInjector.Strike = CallFaultStrategies.AtWrite(number, CallFault.DiesAfter);
@@ -137,7 +129,7 @@ public sealed class CrashTests
 
             if (harness.Deaths > 0)
                 continue;
-            Assert.True(number > Math.Max(3, first), $"{scenario} writes too little.");
+            Assert.True(number > 3, $"{scenario} writes too little.");
             return;
         }
 

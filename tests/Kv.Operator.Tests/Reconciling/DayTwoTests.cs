@@ -2,10 +2,12 @@ using System.Text.Json;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Changes of TLS, hibernation, log volumes and rollout windows, off their usual path.</summary>
+[Quick]
 public sealed class DayTwoTests
 {
     private static TlsSpec Both => new() { Client = new ClientTlsSpec(), Peer = new PeerTlsSpec() };

@@ -1,9 +1,11 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
+[Quick]
 public sealed class DefaultMemoryTests : IDisposable
 {
     private readonly Harness _world = new(1);

@@ -1,9 +1,11 @@
 using k8s.Models;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>What Helm and Flux see, and the corrections that they apply.</summary>
+[Quick]
 public sealed class DeploymentToolTests : IDisposable
 {
     private readonly Harness _harness = new();

@@ -1,9 +1,11 @@
 using System.Runtime.CompilerServices;
 using Kv.Operator.Planning;
 using Kv.Operator.Reporting;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
+[Quick]
 public sealed class EventReasonTests
 {
     // Add to this list, but never change or remove a name: users filter and alert by them.

@@ -10,6 +10,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>People and tools change a cluster, its snapshots, claims and nodes, and the operator in random order while
 /// a client writes. The first operator uses finalizers, as earlier versions did; its successors do not.</summary>
+[Quick]
 public sealed class LifecycleTests : IDisposable
 {
     private readonly Harness _world = new();
@@ -37,7 +38,7 @@ public sealed class LifecycleTests : IDisposable
     }
 
     [Theory]
-    [Seeds(200, Few = 50)]
+    [Seeds(200, Few = 30)]
     public async Task Every_acknowledged_key_is_served_or_kept_where_the_status_says(int seed)
     {
         var random = new Random(seed);

@@ -2,10 +2,12 @@ using System.Text.Json;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Members that share a node or zone. The first letter of a node's name is its zone.</summary>
+[Quick]
 public sealed class MoveTests
 {
     [Theory]

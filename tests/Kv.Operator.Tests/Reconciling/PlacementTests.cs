@@ -1,8 +1,10 @@
 using k8s.Models;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>A scale-down chooses the member to remove by zone and node.</summary>
+[Quick]
 public sealed class PlacementTests
 {
     private const string Zone = "topology.kubernetes.io/zone";

@@ -4,11 +4,13 @@ using Kv.Operator.Planning;
 using Kv.Operator.Reporting;
 using Kv.Operator.Tests.Plugin;
 using Kv.Plugin.Clusters;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Users alert on the reasons listed in docs/troubleshooting.md. Each listed reason must occur in a simulated
 /// world, and no other reason may occur.</summary>
+[Quick]
 public sealed partial class ReasonTests
 {
     private static readonly Lazy<Task<Harness[]>> Worlds = new(RunAsync);

@@ -5,6 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
+[Quick]
 public sealed class ReconcilerTests
 {
     [Fact]

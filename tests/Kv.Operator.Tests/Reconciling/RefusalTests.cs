@@ -2,10 +2,12 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Members;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Neither API rejections nor responses from other clusters may cost a cluster a member.</summary>
+[Quick]
 public sealed class RefusalTests
 {
     [Fact]

@@ -2,11 +2,13 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Operator.Tests.Programs;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Tests release numbers in <c>spec.version</c>, in the status and in the files that name the release.
 /// </summary>
+[Quick]
 public sealed class ReleaseTests
 {
     [Theory]

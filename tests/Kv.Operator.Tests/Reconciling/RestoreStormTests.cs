@@ -10,6 +10,7 @@ namespace Kv.Operator.Tests.Reconciling;
 /// checks that data is discarded only with fresh consent, that it is ready before a member stops, that no Job reaches
 /// a forbidden server, and that the cluster serves in the end. <see cref="SimulatedMembers"/> checks the revision.
 /// </summary>
+[Quick]
 public sealed class RestoreStormTests
 {
     [Theory]

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
+using Kv.Testing;
 using static System.StringComparison;
 using static Kv.Operator.Api.RestorePhase;
 
@@ -8,6 +9,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>A restore happens once, when it was meant, and can be taken back. <see cref="SimulatedMembers"/> checks
 /// throughout that no revision goes back.</summary>
+[Quick]
 public sealed class RestoreTests
 {
     [Fact]

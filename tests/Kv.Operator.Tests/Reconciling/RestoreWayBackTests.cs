@@ -4,11 +4,13 @@ using Kv.Kubernetes.Informers;
 using Kv.Operator.Api;
 using Kv.Operator.Hosting;
 using Kv.Operator.Planning;
+using Kv.Testing;
 using static Kv.Operator.Api.RestorePhase;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Tests that the old data stays within reach when a restore meets other trouble.</summary>
+[Quick]
 public sealed class RestoreWayBackTests
 {
     private static readonly string[] Old = ["demo-0", "demo-1", "demo-2"];

@@ -1,8 +1,10 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
+[Quick]
 public sealed class ResumeTests
 {
     [Theory]

@@ -1,9 +1,11 @@
 using k8s.Models;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>If a member cannot start because of its spec, correcting the spec must take effect immediately.</summary>
+[Quick]
 public sealed class SpecCorrectionTests
 {
     private const long Room = 3L << 30;

@@ -2,10 +2,12 @@ using k8s.Models;
 using Kv.Operator.Adoption;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>A manifest with spec.bootstrap is applied again, in another namespace, or without that field.</summary>
+[Quick]
 public sealed class StandingWishTests : IDisposable
 {
     private const string OtherDomain = "etcd-peers.prod.svc.cluster.local";

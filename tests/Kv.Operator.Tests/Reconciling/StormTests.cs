@@ -7,6 +7,7 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Runs cluster lifecycles with failing calls, stale caches, broken watches, operator crashes, and a former
 /// leader that still acts.</summary>
+[Quick]
 public sealed class StormTests
 {
     private const int StepsMax = 6000;

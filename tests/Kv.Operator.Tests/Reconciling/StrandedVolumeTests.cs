@@ -1,8 +1,10 @@
 using k8s.Models;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
+[Quick]
 public sealed class StrandedVolumeTests
 {
     /// <summary>The member's claim stays bound, and its pod waits for a node that no longer exists.</summary>

@@ -2,10 +2,12 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Tests the snapshot that precedes an upgrade.</summary>
+[Quick]
 public sealed class UpgradeTests
 {
     private const string Next = "good:3.7.2";

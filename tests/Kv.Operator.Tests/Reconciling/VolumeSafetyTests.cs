@@ -1,10 +1,12 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>The harness also checks that no voter is removed, and no volume deleted, too early.</summary>
+[Quick]
 public sealed class VolumeSafetyTests
 {
     [Theory]

@@ -4,7 +4,7 @@ namespace Kv.Operator.Tests.Sandbox;
 /// </summary>
 internal static class Eventually
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Polls until the condition is true.</summary>

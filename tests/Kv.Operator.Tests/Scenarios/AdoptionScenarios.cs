@@ -41,6 +41,7 @@ public sealed class AdoptionScenarios(ScenarioFixture site, ITestOutputHelper ou
     /// change is made.</summary>
     [Theory]
     [Seeds(1)]
+    [OutsideGate("The gate adopts one real etcd, and AdoptionTests simulates the other cases.")]
     public async Task An_etcd_cluster_with_TLS_is_adopted_once_both_sides_trust_each_other(int seed)
     {
         Assert.SkipWhen(ScenarioFixture.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");

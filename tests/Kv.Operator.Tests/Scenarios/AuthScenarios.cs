@@ -19,6 +19,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
     private static readonly ByteString Key = ByteString.CopyFromUtf8("kept");
 
     [Fact]
+    [OutsideGate("AccessTests simulates logins, and StoredByReleaseTests runs a cluster that needs them.")]
     public async Task With_a_password_the_operator_scales_takes_a_snapshot_and_recovers_from_a_survivor()
     {
         site.Operator.Start();
@@ -56,6 +57,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
 
     [Fact]
     [Kubernetes(KubernetesAttribute.RealInAll)]
+    [OutsideGate("AccessTests simulates logins, and StoredByReleaseTests runs a cluster that needs them.")]
     public async Task With_client_certificates_the_status_names_the_user_to_add()
     {
         site.Operator.Start();
@@ -109,6 +111,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
     }
 
     [Fact]
+    [OutsideGate("The gate adopts one real etcd, and AdoptionTests simulates the other cases.")]
     public async Task An_etcd_with_authentication_is_adopted_once_the_spec_names_a_root_user()
     {
         Assert.SkipWhen(ScenarioFixture.IsForeign, "There is no image of etcd that this Kubernetes is sure to have.");

@@ -19,6 +19,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
 
     [Theory]
     [Seeds(1)]
+    [OutsideGate("CrashTests kills a simulated operator at each step of these changes.")]
     public async Task An_operator_killed_during_a_scale_out_a_replacement_and_a_roll_resumes_each(int seed)
     {
         ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "trio", spec => spec.Replicas = 1);
@@ -54,6 +55,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
 
     [Theory]
     [Seeds(1)]
+    [OutsideGate("SimulationTests kills members, and RepairTests checks that they keep their volumes.")]
     public async Task A_killed_follower_and_a_killed_leader_serve_again(int seed)
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, ProcessesOutOfReach);
@@ -110,6 +112,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
     [Theory]
     [Seeds(1)]
     [Kubernetes(KubernetesAttribute.RealInAll)]
+    [OutsideGate("VolumeSafetyTests simulates it.")]
     public async Task If_all_claims_are_deleted_each_member_votes_until_its_replacement_does(int seed)
     {
         ScenarioCluster cluster = await site.SharedClusterAsync();
@@ -129,6 +132,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
     }
 
     [Fact]
+    [OutsideGate("WorkQueueTests and ControllerTests check that objects do not wait for each other.")]
     public async Task A_cluster_that_is_stuck_does_not_hold_up_another()
     {
         site.Operator.Start();

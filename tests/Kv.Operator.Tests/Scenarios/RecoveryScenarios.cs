@@ -25,12 +25,13 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
     private static readonly TimeSpan ToldWithin = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan LossToldWithin = TimeSpan.FromSeconds(150);
     private static readonly TimeSpan Observed = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(60);
 
     private readonly long _floor = RevisionFloor.At(DateTimeOffset.UtcNow);
 
     [Fact]
     [Kubernetes(KubernetesAttribute.RealInAll)]
+    [OutsideGate("StoredByReleaseTests starts clusters from snapshots, and SnapshotTests restores those of etcd.")]
     public async Task A_snapshot_restores_to_three_members_with_the_same_keys_and_a_bumped_revision()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
@@ -68,6 +69,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
 
     [Fact]
     [Kubernetes(KubernetesAttribute.RealInAll)]
+    [OutsideGate("StoredByReleaseTests starts clusters from snapshots, and SnapshotTests restores those of etcd.")]
     public async Task A_snapshot_of_a_real_etcd_becomes_a_cluster_and_a_damaged_one_does_not()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);
@@ -100,6 +102,7 @@ public sealed class RecoveryScenarios(ScenarioFixture site, ITestOutputHelper ou
 
     [Fact]
     [Kubernetes(KubernetesAttribute.Real)]
+    [OutsideGate("RecoveryProperties and RestoreStormTests simulate a lost quorum.")]
     public async Task A_permanent_quorum_loss_is_reported_and_recovered_only_on_request()
     {
         Assert.SkipWhen(ScenarioFixture.IsOutOfReach, OutOfReach);

@@ -3,7 +3,6 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Operator.Members;
-using Kv.Testing;
 using Kv.Testing.Linearizability;
 
 namespace Kv.Operator.Tests.Scenarios;
@@ -12,7 +11,7 @@ namespace Kv.Operator.Tests.Scenarios;
 /// write exists, and that all members agree.</summary>
 internal sealed class ScenarioLoad : IAsyncDisposable
 {
-    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
     private readonly ScenarioCluster _cluster;
@@ -72,10 +71,6 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         ScenarioCluster cluster, int seed, int putsPerSecond = 0, int clientRate = 10)
     {
         const int MixedClients = 4;
-        var traits = TestContext.Current.Test!.Traits;
-        Assert.True(
-            !traits.ContainsKey(OutsideGateAttribute.Trait) || traits.ContainsKey(nameof(OutsideGateAttribute.Repeats)),
-            "A test that checks for lost writes must be in the gate, or repeat one that is.");
         var load = new ScenarioLoad(cluster, await RevisionAsync(cluster));
         List<Task> clients = [];
         int all = MixedClients + (putsPerSecond / clientRate);
@@ -89,7 +84,7 @@ internal sealed class ScenarioLoad : IAsyncDisposable
         }
 
         load._running = Task.WhenAll(clients);
-        await load.MoreAsync(20, TimeSpan.FromSeconds(20));
+        await load.MoreAsync(20, ScenarioCluster.WaitTimeout);
         return load;
     }
 

@@ -13,6 +13,7 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Snapshots are taken while clients write and read.</summary>
+[OutsideGate("RecoveryScenarios takes a snapshot, and SnapshotReconcilerTests simulates the rest.")]
 public sealed class SnapshotScenarios(ScenarioFixture site, ITestOutputHelper output)
     : IClassFixture<ScenarioFixture>, IAsyncDisposable
 {

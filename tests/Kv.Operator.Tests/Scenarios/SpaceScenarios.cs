@@ -3,11 +3,13 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Operator.Api;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests databases that reach their quota.</summary>
 [Collection(UntimedScenarioCollection.Name)]
+[OutsideGate("CrashTests simulates making room, and ClusterQuotaTests fills real members.")]
 public sealed class SpaceScenarios(ScenarioFixture site, ITestOutputHelper output)
 {
     private const int ValueBytes = 128 * 1024;

@@ -8,6 +8,7 @@ namespace Kv.Operator.Tests.Scenarios;
 /// <summary>Changes of the members' version that cannot succeed. <see cref="RollScenarios"/> has one that does.
 /// </summary>
 [TestCaseOrderer(typeof(SourceOrderer))]
+[OutsideGate("UpgradeTests simulates failed upgrades.")]
 public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper output)
     : IClassFixture<ScenarioFixture>, IAsyncDisposable
 {

@@ -8,6 +8,7 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Follows "Move back to etcd" in docs/migrate/from-etcd.md, with the real etcd and etcdctl.</summary>
+[OutsideGate("MixedClusterTests moves a cluster back to etcd under load.")]
 public sealed class WayBackScenarios(ScenarioFixture site, ITestOutputHelper output) : IClassFixture<ScenarioFixture>
 {
     private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(30);

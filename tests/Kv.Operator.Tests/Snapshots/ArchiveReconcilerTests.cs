@@ -2,12 +2,14 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Archives;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>Tests the archiver's pod, the archive's status, and restores from it, against simulated pods and Jobs.
 /// </summary>
+[Quick]
 public sealed class ArchiveReconcilerTests
 {
     [Fact]

@@ -2,10 +2,12 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>Access tests, encryption, locks, copies and the import of existing snapshots.</summary>
+[Quick]
 public sealed class CloudDestinationTests : IDisposable
 {
     private const string Folder = "s3://bucket/default/demo/";

@@ -1,8 +1,10 @@
 using System.Globalization;
 using Kv.Operator.Snapshots;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
+[Quick]
 public sealed class CronScheduleTests
 {
     [Theory]

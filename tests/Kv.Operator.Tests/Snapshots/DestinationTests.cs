@@ -4,10 +4,12 @@ using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Sandbox.Json;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>A snapshot goes only where the cluster allows, and exactly to the path that it names.</summary>
+[Quick]
 public sealed class DestinationTests : IDisposable
 {
     private const string Bucket = "{ s3: { bucket: ours } }";

@@ -1,10 +1,12 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>A cluster that starts empty where an earlier cluster of its name left backups.</summary>
+[Quick]
 public sealed class ForeignBackupTests : IAsyncLifetime
 {
     private readonly SnapshotHarness _harness = new();

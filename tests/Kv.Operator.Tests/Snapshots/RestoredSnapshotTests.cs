@@ -2,10 +2,12 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>KvSnapshots that a backup tool restores or copies.</summary>
+[Quick]
 public sealed class RestoredSnapshotTests : IDisposable
 {
     private readonly SnapshotHarness _harness = new();

@@ -5,6 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
+[Quick]
 public sealed class RetentionTests
 {
     private static readonly DateTimeOffset Now = new(2026, 6, 1, 0, 0, 0, TimeSpan.Zero);

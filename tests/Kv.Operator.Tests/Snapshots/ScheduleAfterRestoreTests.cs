@@ -1,10 +1,12 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>The schedule meets a restore, an import and hibernation.</summary>
+[Quick]
 public sealed class ScheduleAfterRestoreTests : IAsyncLifetime
 {
     private readonly SnapshotHarness _harness = new();

@@ -4,10 +4,12 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>Deleting snapshots without finalizers. Each test starts with a snapshot of an earlier operator.</summary>
+[Quick]
 public sealed class SnapshotCleanupTests : IAsyncLifetime
 {
     private readonly SnapshotHarness _harness = new();

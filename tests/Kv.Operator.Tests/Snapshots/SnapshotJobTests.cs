@@ -4,10 +4,12 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>Snapshot Jobs in namespaces with quotas, sidecars and other obstacles.</summary>
+[Quick]
 public sealed class SnapshotJobTests : IDisposable
 {
     private const string Large = """{"resources":{"limits":{"cpu":"2","memory":"4Gi","ephemeral-storage":"1Mi"}}}""";

@@ -3,9 +3,11 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
+[Quick]
 public sealed class SnapshotReconcilerTests
 {
     [Fact]

@@ -2,10 +2,12 @@ using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>A file is deleted only if the deletion was aimed at its own KvSnapshot.</summary>
+[Quick]
 public sealed class SnapshotSafetyTests : IAsyncLifetime
 {
     private readonly SnapshotHarness _harness = new();

@@ -3,11 +3,13 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>The labels and annotations of a KvSnapshot prove neither that its bucket is allowed nor that its file
 /// exists.</summary>
+[Quick]
 public sealed class UntrustedSnapshotTests : IDisposable
 {
     private readonly SnapshotHarness _harness = new();

@@ -7,11 +7,13 @@ using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Snapshots;
 
 /// <summary>The schedule's retention policy also applies to pre-upgrade snapshots, which are counted separately.
 /// </summary>
+[Quick]
 public sealed class UpgradeRetentionTests
 {
     [Fact]

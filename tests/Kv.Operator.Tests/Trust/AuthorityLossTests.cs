@@ -3,9 +3,11 @@ using System.Text;
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Trust;
 
+[Quick]
 public sealed class AuthorityLossTests : IDisposable
 {
     private static readonly string[] Leaves = ["demo-client-tls", "demo-peer-tls", "demo-user-tls"];

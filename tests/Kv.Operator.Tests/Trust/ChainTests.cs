@@ -17,6 +17,7 @@ namespace Kv.Operator.Tests.Trust;
 
 /// <summary>Tests the operator's connections to members and to the API server with intermediate CAs, and the causes
 /// that it reports if a connection fails.</summary>
+[Quick]
 public sealed class ChainTests : IDisposable
 {
     private const string Address = "127.91.7.9";

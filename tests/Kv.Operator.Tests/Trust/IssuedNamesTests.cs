@@ -9,6 +9,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Trust;
 
+[Quick]
 public sealed class IssuedNamesTests : IDisposable
 {
     private const string Secret = "demo-client-tls";

@@ -2,9 +2,11 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using Kv.Operator.Trust;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Trust;
 
+[Quick]
 public sealed class JwtCheckTests
 {
     [Theory]

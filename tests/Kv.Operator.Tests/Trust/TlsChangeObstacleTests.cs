@@ -3,10 +3,12 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Operator.Trust;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Trust;
 
 /// <summary>A change of TLS meets cert-manager, KvUsers and rollout windows.</summary>
+[Quick]
 public sealed class TlsChangeObstacleTests : IDisposable
 {
     private readonly Harness _world = new();

@@ -11,6 +11,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Trust;
 
+[Quick]
 public sealed class TrustTests : IDisposable
 {
     private readonly ManualTime _clock = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));

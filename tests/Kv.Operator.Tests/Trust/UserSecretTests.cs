@@ -5,10 +5,12 @@ using Kv.Operator.Tests.Reconciling;
 using Kv.Operator.Tests.Snapshots;
 using Kv.Operator.Trust;
 using Kv.Operator.Users;
+using Kv.Testing;
 
 namespace Kv.Operator.Tests.Trust;
 
 /// <summary>A KvUser's Secret grants only that user's rights, and only in that user's cluster.</summary>
+[Quick]
 public sealed class UserSecretTests : IDisposable
 {
     private readonly MemoryApi _api = new(new CallFaultInjector(), TimeProvider.System);

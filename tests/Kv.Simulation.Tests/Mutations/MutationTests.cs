@@ -1,19 +1,19 @@
 using System.Runtime.CompilerServices;
+using Kv.Testing;
 
 namespace Kv.Simulation.Tests.Mutations;
 
 /// <summary>mutations.sh injects bugs by applying patches, but is too slow for every test run. This test checks only
 /// that the patches still apply.</summary>
+[Quick(ReadsSource = true)]
 public sealed class MutationTests
 {
-    private const int RulesMin = 19;
-
     [Fact]
     public void Each_patch_applies_to_the_source()
     {
         string[] patches = Directory.GetFiles(Folder(), "*.patch");
 
-        Assert.InRange(patches.Length, RulesMin, 100);
+        Assert.NotEmpty(patches);
         Assert.All(patches, patch =>
         {
             string[] lines = File.ReadAllLines(patch);

@@ -1,11 +1,11 @@
-# Times the phases of a test run, and runs some of them in the background. Sourced by run.sh after count-tests.sh.
+# Times the steps of a test run, and runs some of them in the background. Sourced by run.sh.
 
 times=()
 declare -A background=() # the process ID of each background job
 
 clock() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
-phase() { # NAME COMMAND...
+timed() { # NAME COMMAND...
     local start=$SECONDS status=0
     say "$1"
     "${@:2}" || status=$?
@@ -14,12 +14,14 @@ phase() { # NAME COMMAND...
     return "$status"
 }
 
-# A step is a phase that is not a test. It counts only if it fails.
+# A step is not a test, so it counts only if it fails.
 step() { # NAME COMMAND...
-    phase "$@" || { fail "$1"; return 1; }
+    timed "$@" || { fail "$1"; return 1; }
 }
 
+# Does nothing if the job has been started.
 start_job() { # JOB COMMAND...
+    [ -z "${background[$1]:-}" ] || return 0
     (
         start=$SECONDS
         "${@:2}"
@@ -37,18 +39,6 @@ await_job() { # JOB
     unset "background[$1]"
     [ ! -s "$scratch/$1.seconds" ] || times+=("$(clock "$(< "$scratch/$1.seconds")") $1, in the background")
     return "$status"
-}
-
-stop_tree() { # PID
-    local child children
-    children=$(cat /proc/"$1"/task/*/children 2> /dev/null)
-    kill "$1" 2> /dev/null
-    for child in $children; do stop_tree "$child"; done
-}
-
-stop_jobs() {
-    local pid
-    for pid in $(jobs -pr); do stop_tree "$pid"; done
 }
 
 print_times() {

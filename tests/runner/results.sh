@@ -20,6 +20,7 @@ harmless_exit_codes='[^0-9](0|137|143)$'
 
 declare -A outcomes=() # Pass, Fail or Skip for each test method and each step
 declare -A causes=()   # the start of each failed test's message
+failed_names=()        # each failure, in order
 flaky=()
 run_count=0
 
@@ -35,6 +36,7 @@ record() { # NAME OUTCOME
 fail() { # NAME
     say "FAILED: $1"
     record "$1" Fail
+    failed_names+=("$1")
 }
 
 # Writes the results to REPORT.xml, the output to REPORT.out and the exit code to REPORT.code. A test that runs for
@@ -44,7 +46,7 @@ execute() { # REPORT PROJECT FILTER...
     # Bash ignores SIGINT in a job, and the tests' servers must not inherit that.
     KV_HANG_SECONDS=$hang_seconds env --default-signal=INT,QUIT timeout --kill-after 30 "$project_seconds_max" \
         "${wrap[@]}" dotnet "artifacts/bin/$2/release/$2.dll" -noLogo -noColor -failSkips "${@:3}" \
-        -result-xml "$1.xml" < /dev/null 2>&1 | tee "$1.out"
+        -result-xml "$1.xml" < /dev/null 2>&1 | tee "$1.out" | grep -a --line-buffered -v '^ *$'
     echo "${PIPESTATUS[0]}" > "$1.code"
 }
 
@@ -77,7 +79,7 @@ may_retry() { # FAILURES, one on each line
 
 passes_alone() { # PROJECT METHOD
     local report=$scratch/retry
-    execute "$report" "$1" -method "$2"
+    interruptibly execute "$report" "$1" -method "$2"
     [ "$(< "$report.code")" = 0 ] && [ "$(rows "$report" | cut -d' ' -f1 | sort -u)" = Pass ]
 }
 
@@ -126,9 +128,7 @@ count_results() { # REPORT PROJECT
 
 run_tests() { # PROJECT FILTER...
     local report=$scratch/$((++run_count))-$1
-    # The program is in another process group, so Ctrl-C reaches only this shell, and only while it waits for a job.
-    (execute "$report" "$@" | grep -a --line-buffered -v '^ *$') &
-    wait $!
+    interruptibly execute "$report" "$@"
     count_results "$report" "$1"
 }
 
@@ -151,7 +151,6 @@ print_slowest() {
 finish() {
     local failed name
     failed=$(names_with Fail | wc -l)
-    print_slowest
     names_with Skip | sed 's/^/== skipped: /'
     [ "${#flaky[@]}" -eq 0 ] || printf '== flaky: %s\n' "${flaky[@]}"
     while read -r name; do
