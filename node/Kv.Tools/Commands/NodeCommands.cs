@@ -66,6 +66,10 @@ public sealed class NodeCommands
     /// <summary>Returns the variables that a restore of a snapshot and a detach read.</summary>
     public Func<string, string?> Variables { get; init; } = Environment.GetEnvironmentVariable;
 
+    /// <summary>Whether <c>snapshot take</c> lowers the CPU priority of the whole process. That cannot be undone, so
+    /// turn it off in a process that has other work.</summary>
+    public bool SnapshotLowersPriority { get; init; } = true;
+
     /// <summary>Whether the arguments start with a command name. Otherwise they are server flags.</summary>
     public static bool IsCommand(IReadOnlyList<string> arguments) =>
         arguments.Count > 0 && Names.Contains(arguments[0]);
@@ -131,7 +135,7 @@ public sealed class NodeCommands
         var restore =
             new RestoreCommand(_disk, DiskSpaceCheck.FreeBytesAt, _error, BackupFormats, new MemberOptions(Variables));
         var job = new JobCommand(_output, _error);
-        var files = new SnapshotCommands(job, BackupFormats);
+        var files = new SnapshotCommands(job, BackupFormats, SnapshotLowersPriority);
         var folders = new CatalogCommands(job, BackupFormats);
         return new Command("snapshot", "Manages etcd node snapshots")
         {

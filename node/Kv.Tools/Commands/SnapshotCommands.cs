@@ -8,7 +8,7 @@ namespace Kv.Tools.Commands;
 /// <summary>The commands that write and delete snapshots, run by the operator's Jobs or by hand. They have no
 /// counterpart in <c>etcdutl</c>, which never contacts running members.</summary>
 /// <param name="formats">Null in kv-node.</param>
-internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats)
+internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, bool lowersPriority)
 {
     /// <summary>A variable, because the operator also runs earlier images, which would reject a flag.</summary>
     private const string LockIsResult = "KV_SNAPSHOT_LOCK_IS_RESULT";
@@ -43,7 +43,8 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats)
         return job.Define(_store.AddTo(cluster.AddTo(command)), async (parsed, cancellationToken) =>
         {
             // Lower the CPU priority, because a latency-sensitive member may run on the same machine.
-            ThreadPriorities.LowerProcessPriority();
+            if (lowersPriority)
+                ThreadPriorities.LowerProcessPriority();
             var options = new TakeOptions(cluster.Read(parsed))
             {
                 OwnerUid = ReadOwner(parsed),

@@ -149,7 +149,7 @@ public sealed class NodeCommandsTests
     {
         using var output = new StringWriter { NewLine = "\n" };
         using var error = new StringWriter { NewLine = "\n" };
-        int exit = new NodeCommands(new RealDisk(), output, error).Run(arguments);
+        int exit = new NodeCommands(new RealDisk(), output, error) { SnapshotLowersPriority = false }.Run(arguments);
         return (exit, output.ToString(), error.ToString());
     }
 
