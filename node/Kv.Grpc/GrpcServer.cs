@@ -88,7 +88,7 @@ public sealed class GrpcServer(GrpcServerOptions options) : IAsyncDisposable
     public async Task StopAsync(TimeSpan grace)
     {
         // The server is the host's only service. Stopping it directly avoids the host's own shutdown timeout.
-        using var timeout = new CancellationTokenSource(grace);
+        using var timeout = new CancellationTokenSource(grace, options.Time);
         if (_host is not null && _server is not null)
             await _server.StopAsync(timeout.Token);
     }

@@ -82,7 +82,7 @@ internal static class ServerHost
         SocketTransportFactory sockets =
             services.GetServices<IConnectionListenerFactory>().OfType<SocketTransportFactory>().Single();
         endPoint = endPoint with { Quota = endPoint.Quota ?? new ConnectionQuota(memory: options.Budget?.Memory) };
-        var port = new MultiplexedPort(sockets, endPoint, options.FirstBytesTimeout);
+        var port = new MultiplexedPort(sockets, endPoint, options.FirstBytesTimeout, options.Time);
         services.GetRequiredService<IOptions<KestrelServerOptions>>().Value
             .Listen(new Http1EndPoint(port), listen => listen.Protocols = HttpProtocols.Http1);
         return port;

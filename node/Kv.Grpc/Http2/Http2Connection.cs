@@ -40,6 +40,8 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     private readonly ConnectionContext _connection;
     private readonly Action<string, Exception>? _faulted;
     private readonly Backpressure? _backpressure;
+    private readonly TimeProvider _time;
+    private readonly CoarseClock _clock;
     private readonly ConnectionLoad _load = new();
     private readonly SessionMemory _memory;
     private readonly Http2Session _session;
@@ -70,6 +72,9 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         _connection = connection;
         _faulted = options.Faulted;
         _backpressure = options.Backpressure;
+        _time = options.Time;
+        _clock = new CoarseClock(options.Time);
+        LastReceivedAt = _clock.Milliseconds;
         _onInput = OnInput;
         _onFlushed = OnFlushed;
         Features = connection.Features;
@@ -95,8 +100,8 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     /// <summary>Completes when the connection is closed and its resources are released.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>When data last arrived from the client, as a value of <see cref="Environment.TickCount64"/>.</summary>
-    public long LastReceivedAt { get; private set; } = Environment.TickCount64;
+    /// <summary>When data last arrived from the client, in milliseconds of the <see cref="CoarseClock"/>.</summary>
+    public long LastReceivedAt { get; private set; }
 
     /// <summary>Whether the connection has closed. Thread-safe.</summary>
     public bool IsOver => _isOver;
@@ -377,7 +382,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     {
         _isInputHere = false;
         ReadResult read = _reading.GetResult();
-        LastReceivedAt = Environment.TickCount64;
+        LastReceivedAt = _clock.Milliseconds;
         long taken = _session.Receive(read.Buffer, Backpressure.CallsFree);
         bool isAll = taken == read.Buffer.Length;
         _connection.Transport.Input.AdvanceTo(read.Buffer.GetPosition(Math.Max(taken, 0)));
@@ -453,7 +458,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         try
         {
             // Closing waits for the last flush, which never ends if the client does not read.
-            using var linger = new CancellationTokenSource(Slot.IsEvicted ? EvictedLinger : Linger);
+            using var linger = new CancellationTokenSource(Slot.IsEvicted ? EvictedLinger : Linger, _time);
             using CancellationTokenRegistration aborting = linger.Token.Register(Abort);
             await using (_connection)
             {

@@ -13,14 +13,15 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
 
     private readonly ConcurrentDictionary<Http2Connection, long> _connections = new();
     private readonly List<Task> _accepting = [];
-    private Timer? _looking;
-    private Timer? _checkingStalls;
+    private readonly CoarseClock _clock = new(options.Time);
+    private ITimer? _looking;
+    private ITimer? _checkingStalls;
 
     public void Serve(MultiplexedPort port)
     {
-        _looking ??= new Timer(_ => CheckIdleConnections(), null, IdleCheckInterval, IdleCheckInterval);
+        _looking ??= options.Time.CreateTimer(_ => CheckIdleConnections(), null, IdleCheckInterval, IdleCheckInterval);
         TimeSpan interval = options.ResponseStallTimeout / StallCheck.ChecksPerTimeout;
-        _checkingStalls ??= new Timer(_ => CheckStalls(), null, interval, interval);
+        _checkingStalls ??= options.Time.CreateTimer(_ => CheckStalls(), null, interval, interval);
         _accepting.Add(AcceptAsync(port));
     }
 
@@ -75,7 +76,7 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
     // Each connection maps to the time of its unanswered keepalive ping, or to 0 if there is none.
     private void CheckIdleConnections()
     {
-        long now = Environment.TickCount64;
+        long now = _clock.Milliseconds;
         foreach ((Http2Connection connection, long askedAt) in _connections)
         {
             if (now - connection.LastReceivedAt >= IdleCheckInterval.TotalMilliseconds)

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using System.Threading.Channels;
+using Kv.Primitives;
 using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Grpc;
@@ -18,7 +19,8 @@ namespace Kv.Grpc;
 ///                                                   └─ others ─► Kestrel
 /// </code></summary>
 internal sealed class MultiplexedPort(
-    IConnectionListenerFactory sockets, GrpcEndPoint settings, TimeSpan firstBytesTimeout) : IAsyncDisposable
+    IConnectionListenerFactory sockets, GrpcEndPoint settings, TimeSpan firstBytesTimeout, TimeProvider time)
+    : IAsyncDisposable
 {
     // Both servers normally accept immediately. If one falls behind, this many classified connections queue here, and
     // later ones wait in the socket's backlog.
@@ -124,7 +126,7 @@ internal sealed class MultiplexedPort(
         ConnectionContext connection = accepted;
         try
         {
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+            using var timeout = new LinkedTimeout(time, _stop.Token);
             timeout.CancelAfter(firstBytesTimeout);
             if (settings.Tls is not null)
                 connection = await SecureAsync(accepted, settings.Tls, timeout.Token);

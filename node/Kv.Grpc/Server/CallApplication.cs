@@ -24,9 +24,9 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
     {
         GrpcCall call;
         if (contextFeatures is IHostContextContainer<GrpcCall> container)
-            call = container.HostContext ??= new GrpcCall();
+            call = container.HostContext ??= new GrpcCall(options.Time);
         else
-            call = new GrpcCall();
+            call = new GrpcCall(options.Time);
 
         call.Transport.Bind(contextFeatures);
         return call;

@@ -1,10 +1,8 @@
-using System.Diagnostics;
-
 namespace Kv.Grpc;
 
 /// <summary>Cancels a call when the client or server cancels it, the connection closes or the deadline expires. Most
 /// calls never use the token, so the token and its timer are created lazily.</summary>
-internal sealed class CallCancellation
+internal sealed class CallCancellation(TimeProvider time)
 {
     // A timeout beyond the range of a timer is treated as no deadline.
     private static readonly TimeSpan LongestTimeout = TimeSpan.FromDays(40);
@@ -21,22 +19,21 @@ internal sealed class CallCancellation
 
     /// <summary>Whether the deadline has passed or its timer has fired. The timer may fire slightly early.</summary>
     public bool IsDeadlineOver => HasDeadline
-        && (Stopwatch.GetTimestamp() >= _dueTimestamp
+        && (time.GetTimestamp() >= _dueTimestamp
             || (_isMade && _cancellationToken.IsCancellationRequested && !_aborted.IsCancellationRequested));
 
     /// <summary>The deadline as UTC time, for passing to other calls. The maximum value if there is no deadline.
     /// </summary>
-    public DateTime Deadline =>
-        HasDeadline ? TimeProvider.System.GetUtcNow().UtcDateTime + Remaining : DateTime.MaxValue;
+    public DateTime Deadline => HasDeadline ? time.GetUtcNow().UtcDateTime + Remaining : DateTime.MaxValue;
 
-    private TimeSpan Remaining => Stopwatch.GetElapsedTime(Stopwatch.GetTimestamp(), _dueTimestamp);
+    private TimeSpan Remaining => time.GetElapsedTime(time.GetTimestamp(), _dueTimestamp);
 
     public void Begin(TimeSpan? timeout)
     {
         _isMade = false;
         _hasSource = false;
         _dueTimestamp = timeout is { } given && given < LongestTimeout
-            ? Stopwatch.GetTimestamp() + (long)(given.TotalSeconds * Stopwatch.Frequency)
+            ? time.GetTimestamp() + (long)(given.TotalSeconds * time.TimestampFrequency)
             : 0;
     }
 
@@ -79,7 +76,7 @@ internal sealed class CallCancellation
 
     private CancellationToken MakeSource(CancellationToken cancellationToken)
     {
-        _source ??= new CancellationTokenSource();
+        _source ??= new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         _hasSource = true;
         TimeSpan remaining = HasDeadline ? Remaining : Timeout.InfiniteTimeSpan;
         if (remaining > TimeSpan.Zero || !HasDeadline)

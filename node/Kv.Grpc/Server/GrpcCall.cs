@@ -14,7 +14,7 @@ public sealed class GrpcCall : ServerCallContext
 {
     private static readonly StringValues ContentType = "application/grpc";
 
-    private readonly CallCancellation _cancellation = new();
+    private readonly CallCancellation _cancellation;
     private ICallObserver? _observer;
     private Metadata? _requestHeaders;
     private Metadata? _responseTrailers;
@@ -27,9 +27,7 @@ public sealed class GrpcCall : ServerCallContext
     private Reservation? _copies;
     private long _parsedBytes;
 
-    internal GrpcCall()
-    {
-    }
+    internal GrpcCall(TimeProvider time) => _cancellation = new CallCancellation(time);
 
     /// <summary>Whether the client has set a deadline.</summary>
     public bool HasDeadline => _cancellation.HasDeadline;

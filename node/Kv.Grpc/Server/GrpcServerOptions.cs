@@ -29,6 +29,10 @@ public sealed record GrpcServerOptions
     /// call.</summary>
     public TimeSpan ResponseStallTimeout { get; init; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>The clock for handshakes, keepalive pings, stalled HTTP/2 clients, call deadlines and the grace period
+    /// of a stop. After that period, the last flush is limited in real time, so that disposal always ends.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>The flow-control window of a connection: how many bytes the client may send before the server reads
     /// any.</summary>
     public int ConnectionWindowBytes { get; init; } = 4 * 1024 * 1024;

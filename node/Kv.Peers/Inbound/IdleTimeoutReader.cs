@@ -1,13 +1,13 @@
 using System.IO.Pipelines;
 using Kv.Grpc;
+using Kv.Primitives;
 
 namespace Kv.Peers.Inbound;
 
 /// <summary>Reads a request body with an idle timeout.</summary>
-internal sealed class IdleTimeoutReader(PlainHttpCall call, TimeSpan timeout) : IDisposable
+internal sealed class IdleTimeoutReader(PlainHttpCall call, TimeSpan timeout, TimeProvider time) : IDisposable
 {
-    private readonly CancellationTokenSource _timeout =
-        CancellationTokenSource.CreateLinkedTokenSource(call.CancellationToken);
+    private readonly LinkedTimeout _timeout = new(time, call.CancellationToken);
 
     /// <exception cref="OperationCanceledException">The read timed out or the sender disconnected.</exception>
     public async ValueTask<ReadResult> ReadAsync()

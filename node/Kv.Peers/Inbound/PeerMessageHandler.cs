@@ -40,7 +40,7 @@ internal sealed class PeerMessageHandler(IPeerMember member, PeerTransport trans
     /// <summary>Reads the whole body. Returns null if it is too large.</summary>
     private async ValueTask<byte[]?> ReadAsync(PlainHttpCall call)
     {
-        using var reader = new IdleTimeoutReader(call, transport.Options.ReadTimeout);
+        using var reader = new IdleTimeoutReader(call, transport.Options.ReadTimeout, transport.Options.Time);
         while (true)
         {
             ReadResult read = await reader.ReadAsync();

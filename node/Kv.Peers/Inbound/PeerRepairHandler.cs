@@ -84,7 +84,7 @@ internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transp
         call.StatusCode = StatusCodes.Status200OK;
         call.ResponseHeaders.ContentType = "application/octet-stream";
         call.ResponseHeaders.ContentLength = database.Bytes;
-        using var stalled = CancellationTokenSource.CreateLinkedTokenSource(call.CancellationToken);
+        using var stalled = new LinkedTimeout(transport.Options.Time, call.CancellationToken);
         byte[] piece = ArrayPool<byte>.Shared.Rent(PieceBytes);
         try
         {

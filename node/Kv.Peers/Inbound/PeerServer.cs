@@ -28,6 +28,7 @@ public sealed class PeerServer : IAsyncDisposable
         _server = new GrpcServer(new GrpcServerOptions
         {
             PlainHttp = site.AnswerAsync,
+            Time = transport.Options.Time,
             Faulted = (place, fault) =>
             {
                 PeerLog.Faulted(log, place, fault);

@@ -26,7 +26,7 @@ internal sealed class PeerSnapshotHandler(
         if (handshake.TryPass(call, out PlainResponse? answer))
         {
             handshake.RegisterSender(call);
-            using var reader = new IdleTimeoutReader(call, transport.Options.ReadTimeout);
+            using var reader = new IdleTimeoutReader(call, transport.Options.ReadTimeout, _time);
             answer = await ReceiveAsync(reader);
         }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Kv.Files;
+using Kv.Primitives;
 using Kv.Raft;
 
 namespace Kv.Peers.Outbound;
@@ -63,7 +64,7 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
         if (peer.Urls.Pick() is not { } url)
             throw new HttpRequestException("the peer has no URL");
         PeerLog.SendingSnapshot(peer.Log, IndexOf(snapshot.Message), peer.Id, snapshot.Bytes);
-        using var stalled = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var stalled = new LinkedTimeout(_time, cancellationToken);
         try
         {
             OnProgress(isAllSent: false);

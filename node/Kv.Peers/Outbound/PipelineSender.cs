@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net.Http.Headers;
 using System.Threading.Channels;
 using Kv.Peers.Wire;
+using Kv.Primitives;
 using Kv.Raft;
 
 namespace Kv.Peers.Outbound;
@@ -59,7 +60,7 @@ internal sealed class PipelineSender(PeerScope peer)
             using HttpRequestMessage request = peer.Transport.Http.Create(HttpMethod.Post, url, Path);
             request.Content = new ByteArrayContent(body);
             request.Content.Headers.ContentType = ContentType;
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            using var timeout = new LinkedTimeout(peer.Options.Time, cancellationToken);
             timeout.CancelAfter(peer.Options.PostTimeout * (1 + (body.Length / BytesPerTimeout)));
             using HttpResponseMessage response = await peer.Transport.Http.SendAsync(request, timeout.Token);
             if (await PeerResponseReader.FindFaultAsync(response, peer, timeout.Token) is { } fault)

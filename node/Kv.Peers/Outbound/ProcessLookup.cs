@@ -87,7 +87,7 @@ internal sealed class ProcessLookup(PeerScope claimed, string process, bool isLi
     private async Task<Answer> AskAsync(NodeId member, Uri url)
     {
         TransportScope transport = claimed.Transport;
-        using var timeout = new CancellationTokenSource(transport.Options.DialTimeout * 1.5);
+        using var timeout = new CancellationTokenSource(transport.Options.DialTimeout * 1.5, transport.Options.Time);
         try
         {
             PeerIdentity identity =

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json;
+using Kv.Primitives;
 
 namespace Kv.Peers.Outbound;
 
@@ -44,7 +45,7 @@ internal sealed class RoundTripProbe(PeerScope peer)
         if (peer.Urls.Pick() is not { } url)
             return;
         using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, url, Path);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var timeout = new LinkedTimeout(_time, cancellationToken);
         timeout.CancelAfter(peer.Options.ProbeInterval);
         long begin = _time.GetTimestamp();
         using HttpResponseMessage response = await peer.Transport.Http.SendAsync(request, timeout.Token);

@@ -126,7 +126,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
     {
         using HttpRequestMessage request = peer.Transport.Http.Create(HttpMethod.Get, url, _path);
         request.Headers.TryAddWithoutValidation(PeerHeaders.To, peer.Id.ToString());
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var timeout = new LinkedTimeout(_time, cancellationToken);
         timeout.CancelAfter(peer.Options.DialTimeout + peer.Options.ReadTimeout);
         HttpResponseMessage? response = null;
         try
