@@ -13,8 +13,9 @@ public static class HealthProbe
     /// <param name="url">An http or https URL. Certificates are validated with the system defaults.</param>
     /// <param name="output">Receives the response status and body.</param>
     /// <param name="error">Receives the error if there is no response.</param>
+    /// <param name="timeout">Five seconds by default.</param>
     /// <returns>The exit code: 0 on success, 1 for an error status or no response, 2 for an invalid URL.</returns>
-    public static async Task<int> RunAsync(string url, TextWriter output, TextWriter error)
+    public static async Task<int> RunAsync(string url, TextWriter output, TextWriter error, TimeSpan? timeout = null)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
         {
@@ -23,7 +24,8 @@ public static class HealthProbe
         }
 
         // Ignore proxy settings: a health check must reach the process directly.
-        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = RequestTimeout };
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        client.Timeout = timeout ?? RequestTimeout;
         try
         {
             using HttpResponseMessage answer = await client.GetAsync(address);

@@ -13,6 +13,7 @@ internal sealed class LineQueue : IDisposable
 
     private readonly object _lock = new();
     private readonly IReadOnlyList<ILogOutput> _outputs;
+    private readonly TimeProvider _time;
     private readonly Func<long, LogLine> _toDropNotice;
     private readonly Thread _thread;
     private List<LogLine> _waiting = [];
@@ -20,10 +21,12 @@ internal sealed class LineQueue : IDisposable
     private bool _isStopping;
 
     /// <param name="outputs">The queue takes ownership of these streams.</param>
+    /// <param name="time">The clock for the timeout of the last flush.</param>
     /// <param name="toDropNotice">Formats the line that reports how many lines were dropped.</param>
-    public LineQueue(IReadOnlyList<ILogOutput> outputs, Func<long, LogLine> toDropNotice)
+    public LineQueue(IReadOnlyList<ILogOutput> outputs, TimeProvider time, Func<long, LogLine> toDropNotice)
     {
         _outputs = outputs;
+        _time = time;
         _toDropNotice = toDropNotice;
         _thread = new Thread(Run) { Name = "log-lines", IsBackground = true };
         _thread.Start();
@@ -55,7 +58,10 @@ internal sealed class LineQueue : IDisposable
             Monitor.Pulse(_lock);
         }
 
-        _thread.Join(FlushTimeout);
+        long start = _time.GetTimestamp();
+        TimeSpan left = FlushTimeout;
+        while (left > TimeSpan.Zero && !_thread.Join(left))
+            left = FlushTimeout - _time.GetElapsedTime(start);
     }
 
     private void Run()

@@ -15,7 +15,7 @@ public sealed class NodeLog : ILoggerFactory
     {
         _settings = settings;
         _time = time;
-        _queue = new LineQueue(outputs, dropped => Format(new LogEvent(
+        _queue = new LineQueue(outputs, time, dropped => Format(new LogEvent(
             time.GetLocalNow(), LogLevel.Warning, "log/Dropped", "dropped log lines", [new("count", dropped)], null)));
     }
 

@@ -9,10 +9,10 @@ namespace Kv.Server.Observers;
 /// <summary>Counts and times WAL writes and syncs. Used only by the log lane.</summary>
 internal sealed class LogObserver(DiskMetrics metrics, ILogger log) : ILogObserver
 {
-    // etcd uses the same fixed threshold.
-    private static readonly TimeSpan SlowSync = TimeSpan.FromSeconds(1);
-
     private long _start;
+
+    /// <summary>A sync that takes longer is logged. etcd uses the same threshold.</summary>
+    public TimeSpan SlowSync { get; init; } = TimeSpan.FromSeconds(1);
 
     public void OnWriting() => _start = Stopwatch.GetTimestamp();
 
