@@ -1,9 +1,15 @@
+using Kv.Testing;
+
 namespace Kv.Node.Tests;
 
 /// <summary>Polls for a condition that other threads make true, up to the standard test deadline.</summary>
 internal static class Eventually
 {
-    public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    /// <summary>Turns a hang into a failure. A passing test must stay far below it, even on a busy machine.</summary>
+    public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
+
+    /// <summary>The value for a timeout of the product that must not expire during a test.</summary>
+    public static readonly TimeSpan Never = TimeSpan.FromDays(1);
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(150);
@@ -18,6 +24,19 @@ internal static class Eventually
             await timer.WaitForNextTickAsync(TestContext.Current.CancellationToken);
         }
     }
+
+    /// <summary>Advances the clock in steps until the condition holds. Use it if the test cannot observe when the
+    /// product starts a timeout.</summary>
+    public static Task AdvanceUntilAsync(this ManualTime time, TimeSpan step, Func<bool> condition, string what) =>
+        HoldsAsync(
+            () =>
+            {
+                if (condition())
+                    return true;
+                time.Advance(step);
+                return false;
+            },
+            what);
 
     /// <summary>Waits until the number stops changing and returns it.</summary>
     public static async Task<long> SettlesAsync(Func<long> number)

@@ -6,7 +6,7 @@ namespace Kv.Testing;
 /// advanced the clock before that, the timer would not fire.</summary>
 public sealed class ManualTime(DateTimeOffset start) : FakeTimeProvider(start)
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<ITimer, (TimeSpan Due, TimeSpan Period)> _schedules = [];

@@ -50,7 +50,7 @@ internal sealed class CallServer : IAsyncDisposable
     private ClientChannel _channel = null!;
     private ulong _round;
 
-    private CallServer(long quotaBytes, TimeSpan answerTimeout, MemoryBudget memory)
+    private CallServer(long quotaBytes, TimeProvider connectionTime, MemoryBudget memory)
     {
         StoreParts store = World.Store;
         ReplicaView view = Leading();
@@ -87,7 +87,7 @@ internal sealed class CallServer : IAsyncDisposable
         {
             Admission = _learner.Admit,
             Budget = budget,
-            ResponseStallTimeout = answerTimeout,
+            Time = connectionTime,
             Faulted = new CallFaultHandler(diagnostics.Log, (_, damage) => _damage.TrySetResult(damage)).OnFaulted,
         });
         _server.AddUnary("/etcdserverpb.KV/Range", reads.RangeAsync);
@@ -131,15 +131,14 @@ internal sealed class CallServer : IAsyncDisposable
     public Task<Exception> Damage => _damage.Task;
 
     /// <param name="quotaBytes">The storage quota, or 0 for none.</param>
-    /// <param name="answerTimeout">How long a client may stall while reading a large response. The default outlasts
-    /// any test.</param>
+    /// <param name="connectionTime">The clock for the timeouts of connections. By default it stands still.</param>
     public static async Task<CallServer> StartAsync(
-        long quotaBytes = 0, TimeSpan? answerTimeout = null, MemoryBudget? memory = null)
+        long quotaBytes = 0, TimeProvider? connectionTime = null, MemoryBudget? memory = null)
     {
-        var server = new CallServer(quotaBytes, answerTimeout ?? Eventually.Deadline, memory ?? new());
+        var server = new CallServer(quotaBytes, connectionTime ?? new ManualTime(), memory ?? new());
         server.ExpiryTracker.Promote(Term, TimeSpan.Zero);
         await server._server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
-        server._channel = new ClientChannel(server.Address);
+        server._channel = TestChannels.Open(server.Address);
         return server;
     }
 

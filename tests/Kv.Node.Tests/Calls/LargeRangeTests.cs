@@ -4,6 +4,7 @@ using Grpc.Core;
 using Kv.Files;
 using Kv.Node.Tests.Store;
 using Kv.Store;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Calls;
 
@@ -24,7 +25,8 @@ public sealed class LargeRangeTests
     [InlineData("RangeStream")]
     public async Task A_stalled_client_does_not_pin_a_read_transaction(string method)
     {
-        await using CallServer server = await CallServer.StartAsync(answerTimeout: TimeSpan.FromMilliseconds(200));
+        var time = new ManualTime();
+        await using CallServer server = await CallServer.StartAsync(connectionTime: time);
         Fill(server);
         using var http = new HttpClient(new SocketsHttpHandler { InitialHttp2StreamWindowSize = 65_535 });
         using HttpRequestMessage request = Grpc.Wire.Request(
@@ -35,8 +37,10 @@ public sealed class LargeRangeTests
         // A commit gives the store a new read transaction, so only the client's call holds the old one.
         server.World.Put("a");
         server.World.Store.Backend.ForceCommit();
-        await Eventually.HoldsAsync(
-            () => server.World.Store.Backend.OpenReadCount == 1, "only the newest view is held");
+        await time.AdvanceUntilAsync(
+            TimeSpan.FromSeconds(30),
+            () => server.World.Store.Backend.OpenReadCount == 1,
+            "only the newest view is held");
     }
 
     [Fact]

@@ -49,6 +49,7 @@ public sealed class SlowWatchClientTests
         using ClientChannel channel = server.Connect();
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> silent = new Watch.WatchClient(channel).Watch();
         Task asking = AskAsync(silent, Create("k"));
+        await Eventually.HoldsAsync(() => server.Received > ListenedMin, "the first requests are read");
         await Eventually.SettlesAsync(() => server.Received);
 
         // Other streams are not blocked, even on the same connection.

@@ -15,7 +15,7 @@ public sealed class HealthProbeTests
         Task answered = AnswerAsync(listener, status);
         var output = new StringWriter();
 
-        int code = await HealthProbe.RunAsync(url + "health", output, TextWriter.Null);
+        int code = await HealthProbe.RunAsync(url + "health", output, TextWriter.Null, Eventually.Deadline);
         await answered;
 
         Assert.Equal(expected, code);

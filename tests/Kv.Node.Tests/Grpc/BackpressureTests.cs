@@ -15,6 +15,7 @@ public sealed class BackpressureTests
     private const int Many = 1000;
 
     private readonly TaskCompletionSource _mayEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ManualTime _time = new();
     private volatile bool _isNeeded = true;
     private int _begun;
 
@@ -24,6 +25,7 @@ public sealed class BackpressureTests
         await using GrpcServer server = await StartAsync();
         using Socket flood = Open(server);
         Call(flood, Write, Many);
+        await Eventually.HoldsAsync(() => Volatile.Read(ref _begun) >= Backpressure.CallsFree, "the first have begun");
         long read = await Eventually.SettlesAsync(() => Volatile.Read(ref _begun));
         Assert.InRange(read, Backpressure.CallsFree, Many / 2);
 
@@ -42,6 +44,7 @@ public sealed class BackpressureTests
         await using GrpcServer server = await StartAsync();
         using Socket flood = Open(server);
         Call(flood, [.. Enumerable.Repeat(Write, 3 * Backpressure.CallsFree), Finish]);
+        await _time.AdvanceUntilAsync(TimeSpan.FromSeconds(1), () => _mayEnd.Task.IsCompleted, "the last is read");
         new StreamEndReader(flood).Await((3 * Backpressure.CallsFree) + 1);
     }
 
@@ -79,6 +82,9 @@ public sealed class BackpressureTests
     {
         var server = new GrpcServer(new GrpcServerOptions
         {
+            Time = _time,
+            FirstBytesTimeout = Eventually.Never,
+            ResponseStallTimeout = Eventually.Never,
             Backpressure = new Backpressure(method => method.Path == Write, () => _isNeeded),
         });
         server.AddUnary(Write, WriteAsync);

@@ -1,21 +1,23 @@
 using Grpc.Core;
 using Kv.Client;
 using Kv.Node.Tests.Grpc.Proto;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
 
 /// <summary>Tests calls that are cancelled by the client, the server or a deadline.</summary>
 public sealed class CancellationTests : IAsyncLifetime
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
+    private readonly ManualTime _time = new();
     private NotesServer _server = null!;
     private ClientChannel _channel = null!;
     private Notes.NotesClient _client = null!;
 
     public async ValueTask InitializeAsync()
     {
-        _server = await NotesServer.StartAsync();
+        _server = await NotesServer.StartAsync(new() { Time = _time });
         _channel = _server.Channel();
         _client = new Notes.NotesClient(_channel);
     }
@@ -75,9 +77,11 @@ public sealed class CancellationTests : IAsyncLifetime
     [Fact]
     public async Task A_deadline_ends_a_call_on_both_sides()
     {
-        DateTime deadline = TimeProvider.System.GetUtcNow().UtcDateTime + TimeSpan.FromSeconds(1);
+        DateTime deadline = TimeProvider.System.GetUtcNow().UtcDateTime + TimeSpan.FromMinutes(10);
         AsyncUnaryCall<Note> call = _client.EchoAsync(new Note { Text = "wait" }, deadline: deadline);
-        RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () => await call);
+        await _server.Arrived.WaitAsync(WaitTimeout);
+        _time.Advance(TimeSpan.FromMinutes(10));
+        RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(WaitTimeout));
 
         await _server.Cancelled.WaitAsync(WaitTimeout);
         Assert.Equal(StatusCode.DeadlineExceeded, thrown.StatusCode);
@@ -90,7 +94,10 @@ public sealed class CancellationTests : IAsyncLifetime
         using HttpClient http = new();
         HttpRequestMessage request = Wire.Request(_server, "/kv.test.Notes/Echo", new Note { Text = "wait" });
         request.Headers.Add("grpc-timeout", "150m");
-        using HttpResponseMessage response = await http.SendAsync(request);
+        Task<HttpResponseMessage> sending = http.SendAsync(request);
+        await _server.Arrived.WaitAsync(WaitTimeout);
+        _time.Advance(TimeSpan.FromMilliseconds(150));
+        using HttpResponseMessage response = await sending;
 
         Assert.Equal(new Status(StatusCode.DeadlineExceeded, "context deadline exceeded"), Wire.Status(response));
         await EndsAsync("Echo", StatusCode.DeadlineExceeded);
@@ -103,7 +110,8 @@ public sealed class CancellationTests : IAsyncLifetime
         Note answer = await _client.EchoAsync(new Note { Text = "deadline" }, deadline: inTenMinutes);
         Note never = await _client.EchoAsync(new Note { Text = "deadline" });
 
-        Assert.InRange(answer.Number, 590, 600);
+        TimeSpan left = inTenMinutes - TimeProvider.System.GetUtcNow().UtcDateTime;
+        Assert.InRange(answer.Number, (long)left.TotalSeconds - 1, 600);
         Assert.InRange(never.Number, (long)TimeSpan.FromDays(365_000).TotalSeconds, long.MaxValue);
     }
 
@@ -137,8 +145,9 @@ public sealed class CancellationTests : IAsyncLifetime
         for (int round = 0; round < 20; round++)
         {
             DateTime deadline = TimeProvider.System.GetUtcNow().UtcDateTime + TimeSpan.FromMilliseconds(20);
-            await Assert.ThrowsAsync<RpcException>(async () =>
+            RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () =>
                 await _client.EchoAsync(new Note { Text = "wait" }, deadline: deadline));
+            Assert.Equal(StatusCode.DeadlineExceeded, thrown.StatusCode);
             Assert.Equal(round, (await _client.EchoAsync(new Note { Number = round })).Number);
         }
     }

@@ -1,9 +1,9 @@
 using System.Net;
-using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Client;
 using Kv.Node.Tests.Grpc.Proto;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
 
@@ -14,7 +14,7 @@ public sealed class ClientChannelTests
     public async Task The_first_call_after_a_server_starts_succeeds()
     {
         string address = Nowhere();
-        using var channel = new ClientChannel(address);
+        using ClientChannel channel = TestChannels.Open(address);
         var client = new Notes.NotesClient(channel);
         for (int attempt = 0; attempt < 3; attempt++)
             await FailsAsync(StatusCode.Unavailable, async () => await client.EchoAsync(new Note()));
@@ -131,13 +131,8 @@ public sealed class ClientChannelTests
     private static async Task FailsAsync(StatusCode code, Func<Task> call) =>
         Assert.Equal(code, (await Assert.ThrowsAsync<RpcException>(call)).StatusCode);
 
-    /// <summary>Returns an address with no listener, by binding a free port and releasing it.</summary>
-    private static string Nowhere()
-    {
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        return $"http://127.0.0.1:{((IPEndPoint)socket.LocalEndPoint!).Port}";
-    }
+    /// <summary>Returns an address with no listener.</summary>
+    private static string Nowhere() => $"http://127.0.0.1:{TestPorts.Next(IPAddress.Loopback)}";
 
     /// <summary>Removes the gRPC content type, so that the server treats calls as plain HTTP requests.</summary>
     private sealed class ChangedContentType(HttpMessageHandler inner) : DelegatingHandler(inner)

@@ -17,7 +17,7 @@ public sealed class ConnectionQuotaTests
     private const string Path = "/kv.test.Raw/Large";
     private const int ReplyBytes = 50_000;
 
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     private int _answered;
 
@@ -196,24 +196,35 @@ public sealed class ConnectionQuotaTests
     [InlineData(false)]
     public async Task A_unary_call_is_reset_if_its_client_stops_sending_or_reading(bool isRequestWhole)
     {
-        var options = new GrpcServerOptions { ResponseStallTimeout = TimeSpan.FromMilliseconds(200) };
+        var time = new ManualTime();
+        var options = new GrpcServerOptions { Time = time };
         await using GrpcServer server = await StartAsync(new ConnectionQuota(), options);
         using Socket client = Open(server, windowBytes: 0);
         client.Send(isRequestWhole ? Calls(1) : RawHttp2.Call(1, Path));
+        RawFrame.Drain(client);
 
-        new StreamEndReader(client).Await(1);
+        await time.AdvanceUntilAsync(
+            options.ResponseStallTimeout / 2,
+            () => RawFrame.Drain(client).Exists(frame => frame.Type == RawHttp2.Reset),
+            "the stream is reset");
+        Assert.True(time.Elapsed >= options.ResponseStallTimeout);
     }
 
     [Fact]
     public async Task A_client_that_does_not_read_its_socket_loses_the_connection()
     {
         var quota = new ConnectionQuota();
-        var options = new GrpcServerOptions { ResponseStallTimeout = TimeSpan.FromMilliseconds(200) };
+        var time = new ManualTime();
+        var options = new GrpcServerOptions { Time = time };
         await using GrpcServer server = await StartAsync(quota, options);
         using Socket client = Open(server, windowBytes: 1 << 30);
         client.Send(Calls(1000));
+        await UntilAsync(() => Volatile.Read(ref _answered) == 1000);
 
-        await UntilAsync(() => quota.Refused(ConnectionLimit.Stalled) == 1 && quota is { Count: 0, Memory.Bytes: 0 });
+        await time.AdvanceUntilAsync(
+            options.ResponseStallTimeout / 2,
+            () => quota.Refused(ConnectionLimit.Stalled) == 1 && quota is { Count: 0, Memory.Bytes: 0 },
+            "the connection is closed");
     }
 
     [Fact]
@@ -320,7 +331,12 @@ public sealed class ConnectionQuotaTests
     private async Task<GrpcServer> StartAsync(
         ConnectionQuota quota, GrpcServerOptions? options = null, RawUnaryMethod? answer = null)
     {
-        var server = new GrpcServer(options ?? new() { PlainHttp = call => call.WriteAsync(200, "text/plain", "ok") });
+        var server = new GrpcServer(options ?? new()
+        {
+            FirstBytesTimeout = Eventually.Never,
+            ResponseStallTimeout = Eventually.Never,
+            PlainHttp = call => call.WriteAsync(200, "text/plain", "ok"),
+        });
         server.AddUnary(Path, answer ?? AnswerAsync);
         await server.StartAsync([new GrpcEndPoint(new IPEndPoint(IPAddress.Loopback, 0)) { Quota = quota }]);
         return server;

@@ -66,7 +66,7 @@ public sealed class Http2Tests
         Greet(socket);
         socket.Send(RawHttp2.Call(1, "/kv.test.Notes/Missing"));
 
-        List<(byte Type, byte Flags, byte[] Payload)> frames = Read(socket, until: RawHttp2.Reset);
+        List<RawFrame> frames = RawFrame.Read(socket, until: RawHttp2.Reset);
         Assert.Contains(frames, frame => frame.Type == RawHttp2.Headers && (frame.Flags & RawHttp2.EndStream) != 0);
         Assert.Equal([0, 0, 0, 0], frames[^1].Payload);
     }
@@ -88,7 +88,11 @@ public sealed class Http2Tests
         for (int stream = 1; stream < 100; stream += 2)
         {
             while (allowed < MessageBytes + 5)
-                allowed += BinaryPrimitives.ReadInt32BigEndian(Read(socket, until: RawHttp2.WindowUpdate)[^1].Payload);
+            {
+                RawFrame update = RawFrame.Read(socket, until: RawHttp2.WindowUpdate)[^1];
+                allowed += BinaryPrimitives.ReadInt32BigEndian(update.Payload);
+            }
+
             byte[] message = RawHttp2.Message(stream, new byte[MessageBytes], isWhole ? RawHttp2.EndStream : (byte)0);
             socket.Send(
             [
@@ -106,7 +110,7 @@ public sealed class Http2Tests
         using var release = new ManualResetEventSlim();
         await using GrpcServer server = await StartAsync((_, _, _) =>
         {
-            Assert.True(release.Wait(TimeSpan.FromSeconds(30)));
+            Assert.True(release.Wait(Eventually.Deadline));
             return ValueTask.FromResult(Status.DefaultSuccess);
         });
         using Socket socket = Open(server);
@@ -127,20 +131,29 @@ public sealed class Http2Tests
     [Fact]
     public async Task An_idle_client_is_pinged_and_dropped_unless_it_responds()
     {
+        var time = new ManualTime();
+        var delay = TimeSpan.FromSeconds(10);
         await using NotesServer server = await NotesServer.StartAsync(new()
         {
-            KeepAlivePingDelay = TimeSpan.FromMilliseconds(100),
-            KeepAlivePingTimeout = TimeSpan.FromSeconds(1),
+            Time = time,
+            KeepAlivePingDelay = delay,
+            KeepAlivePingTimeout = 2 * delay,
         });
         using Socket living = RawHttp2.Connect(server.Port);
         using Socket dead = RawHttp2.Connect(server.Port);
         Greet(living);
         Greet(dead);
-        Read(dead, until: RawHttp2.Ping);
+        RawFrame.Drain(living);
+        RawFrame.Drain(dead);
+
+        time.Advance(delay);
+        RawFrame.Read(dead, until: RawHttp2.Ping);
         for (int asked = 0; asked < 3; asked++)
         {
-            byte[] question = Read(living, until: RawHttp2.Ping)[^1].Payload;
+            byte[] question = RawFrame.Read(living, until: RawHttp2.Ping)[^1].Payload;
             living.Send(RawHttp2.Frame(RawHttp2.Ping, RawHttp2.Acknowledges, 0, question));
+            RawFrame.Drain(living);
+            time.Advance(delay);
         }
 
         MustEnd(dead);
@@ -163,7 +176,7 @@ public sealed class Http2Tests
             options);
 
         connection.Start();
-        await connection.Ended.WaitAsync(TimeSpan.FromSeconds(20));
+        await connection.Ended.WaitAsync(Eventually.Deadline);
         Assert.Empty(faults);
     }
 
@@ -177,7 +190,8 @@ public sealed class Http2Tests
         const int FramesMax = 2_000_000;
         const int AtOnce = 1000;
 
-        await using NotesServer server = await NotesServer.StartAsync();
+        var time = new ManualTime();
+        await using NotesServer server = await NotesServer.StartAsync(new() { Time = time });
         using Socket socket = RawHttp2.Connect(server.Port);
         Greet(socket);
         if (type == Continuation)
@@ -185,12 +199,17 @@ public sealed class Http2Tests
         byte[] frame = RawHttp2.Frame(
             type, 0, type == Continuation ? 1 : 0, new byte[type == RawHttp2.Ping ? 8 : 0]);
         byte[] flood = [.. Enumerable.Repeat(frame, AtOnce).SelectMany(each => each)];
-        socket.SendTimeout = 30_000;
-        Assert.Throws<SocketException>(() =>
+        var flooding = Task.Run(async () =>
         {
             for (int sent = 0; sent < FramesMax; sent += AtOnce)
-                socket.Send(flood);
+                await socket.SendAsync(flood);
         });
+
+        // A closing connection gives its client ten seconds to read the last frames.
+        var linger = TimeSpan.FromSeconds(10);
+        await Task.WhenAny(flooding, time.WaitForTimerAsync(linger, 2 * linger));
+        time.Advance(linger);
+        await Assert.ThrowsAsync<SocketException>(() => flooding.WaitAsync(Eventually.Deadline));
 
         using Socket other = RawHttp2.Connect(server.Port);
         Greet(other);
@@ -216,32 +235,6 @@ public sealed class Http2Tests
 
     private static void Greet(Socket socket) =>
         socket.Send(RawHttp2.Opening());
-
-    private static List<(byte Type, byte Flags, byte[] Payload)> Read(Socket socket, byte until)
-    {
-        var frames = new List<(byte Type, byte Flags, byte[] Payload)>();
-        do
-        {
-            byte[] head = Take(socket, RawHttp2.FrameHeaderBytes);
-            frames.Add((head[3], head[4], Take(socket, (head[0] << 16) | (head[1] << 8) | head[2])));
-        }
-        while (frames[^1].Type != until);
-
-        return frames;
-    }
-
-    private static byte[] Take(Socket socket, int count)
-    {
-        byte[] bytes = new byte[count];
-        for (int taken = 0; taken < count;)
-        {
-            int received = socket.Receive(bytes.AsSpan(taken));
-            Assert.NotEqual(0, received);
-            taken += received;
-        }
-
-        return bytes;
-    }
 
     private static void MustEnd(Socket socket)
     {

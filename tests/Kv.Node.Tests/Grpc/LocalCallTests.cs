@@ -9,7 +9,7 @@ namespace Kv.Node.Tests.Grpc;
 /// <summary>Tests in-process calls, which use no connection.</summary>
 public sealed class LocalCallTests : IAsyncLifetime
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     private NotesServer _server = null!;
     private Notes.NotesClient _client = null!;
@@ -118,12 +118,12 @@ public sealed class LocalCallTests : IAsyncLifetime
     [Fact]
     public async Task A_deadline_and_metadata_are_passed_on()
     {
-        Note left = await _client.EchoAsync(
-            new Note { Text = "deadline" }, deadline: TimeProvider.System.GetUtcNow().UtcDateTime.AddSeconds(100));
+        DateTime deadline = TimeProvider.System.GetUtcNow().UtcDateTime.AddSeconds(1000);
+        Note left = await _client.EchoAsync(new Note { Text = "deadline" }, deadline: deadline);
         RpcException late = await Assert.ThrowsAsync<RpcException>(async () => await _client.EchoAsync(
             new Note { Text = "wait" }, deadline: TimeProvider.System.GetUtcNow().UtcDateTime.AddMilliseconds(50)));
 
-        Assert.InRange(left.Number, 90, 100);
+        Assert.InRange(left.Number, 900, 1100);
         Assert.Equal(StatusCode.DeadlineExceeded, late.StatusCode);
     }
 

@@ -18,7 +18,7 @@ public sealed class MutatedFrameTests
     private const long KeptMaxBytes = 64 * 1024 * 1024;
     private const int WindowBytes = 1024 * 1024 * 1024; // a mutated call may request a huge response
 
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     private static readonly string[] Paths =
         [NotesServer.RawPath, "/kv.test.Notes/Echo", "/kv.test.Notes/Sum", "/kv.test.Notes/Talk", "/nothing/there"];
@@ -92,7 +92,7 @@ public sealed class MutatedFrameTests
         {
             int stream = (2 * call) + 1;
             string path = Paths[random.Next(Paths.Length)];
-            string timeout = random.Next(10) == 0 ? "S" : "5S";
+            string timeout = random.Next(10) == 0 ? "S" : "5H";
             string encoding = random.Next(10) == 0 ? "gzip" : "identity";
             byte[] message = Wire.Frame([0x18, (byte)stream, 0x0a, 1, (byte)random.Next('A', 'z')]);
             byte[] body = random.Next(3) == 0 ? message : Altered(message, random);

@@ -16,10 +16,12 @@ public sealed class NotesServer : Notes.NotesBase, IAsyncDisposable
     private readonly TaskCompletionSource<ServerCallContext> _arrived = new();
     private readonly TaskCompletionSource _cancelled = new();
     private readonly TaskCompletionSource _waiting = new();
+    private readonly TimeProvider _time;
     private bool _isSecured;
 
     private NotesServer(GrpcServerOptions options)
     {
+        _time = options.Time;
         Server = new GrpcServer(options with { Faulted = (_, fault) => Faults.Enqueue(fault) });
         Server.Add(Notes.BindService(this));
         Server.AddUnary(RawPath, RawEcho.AnswerAsync);
@@ -52,7 +54,7 @@ public sealed class NotesServer : Notes.NotesBase, IAsyncDisposable
         return server;
     }
 
-    public ClientChannel Channel(GrpcChannelOptions? options = null) => new(Address, options);
+    public ClientChannel Channel(GrpcChannelOptions? options = null) => TestChannels.Open(Address, options);
 
     public GrpcMethod Method(string name) =>
         Server.Methods.Single(method => method.Path.EndsWith($"Notes/{name}", StringComparison.Ordinal));
@@ -80,7 +82,7 @@ public sealed class NotesServer : Notes.NotesBase, IAsyncDisposable
                 await WaitForCancelAsync(context);
                 return request;
             case "deadline":
-                TimeSpan left = context.Deadline - TimeProvider.System.GetUtcNow().UtcDateTime;
+                TimeSpan left = context.Deadline - _time.GetUtcNow().UtcDateTime;
                 return new Note { Number = (long)left.TotalSeconds };
             case "peer":
                 return new Note { Text = $"{context.Peer} {context.Host} {context.Method}" };

@@ -5,6 +5,7 @@ using Grpc.Core;
 using Kv.Client;
 using Kv.Grpc;
 using Kv.Node.Tests.Grpc.Proto;
+using Kv.Testing;
 using Microsoft.AspNetCore.Connections;
 
 namespace Kv.Node.Tests.Grpc;
@@ -12,7 +13,9 @@ namespace Kv.Node.Tests.Grpc;
 /// <summary>Tests protocol detection, connection limits and connection shutdown.</summary>
 public sealed class ServerTests
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
+
+    private readonly ManualTime _time = new();
 
     [Theory]
     [InlineData("1.1")]
@@ -143,12 +146,12 @@ public sealed class ServerTests
     [Fact]
     public async Task A_connection_that_never_says_anything_is_dropped()
     {
-        await using NotesServer server = await NotesServer.StartAsync(new GrpcServerOptions
-        {
-            FirstBytesTimeout = TimeSpan.FromMilliseconds(100),
-        });
+        var options = new GrpcServerOptions { Time = _time, FirstBytesTimeout = TimeSpan.FromSeconds(7) };
+        await using NotesServer server = await NotesServer.StartAsync(options);
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, server.Port);
+
+        _time.Advance(await _time.WaitForTimerAsync(options.FirstBytesTimeout, TimeSpan.FromSeconds(8)));
 
         await DropsAsync(client);
     }
@@ -156,7 +159,7 @@ public sealed class ServerTests
     [Fact]
     public async Task A_thousand_connections_opened_and_dropped_leave_nothing_behind()
     {
-        await using NotesServer server = await NotesServer.StartAsync();
+        await using NotesServer server = await NotesServer.StartAsync(new() { Time = _time });
         byte[][] openings =
         [
             [],
@@ -181,7 +184,7 @@ public sealed class ServerTests
     [Fact]
     public async Task Stop_drains_running_calls_and_rejects_new_ones()
     {
-        await using NotesServer server = await NotesServer.StartAsync();
+        await using NotesServer server = await NotesServer.StartAsync(new() { Time = _time });
         using ClientChannel channel = server.Channel();
         using AsyncDuplexStreamingCall<Note, Note> call = new Notes.NotesClient(channel).Talk();
         await call.RequestStream.WriteAsync(new Note { Number = 1 });
@@ -205,12 +208,15 @@ public sealed class ServerTests
     [Fact]
     public async Task Stop_waits_no_longer_than_the_grace_period()
     {
-        await using NotesServer server = await NotesServer.StartAsync();
+        await using NotesServer server = await NotesServer.StartAsync(new() { Time = _time });
         using ClientChannel channel = server.Channel();
         AsyncUnaryCall<Note> call = new Notes.NotesClient(channel).EchoAsync(new Note { Text = "wait" });
         await server.Arrived.WaitAsync(WaitTimeout);
 
-        await server.Server.StopAsync(TimeSpan.FromMilliseconds(100)).WaitAsync(WaitTimeout);
+        Task stopped = server.Server.StopAsync(TimeSpan.FromSeconds(5));
+        _time.Advance(TimeSpan.FromSeconds(5));
+
+        await stopped.WaitAsync(WaitTimeout);
         await server.Cancelled.WaitAsync(WaitTimeout);
         await Assert.ThrowsAsync<RpcException>(async () => await call);
     }
@@ -218,27 +224,16 @@ public sealed class ServerTests
     [Fact]
     public async Task An_idle_connection_stays_open()
     {
-        await using NotesServer server = await NotesServer.StartAsync();
-        using var client = new TcpClient();
-        await client.ConnectAsync(IPAddress.Loopback, server.Port);
-        NetworkStream stream = client.GetStream();
-        await stream.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0"u8.ToArray());
-        byte[] buffer = new byte[1000];
+        await using NotesServer server = await NotesServer.StartAsync(new() { Time = _time });
+        using Socket client = RawHttp2.Connect(server.Port);
+        client.Send(RawHttp2.Opening());
+        Assert.Equal(
+            [RawHttp2.Settings, RawHttp2.Settings, RawHttp2.WindowUpdate],
+            RawFrame.Drain(client).Select(frame => frame.Type).Order());
 
-        // For 1.5 seconds the server should send only its initial settings, and no GOAWAY (type 7).
-        using var enough = new CancellationTokenSource(TimeSpan.FromSeconds(1.5));
-        var received = new List<byte>();
-        try
-        {
-            int read;
-            while ((read = await stream.ReadAsync(buffer, enough.Token)) > 0)
-                received.AddRange(buffer[..read]);
-            Assert.Fail("The server ended the connection.");
-        }
-        catch (OperationCanceledException)
-        {
-            Assert.Equal([4, 4, 8], [.. FrameTypes([.. received]).Order()]);
-        }
+        _time.Advance(TimeSpan.FromHours(1));
+
+        Assert.Empty(RawFrame.Drain(client));
     }
 
     [Fact]
@@ -275,17 +270,5 @@ public sealed class ServerTests
         {
             // A reset also counts as closed.
         }
-    }
-
-    private static List<byte> FrameTypes(byte[] received)
-    {
-        var types = new List<byte>();
-        for (int offset = 0; offset + 9 <= received.Length;)
-        {
-            types.Add(received[offset + 3]);
-            offset += 9 + ((received[offset] << 16) | (received[offset + 1] << 8) | received[offset + 2]);
-        }
-
-        return types;
     }
 }

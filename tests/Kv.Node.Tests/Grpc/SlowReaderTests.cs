@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Kv.Client;
 using Kv.Node.Tests.Grpc.Proto;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Grpc;
 
@@ -9,7 +10,7 @@ public sealed class SlowReaderTests
 {
     private const int MessageBytes = 10_000;
 
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     /// <summary>If the client does not read, data can fill only its flow-control window, the socket buffers and a few
     /// server buffers. Writes must therefore block after a few megabytes.</summary>
@@ -40,7 +41,8 @@ public sealed class SlowReaderTests
     [Fact]
     public async Task A_deadline_ends_the_wait_for_a_client_that_does_not_read()
     {
-        await using NotesServer server = await NotesServer.StartAsync();
+        var time = new ManualTime();
+        await using NotesServer server = await NotesServer.StartAsync(new() { Time = time });
         using HttpClient http = new();
         HttpRequestMessage request = Wire.Request(
             server,
@@ -48,6 +50,9 @@ public sealed class SlowReaderTests
             new Note { Text = "flood", Number = MessageBytes });
         request.Headers.Add("grpc-timeout", "300m");
         using HttpResponseMessage response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        await SettlesAsync(server);
+
+        time.Advance(TimeSpan.FromMilliseconds(300));
 
         await server.Cancelled.WaitAsync(WaitTimeout);
     }

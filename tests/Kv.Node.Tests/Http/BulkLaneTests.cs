@@ -5,7 +5,7 @@ namespace Kv.Node.Tests.Http;
 
 public sealed class BulkLaneTests
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     [Fact]
     public async Task Steps_run_in_order_and_no_more_at_once_than_the_lane_is_wide()

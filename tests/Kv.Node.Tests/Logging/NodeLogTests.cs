@@ -8,7 +8,7 @@ namespace Kv.Node.Tests.Logging;
 
 public sealed class NodeLogTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Deadline = Eventually.Deadline;
 
     [Fact]
     public void A_line_names_its_event_and_has_its_fields()
@@ -72,7 +72,7 @@ public sealed class NodeLogTests
         for (int run = 0; run < 2; run++)
         {
             LogSettings settings = Settings(LogLevel.Information, path);
-            Assert.True(NodeLog.TryOpen(settings, TimeProvider.System, out NodeLog? logs, out _));
+            Assert.True(NodeLog.TryOpen(settings, new ManualTime(), out NodeLog? logs, out _));
             Log.ReadyToServe(logs.CreateLogger("node"));
             logs.Dispose();
         }
@@ -85,7 +85,7 @@ public sealed class NodeLogTests
     {
         LogSettings settings = Settings(LogLevel.Information, "stderr", "/nowhere/at/all.log");
 
-        Assert.False(NodeLog.TryOpen(settings, TimeProvider.System, out _, out string? fault));
+        Assert.False(NodeLog.TryOpen(settings, new ManualTime(), out _, out string? fault));
         Assert.StartsWith("open sink \"/nowhere/at/all.log\": ", fault);
     }
 
@@ -95,7 +95,7 @@ public sealed class NodeLogTests
     {
         const int Count = 20_000;
         using var stuck = new StuckStream();
-        using (var logs = new NodeLog(Settings(LogLevel.Information), TimeProvider.System, [new StreamOutput(stuck)]))
+        using (var logs = new NodeLog(Settings(LogLevel.Information), new ManualTime(), [new StreamOutput(stuck)]))
         {
             ILogger log = logs.CreateLogger("node");
             Log.ReadyToServe(log);
@@ -118,7 +118,7 @@ public sealed class NodeLogTests
     private static string[] LinesOf(LogLevel level, Action<NodeLog> write)
     {
         var output = new KeptStream();
-        using (var logs = new NodeLog(Settings(level), TimeProvider.System, [new StreamOutput(output)]))
+        using (var logs = new NodeLog(Settings(level), new ManualTime(), [new StreamOutput(output)]))
             write(logs);
         return output.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }

@@ -14,7 +14,7 @@ public sealed class BackgroundLoopTests
             other.Task,
             Task.FromException(new InvalidOperationException("it is wrong")));
 
-        Assert.Equal("it is wrong", await reported.Task.WaitAsync(TimeSpan.FromSeconds(10)));
+        Assert.Equal("it is wrong", await reported.Task.WaitAsync(Eventually.Deadline));
         Assert.False(all.IsCompleted);
 
         other.SetResult();

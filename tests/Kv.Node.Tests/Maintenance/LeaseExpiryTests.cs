@@ -52,7 +52,7 @@ public sealed class LeaseExpiryTests
         bool hasBegun = false;
         while (tracker.IdsByRemainingTime().Length > 0)
         {
-            Assert.True(watch.Elapsed < 30 * Second, "Some leases were not revoked.");
+            Assert.True(watch.Elapsed < Eventually.Deadline, "Some leases were not revoked.");
             hasBegun |= member.Step();
             if (!hasBegun)
                 time.Advance(Second / 10);

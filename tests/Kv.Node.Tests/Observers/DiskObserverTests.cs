@@ -53,7 +53,8 @@ public sealed class DiskObserverTests : IDisposable
     {
         DiskMetrics metrics = _metrics.Disk;
         SimulatedDisk disk = StoreHarness.MakeDisk(1);
-        var options = new LogOptions(SegmentBytes: 64 * 1024, new LogObserver(metrics, _log));
+        var observer = new LogObserver(metrics, _log) { SlowSync = Eventually.Never };
+        var options = new LogOptions(SegmentBytes: 64 * 1024, observer);
         using var writer = LogWriter.Create(disk, "/data/wal", new LogMetadata(1, 2), options);
         (long writes, long syncs) = (metrics.WalWrite.Read().Count, metrics.WalSync.Read().Count);
         writer.AppendEntry(type: 0, term: 1, index: 1, new byte[100]);

@@ -10,6 +10,7 @@ public sealed class FaultyPeerTests
 {
     private static readonly NodeId Self = new(1);
     private static readonly NodeId Other = new(2);
+    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
 
     public static TheoryData<string> Garbage =>
     [
@@ -27,13 +28,14 @@ public sealed class FaultyPeerTests
     [MemberData(nameof(Garbage))]
     public async Task Garbage_on_a_stream_causes_a_reconnect(string hex)
     {
+        var time = new ManualTime();
         await using PeerNode node = await PeerNode.StartAsync(
-            Self.Value, options => options with { ReadTimeout = TimeSpan.FromMilliseconds(150) });
+            Self.Value, options => options with { Time = time, ReadTimeout = 9 * Tick });
         await using var peer = RawPeer.Streaming(Convert.FromHexString(hex));
 
         node.Transport.AddPeer(Other, [peer.Url]);
 
-        await PeerNode.UntilAsync(() => peer.Streams >= 6, "asked again");
+        await time.AdvanceUntilAsync(Tick, () => peer.Streams >= 6, "asked again");
         Assert.False(node.Received.TryRead(out _));
     }
 
@@ -63,7 +65,7 @@ public sealed class FaultyPeerTests
     {
         var time = new ManualTime();
         await using PeerNode node = await PeerNode.StartAsync(
-            Self.Value, options => options with { Time = time, ReadTimeout = TimeSpan.FromSeconds(9) });
+            Self.Value, options => options with { Time = time, ReadTimeout = 9 * Tick });
         await using var peer = RawPeer.Streaming([]);
         node.Transport.AddPeer(Other, [peer.Url]);
         await PeerNode.UntilAsync(() => node.Transport.ActiveSince(Other) is not null && peer.Streams == 2, "up");
@@ -73,13 +75,7 @@ public sealed class FaultyPeerTests
 
         // Each stream times out separately. If one reconnects before the other times out, the peer never becomes
         // inactive, so count the streams instead.
-        await PeerNode.UntilAsync(
-            () =>
-            {
-                time.Advance(TimeSpan.FromMilliseconds(100));
-                return peer.Streams >= 4;
-            },
-            "reconnected");
+        await time.AdvanceUntilAsync(Tick, () => peer.Streams >= 4, "reconnected");
     }
 
     [Theory]
@@ -89,7 +85,7 @@ public sealed class FaultyPeerTests
     {
         var time = new ManualTime();
         await using PeerNode node = await PeerNode.StartAsync(
-            Self.Value, options => options with { Time = time, ReadTimeout = TimeSpan.FromSeconds(9) });
+            Self.Value, options => options with { Time = time, ReadTimeout = 9 * Tick });
         node.AddEtcdPeer(Other);
         StreamKind kind = StreamKind.Find(name)!;
         using PeerDialer dialer = await PeerDialer.OpenStreamAsync(node, kind, Other);
@@ -107,18 +103,14 @@ public sealed class FaultyPeerTests
     public async Task Link_heartbeats_keep_the_stream_open_and_do_not_reach_Raft()
     {
         var time = new ManualTime();
+        var joined = new TaskCompletionSource();
         PeerTransportOptions Timed(PeerTransportOptions options) =>
-            options with { Time = time, ReadTimeout = TimeSpan.FromSeconds(9) };
+            options with { Time = time, ReadTimeout = 9 * Tick, Listening = joined.Task };
         await using PeerNode one = await PeerNode.StartAsync(1, Timed);
         await using PeerNode two = await PeerNode.StartAsync(2, Timed);
         PeerNode.Join(one, two);
-        await PeerNode.UntilAsync(
-            () =>
-            {
-                time.Advance(one.Options.RedialInterval);
-                return one.HasStreamsTo(two.Id) && two.HasStreamsTo(one.Id);
-            },
-            "connected");
+        joined.SetResult(); // An earlier dial could fail, and a redial would wait for the clock.
+        await PeerNode.UntilConnectedAsync(one, two);
 
         // Only heartbeats are sent here. Run for three times the read timeout.
         (long One, long Two) before = (one.ReceivedBytes, two.ReceivedBytes);
@@ -171,12 +163,18 @@ public sealed class FaultyPeerTests
     public async Task A_stalled_peer_fills_only_its_own_queue()
     {
         const int Messages = 400;
-        await using PeerNode node = await PeerNode.StartAsync(
-            Self.Value,
-            options => options with { StreamQueueMax = 16, WriteTimeout = TimeSpan.FromSeconds(1) });
+        var time = new ManualTime();
+        await using PeerNode node = await PeerNode.StartAsync(Self.Value, options => options with
+        {
+            Time = time,
+            StreamQueueMax = 16,
+            ReadTimeout = 9 * Tick,
+            WriteTimeout = 60 * Tick, // so many steps outlast the kernel's delayed ACK on the healthy stream
+        });
         await using PeerNode good = await PeerNode.StartAsync(3);
         PeerNode.Join(node, good);
-        await PeerNode.UntilConnectedAsync(node, good);
+        await time.AdvanceUntilAsync(
+            node.Options.RedialInterval, () => node.HasStreamsTo(good.Id) && good.HasStreamsTo(Self), "connected");
         node.AddEtcdPeer(Other);
         using PeerDialer deaf = await PeerDialer.OpenStreamAsync(node, StreamKind.Appends, Other);
         await PeerNode.UntilAsync(() => node.Transport.FindSender(Other, StreamKind.Appends)!.IsAttached, "attached");
@@ -197,8 +195,8 @@ public sealed class FaultyPeerTests
         }
 
         Assert.InRange(node.Unreachable, Messages - 100, Messages);
-        await PeerNode.UntilAsync(
-            () => !node.Transport.FindSender(Other, StreamKind.Appends)!.IsAttached, "the stuck write given up");
+        await time.AdvanceUntilAsync(
+            Tick, () => !node.Transport.FindSender(Other, StreamKind.Appends)!.IsAttached, "the stuck write times out");
         await deaf.ReadToEndAsync();
         Assert.True(node.HasStreamsTo(good.Id));
     }

@@ -18,7 +18,7 @@ namespace Kv.Node.Tests.Peers;
 /// reports that they would receive.</summary>
 internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
 {
-    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     private const int ReceivedMax = 100_000;
 
@@ -40,11 +40,17 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
         var address = new IPEndPoint(IPAddress.Loopback, TestPorts.Next(IPAddress.Loopback));
         Url = $"http://{address}";
         EndPoint = address;
+
+        // A test of a timeout sets that timeout, and a manual clock.
         var options = new PeerTransportOptions
         {
             PeerUrls = [Url],
             RedialInterval = TimeSpan.FromMilliseconds(5),
-            ReadTimeout = TimeSpan.FromSeconds(3),
+            DialTimeout = Eventually.Never,
+            ReadTimeout = Eventually.Never,
+            WriteTimeout = Eventually.Never,
+            PostTimeout = Eventually.Never,
+            SnapshotStallTimeout = Eventually.Never,
             Observer = this,
         };
         Options = change?.Invoke(options) ?? options;

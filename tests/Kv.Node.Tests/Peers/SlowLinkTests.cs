@@ -21,7 +21,8 @@ public sealed class SlowLinkTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _node = await PeerNode.StartAsync(1, options => options with { Time = _time, ReadTimeout = 9 * Tick });
+        _node = await PeerNode.StartAsync(
+            1, options => options with { Time = _time, ReadTimeout = 9 * Tick, WriteTimeout = 5 * Tick });
         _node.AddEtcdPeer(Other);
         _dialer = await PeerDialer.OpenStreamAsync(_node, StreamKind.Appends, Other);
         await PeerNode.UntilAsync(() => Sender.IsAttached, "attached");
@@ -59,13 +60,7 @@ public sealed class SlowLinkTests : IAsyncLifetime
         Send(PieceBytes / 2);
         await PeerNode.UntilAsync(() => _node.SentBytes > 0, "written");
 
-        await PeerNode.UntilAsync(
-            () =>
-            {
-                _time.Advance(Tick);
-                return !Sender.IsAttached;
-            },
-            "closed");
+        await _time.AdvanceUntilAsync(Tick, () => !Sender.IsAttached, "closed");
     }
 
     private void Send(int bytes) => _node.Transport.Send(new Message

@@ -49,15 +49,21 @@ public sealed class SnapshotTransferTests
     [Fact]
     public async Task Sending_to_a_stalled_peer_times_out_and_releases_the_snapshot()
     {
+        var time = new ManualTime();
         await using PeerNode one = await PeerNode.StartAsync(
-            1, options => options with { SnapshotStallTimeout = TimeSpan.FromMilliseconds(200) });
+            1, options => options with { Time = time, SnapshotStallTimeout = TimeSpan.FromSeconds(30) });
         await using var peer = new RawPeer((_, _, cancellationToken) => RawPeer.FreezeAsync(cancellationToken));
         one.Source.Bytes = 100_000_000;
+        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        one.Source.OnRead = () => begun.TrySetResult();
         one.Transport.AddPeer(new NodeId(2), [peer.Url]);
 
         one.Transport.SendSnapshot(one.Source.Open(Snapshot(one, 2, index: 9)));
+        await begun.Task.WaitAsync(PeerNode.WaitTimeout);
+        Task<bool> report = one.NextSnapshotReportAsync();
+        await time.AdvanceUntilAsync(one.Options.SnapshotStallTimeout, () => report.IsCompleted, "reported");
 
-        Assert.False(await one.NextSnapshotReportAsync());
+        Assert.False(await report);
         await PeerNode.UntilAsync(() => one.Source.OpenCount == 0, "closed");
     }
 
@@ -84,8 +90,7 @@ public sealed class SnapshotTransferTests
     [Fact]
     public async Task Concurrent_incoming_snapshots_are_limited()
     {
-        await using PeerNode node = await PeerNode.StartAsync(
-            2, options => options with { IncomingSnapshotsMax = 1, ReadTimeout = TimeSpan.FromSeconds(60) });
+        await using PeerNode node = await PeerNode.StartAsync(2, options => options with { IncomingSnapshotsMax = 1 });
         using PeerDialer first = await PostAsync(node, Head(1, 2, index: 5), rest: 1000);
         await PeerNode.UntilAsync(() => ((CountingSink)node.Sink).Index == 5, "begun");
 
@@ -153,8 +158,9 @@ public sealed class SnapshotTransferTests
     [Fact]
     public async Task A_sender_that_falls_silent_or_goes_away_leaves_nothing_behind()
     {
+        var time = new ManualTime();
         await using PeerNode node = await PeerNode.StartAsync(
-            2, options => options with { ReadTimeout = TimeSpan.FromMilliseconds(300) });
+            2, options => options with { Time = time, ReadTimeout = TimeSpan.FromSeconds(5) });
         var sink = (CountingSink)node.Sink;
 
         using (PeerDialer gone = await PostAsync(node, Head(1, 2, index: 5), rest: 1000))
@@ -162,8 +168,9 @@ public sealed class SnapshotTransferTests
         await PeerNode.UntilAsync(() => sink.Discarded == 1, "discarded");
 
         using PeerDialer silent = await PostAsync(node, Head(1, 2, index: 6), rest: 1000);
+        await PeerNode.UntilAsync(() => sink.Index == 6, "begun");
+        await time.AdvanceUntilAsync(node.Options.ReadTimeout, () => sink.Discarded == 2, "discarded");
         Assert.Equal("", await silent.ReadToEndAsync());
-        await PeerNode.UntilAsync(() => sink.Discarded == 2, "discarded");
         Assert.False(node.Received.TryRead(out _));
     }
 

@@ -54,7 +54,7 @@ internal sealed class LaggingFollowerCluster : IDisposable
     {
         Task<KvError> outcome = Leader.Begin(request);
         Cluster.Settle();
-        Assert.Equal(KvError.None, outcome.WaitAsync(TimeSpan.FromSeconds(30)).GetAwaiter().GetResult());
+        Assert.Equal(KvError.None, outcome.WaitAsync(Eventually.Deadline).GetAwaiter().GetResult());
     }
 
     public void Dispose() => Cluster.Dispose();

@@ -53,7 +53,7 @@ public sealed class LaneEndTests
         var lane = new ThreadLane("compaction", OnFault);
         using var begun = new ManualResetEventSlim();
         lane.Post(Step);
-        Assert.True(begun.Wait(TimeSpan.FromSeconds(20)));
+        Assert.True(begun.Wait(Eventually.Deadline));
         lane.Dispose();
         lane.Post(() => Assert.Fail("This comes too late."));
         Assert.Empty(_faults);

@@ -205,7 +205,7 @@ public sealed class LeadershipTests
 
     private static KvError Error(Task<KvError> answered)
     {
-        Assert.True(answered.Wait(TimeSpan.FromSeconds(20)), "There was no answer.");
+        Assert.True(answered.Wait(Eventually.Deadline), "There was no answer.");
         return answered.Result;
     }
 

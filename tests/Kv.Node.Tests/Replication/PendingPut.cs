@@ -9,7 +9,7 @@ namespace Kv.Node.Tests.Replication;
 internal sealed class PendingPut(Proposer proposer, Proposal proposal, Task<KvError> outcome)
 {
     // The result is delivered asynchronously on a pool thread.
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Deadline = Eventually.Deadline;
 
     /// <summary>Whether the outcome is still undecided. This becomes false even before the result is delivered.
     /// </summary>

@@ -152,14 +152,14 @@ public sealed class BackendTests
             }
         });
         applier.Start();
-        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref applied) > 0, TimeSpan.FromSeconds(30)));
+        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref applied) > 0, Eventually.Deadline));
         Assert.False(applier.Join(TimeSpan.FromMilliseconds(50)));
         Assert.InRange(Volatile.Read(ref applied), 1UL, 20UL);
 
         release.Set();
-        Assert.True(applier.Join(TimeSpan.FromSeconds(30)));
+        Assert.True(applier.Join(Eventually.Deadline));
         backend.ForceCommit();
-        lane.Drain(TimeSpan.FromSeconds(30));
+        lane.Drain(Eventually.Deadline);
         Assert.Null(lane.Fault);
         Assert.Equal(100UL, IndexInFile(backend));
     }

@@ -14,7 +14,7 @@ namespace Kv.Node.Tests.Store;
 public sealed class StoreRestoreTests
 {
     private const string OtherPath = "/data/other";
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Deadline = Eventually.Deadline;
 
     /// <summary>Work pending on the old store must finish on the old file or be dropped. It must never affect the new
     /// store.</summary>

@@ -15,7 +15,7 @@ public sealed class StoreThreadTests
     private const int KeyCount = 300;
     private const int ReaderCount = 3;
     private const int EntryCount = 1500;
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Deadline = Eventually.Deadline;
 
     /// <summary>Each entry writes its revision into several keys and may delete a range. From those values, a reader
     /// checks that it sees the complete state of exactly one revision.</summary>

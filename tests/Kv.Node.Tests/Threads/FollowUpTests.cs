@@ -102,7 +102,13 @@ public sealed class FollowUpTests
                 Handle(inbox.Take(TimeSpan.FromMilliseconds(timeoutMilliseconds)));
         });
 
-        Assert.All(threads, thread => Assert.True(thread.Join(Eventually.Deadline)));
+        foreach (Thread thread in threads)
+        {
+            // On a busy machine, each round can wait for a time slice. Only a lack of progress is a failure.
+            for (int before = 0; !thread.Join(Eventually.Deadline); before = Volatile.Read(ref count))
+                Assert.NotEqual(before, Volatile.Read(ref count));
+        }
+
         inbox.Post(ReplicaEvent.Nothing);
         Assert.True(consumer.Join(Eventually.Deadline));
         Assert.Equal(0, faults);

@@ -8,7 +8,7 @@ namespace Kv.Node.Tests.Threads;
 /// still works then, but is slower or no longer checks that thread.</summary>
 public sealed class PollingThreadTests
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     [Theory]
     [InlineData(true)]

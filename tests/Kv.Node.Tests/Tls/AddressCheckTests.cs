@@ -66,7 +66,7 @@ public sealed class AddressCheckTests
         _dns.Resolved = [appears ? "store-peers.shop.svc.cluster.local" : "store-peers.copy.svc.cluster.local"];
         _time.Advance(AddressCheck.PublishingMax);
 
-        Assert.Equal(appears, await check.WaitAsync(TimeSpan.FromSeconds(20)) is null);
+        Assert.Equal(appears, await check.WaitAsync(Eventually.Deadline) is null);
     }
 
     [Fact]

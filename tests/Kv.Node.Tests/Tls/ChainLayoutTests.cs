@@ -38,7 +38,7 @@ public sealed class ChainLayoutTests
             ClientTlsTests.Welcomes);
         using ClientChannel channel = server.Notes.Channel(
             ChannelTls.CreateOptions(files.Authorities, new KeyCertificatePair(files.Certificate, files.Key)));
-        using var peer = new HttpClient(PeerHttp.CreateSockets(TimeSpan.FromSeconds(20), server.Tls.CallPeer));
+        using var peer = new HttpClient(PeerHttp.CreateSockets(Eventually.Deadline, server.Tls.CallPeer));
 
         Assert.Equal("a", (await new Notes.NotesClient(channel).EchoAsync(new Note { Text = "a" })).Text);
         Assert.Equal("welcome", await peer.GetStringAsync(server.Notes.Address));

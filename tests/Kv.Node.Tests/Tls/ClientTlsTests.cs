@@ -15,7 +15,7 @@ namespace Kv.Node.Tests.Tls;
 /// <summary>Tests how nodes and clients verify a server's certificate.</summary>
 public sealed class ClientTlsTests
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     private static readonly string[] Peers =
         ["--peer-client-cert-auth", "--peer-trusted-ca-file", "ca.crt", "--peer-skip-client-san-verification"];

@@ -8,7 +8,7 @@ namespace Kv.Node.Tests.Tls;
 /// resources indefinitely.</summary>
 public sealed class HandshakeTests
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     [Theory]
     [InlineData("")]
@@ -16,8 +16,7 @@ public sealed class HandshakeTests
     [InlineData("160301010001")] // an incomplete first record
     public async Task An_incomplete_handshake_times_out(string begun)
     {
-        var options = new GrpcServerOptions { FirstBytesTimeout = TimeSpan.FromSeconds(1) };
-        await using SecuredServer server = await SecuredServer.StartAsync(options: options);
+        await using SecuredServer server = await SecuredServer.StartAsync();
         var clients = new List<TcpClient>();
         try
         {
@@ -29,8 +28,7 @@ public sealed class HandshakeTests
                 await client.GetStream().WriteAsync(Convert.FromHexString(begun));
             }
 
-            foreach (TcpClient client in clients)
-                await UntilEndedAsync(client);
+            await server.ExpireHandshakesAsync(Task.WhenAll(clients.Select(UntilEndedAsync)));
         }
         finally
         {

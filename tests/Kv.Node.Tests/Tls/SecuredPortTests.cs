@@ -14,7 +14,7 @@ namespace Kv.Node.Tests.Tls;
 [Collection(nameof(AllocationTests))] // one test measures process memory
 public sealed class SecuredPortTests
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = Eventually.Deadline;
 
     private static readonly GrpcServerOptions TellsProtocol = new()
     {
@@ -152,14 +152,13 @@ public sealed class SecuredPortTests
     [Fact]
     public async Task A_stalled_handshake_times_out()
     {
-        await using SecuredServer server = await SecuredServer.StartAsync(
-            options: new GrpcServerOptions { FirstBytesTimeout = TimeSpan.FromSeconds(1) });
+        await using SecuredServer server = await SecuredServer.StartAsync();
         byte[] hello = await HelloAsync();
         foreach (byte[] beginning in new[] { [], hello[..1], hello[..50], hello })
         {
             using Socket socket = RawHttp2.Connect(server.Notes.Port);
             socket.Send(beginning);
-            await DropsAsync(socket);
+            await server.ExpireHandshakesAsync(DropsAsync(socket));
         }
 
         await server.EchoAsync("well");

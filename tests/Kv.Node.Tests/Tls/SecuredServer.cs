@@ -48,6 +48,7 @@ internal sealed class SecuredServer : IAsyncDisposable
         File.WriteAllText(server["ca.crt"], server.Authority.Pem);
         prepare?.Invoke(server);
         server.Tls = NodeTls.Load(server.Configure(flags ?? []), server.Time, server.Log);
+        options = (options ?? new GrpcServerOptions()) with { Time = server.Time };
         server.Notes = await NotesServer.StartAsync(options, server.Tls.Clients ?? server.Tls.Peers);
         return server;
     }
@@ -89,6 +90,14 @@ internal sealed class SecuredServer : IAsyncDisposable
 
     /// <summary>Advances the clock so that the next handshake checks the files for changes.</summary>
     public void LetTimePass() => Time.Advance(TimeSpan.FromSeconds(1));
+
+    /// <summary>Lets handshakes time out until the task, which waits for a connection to close, has ended.</summary>
+    public async Task ExpireHandshakesAsync(Task closing)
+    {
+        await Time.AdvanceUntilAsync(
+            new GrpcServerOptions().FirstBytesTimeout, () => closing.IsCompleted, "the connection is closed");
+        await closing;
+    }
 
     public async ValueTask DisposeAsync()
     {

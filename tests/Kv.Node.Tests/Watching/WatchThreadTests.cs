@@ -9,7 +9,7 @@ public sealed class WatchThreadTests
 {
     private const int Revisions = 3000;
     private const int Readers = 6;
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Deadline = Eventually.Deadline;
 
     /// <summary>A writer, the hub's lane and the readers run on separate threads. Each reader must get every revision
     /// once and in order, with no lost wake-ups.</summary>
