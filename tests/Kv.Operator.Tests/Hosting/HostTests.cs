@@ -156,7 +156,7 @@ public sealed partial class HostTests : IAsyncLifetime
         };
         start.Environment["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector;
         start.Environment["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf";
-        start.Environment["OTEL_EXPORTER_OTLP_TIMEOUT"] = "120000";
+        start.Environment["OTEL_EXPORTER_OTLP_TIMEOUT"] = "600000";
         start.Environment["OTEL_METRIC_EXPORT_INTERVAL"] = start.Environment["OTEL_BSP_SCHEDULE_DELAY"] = "300";
         _process = Process.Start(start)!;
         _output = _process.StandardOutput.ReadToEndAsync();

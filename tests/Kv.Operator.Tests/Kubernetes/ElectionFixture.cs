@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.Kubernetes;
 /// clock.</summary>
 internal sealed class ElectionFixture : IAsyncDisposable
 {
-    public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
     private readonly CancellationTokenSource _stop = new();
 

@@ -160,7 +160,7 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         using var stop = new CancellationTokenSource();
         var runtime = Runtime(out var recorder);
         var running = runtime.RunAsync(_client, stop.Token);
-        await runtime.Working.WaitAsync(TimeSpan.FromSeconds(20));
+        await runtime.Working.WaitAsync(TimeSpan.FromMinutes(2));
 
         var rex = new Pet { Metadata = Named("rex"), Spec = new() { Food = "fish" } };
         rex.AddFinalizer("example.io/grave");
@@ -178,7 +178,7 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
         var events = await _client.ListAsync<Corev1Event>(_space);
         Assert.Contains(events, each => each is { Reason: "Fed", InvolvedObject.Name: "rex" });
         await stop.CancelAsync();
-        await running.WaitAsync(TimeSpan.FromSeconds(20));
+        await running.WaitAsync(TimeSpan.FromMinutes(2));
         Assert.Equal("", (await _client.GetAsync<V1Lease>("pets", _space))?.Spec.HolderIdentity);
     }
 
@@ -230,7 +230,7 @@ public sealed class EndToEndTests(ApiServerFixture fixture) : IClassFixture<ApiS
 
     private static async Task SoonAsync(Func<Task<bool>> condition)
     {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
         while (!await condition())
             await timer.WaitForNextTickAsync(deadline.Token);

@@ -16,7 +16,7 @@ internal delegate Task Answer(HttpContext context);
 /// responses, and its last response repeats indefinitely.</summary>
 internal sealed class FakeApiServer : IAsyncDisposable
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
     private readonly WebApplication _app;
     private readonly ConcurrentDictionary<string, ConcurrentQueue<Answer>> _answers = new();

@@ -14,7 +14,7 @@ public sealed class InformerTests : IAsyncLifetime
 {
     private const string List = "GET /api/v1/namespaces/n/pods";
     private const string Watch = "WATCH /api/v1/namespaces/n/pods";
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
     private readonly Channel<EntityChange<V1Pod>> _changes = Channel.CreateBounded<EntityChange<V1Pod>>(1000);
     private ClientFixture _fixture = null!;

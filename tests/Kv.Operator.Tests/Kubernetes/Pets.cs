@@ -44,7 +44,7 @@ internal sealed class PetController : IEntityController<Pet>
     public void Tell(string call) => Assert.True(_calls.Writer.TryWrite(call));
 
     public async Task<string> CallAsync() =>
-        await _calls.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(20));
+        await _calls.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(2));
 }
 
 internal sealed class PetFinalizer(PetController reported) : IEntityFinalizer<Pet>

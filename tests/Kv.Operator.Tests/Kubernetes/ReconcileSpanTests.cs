@@ -46,6 +46,11 @@ public sealed class ReconcileSpanTests
             Task running = runtime.RunAsync(electionClient: null, stop.Token);
             await collector.WaitForAsync(each =>
                 Of(each, space, "rex") is not null && Of(each, space, "tom") is not null);
+
+            // The export at disposal has a time limit, so wait for a periodic one.
+            await collector.WaitForAsync(each => each.Points.Any(point =>
+                point.Metric == "controller_runtime_reconcile_total"
+                && point.Value > 0 && point.Tags["controller"] == "pets" && point.Tags["result"] == "success"));
             await stop.CancelAsync();
             await running;
             export.Dispose();
@@ -57,8 +62,6 @@ public sealed class ReconcileSpanTests
         Assert.Equal(["Fed"], rex.Events);
         Assert.Equal(("error", 2), (tom.Tags["result"], tom.StatusCode));
         Assert.Empty(tom.Events);
-        Assert.Contains(collector.Points, point => point.Metric == "controller_runtime_reconcile_total"
-            && point.Value > 0 && point.Tags["controller"] == "pets" && point.Tags["result"] == "success");
         Assert.Contains(collector.Points, point => point.Metric == "dotnet.gc.collections");
     }
 
@@ -93,6 +96,8 @@ public sealed class ReconcileSpanTests
         {
             ["OTEL_EXPORTER_OTLP_ENDPOINT"] = collector.Url.ToString(),
             ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf",
+            ["OTEL_EXPORTER_OTLP_TIMEOUT"] = "120000",
+            ["OTEL_METRIC_EXPORT_INTERVAL"] = "200",
             ["OTEL_BSP_SCHEDULE_DELAY"] = "20",
         };
         var settings = new OtelVariables(variables.GetValueOrDefault, faults)

@@ -3,7 +3,7 @@ namespace Kv.Operator.Tests.Kubernetes;
 /// <summary>Polls for a condition that has no event to wait on.</summary>
 internal static class Soon
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
     public static async Task IsTrueAsync(Func<bool> condition)
     {

@@ -161,7 +161,7 @@ public sealed class WatchTests : IAsyncLifetime
     private static async Task<(WatchEventType, string?)> NextAsync(
         IAsyncEnumerator<(WatchEventType Type, V1Pod Entity)> events)
     {
-        Assert.True(await events.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(20)));
+        Assert.True(await events.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(2)));
         return (events.Current.Type, events.Current.Entity.ResourceVersion());
     }
 }

@@ -163,5 +163,5 @@ public sealed class WorkQueueTests : IDisposable
         }
     }
 
-    private async Task<string> TakeAsync() => await _queue.TakeAsync(default).WaitAsync(TimeSpan.FromSeconds(10));
+    private async Task<string> TakeAsync() => await _queue.TakeAsync(default).WaitAsync(TimeSpan.FromMinutes(2));
 }

@@ -8,6 +8,7 @@ using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
+using Kv.Operator.Tests.Kubernetes;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
 
@@ -36,16 +37,18 @@ public sealed class AdoptionRangeTests
         };
         var options = OperatorOptions.Parse([$"--adoption-ranges={ranges}"], _ => null, out _);
         using var harness = new SnapshotHarness();
-        using var channels = new MemberChannels(TimeProvider.System);
-        var reader = new AdoptionSourceReader(
-            harness.Api, new GrpcMemberClient(channels, TimeProvider.System), new ClusterAccess());
+        using MemberChannels channels = TestMembers.Channels();
+        var reader = new AdoptionSourceReader(harness.Api, TestMembers.Client(channels), new ClusterAccess());
         var layout = new ClusterLayout(cluster, options.Defaults);
 
-        SourceObservation? look = await reader.LookAsync(
+        Task<SourceObservation?> looking = reader.LookAsync(
             layout, DesiredStateReader.Read(layout, new PlanTimeouts()), new ClusterRecord(), [],
             CancellationToken.None);
-
+        await Soon.IsTrueAsync(() => looking.IsCompleted || listener.Pending());
         Assert.Equal(isAllowed, listener.Pending());
+        listener.Stop(); // resets the connection, so that the query fails at once
+
+        SourceObservation? look = await looking;
         Assert.Equal(Obstacle.EtcdUnreachable, look!.Observed.Obstacle);
         Assert.Equal(!isAllowed, look.Observed.Trouble.Contains("--adoption-ranges", StringComparison.Ordinal));
     }

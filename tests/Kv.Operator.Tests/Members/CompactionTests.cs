@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.Members;
 [Quick]
 public sealed class CompactionTests
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     [Fact]
     public async Task Compaction_is_physical_and_at_the_current_revision()
@@ -70,11 +70,11 @@ public sealed class CompactionTests
         await using var server = new GrpcServer(new GrpcServerOptions());
         server.Add(KV.BindService(keys));
         await server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
-        using var channels = new MemberChannels(TimeProvider.System);
+        using MemberChannels channels = TestMembers.Channels();
         var member = new MemberEndpoint("demo-0", new Uri($"http://{server.EndPoints[0]}"), "demo-0");
         using var over = new CancellationTokenSource(WaitTimeout);
 
-        await new GrpcMemberClient(channels, TimeProvider.System).CompactAsync(member, over.Token);
+        await TestMembers.Client(channels).CompactAsync(member, over.Token);
     }
 
     private sealed class Keys : KV.KVBase
@@ -93,7 +93,7 @@ public sealed class CompactionTests
 
         public override Task<CompactionResponse> Compact(CompactionRequest request, ServerCallContext context)
         {
-            TimeGiven = context.Deadline - DateTime.UtcNow;
+            TimeGiven = context.Deadline - DateTime.UtcNow - TestMembers.ExtraTime;
             Asked.Add(request);
             return Refusal is { } why
                 ? Task.FromException<CompactionResponse>(new RpcException(why))

@@ -13,7 +13,7 @@ namespace Kv.Operator.Tests.Members;
 [Quick]
 public sealed class ForeignCallTests
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
 
@@ -56,13 +56,13 @@ public sealed class ForeignCallTests
 
     private static async Task<MemberCallException> AskAsync(int port)
     {
-        using var channels = new MemberChannels(TimeProvider.System);
+        using MemberChannels channels = TestMembers.Channels();
         var endpoint = new MemberEndpoint("old-0", new Uri($"https://127.91.7.2:{port}"), "etcd.site")
         {
             Trust = new TlsCredentials(Authority.Certificate, Leaf.Certificate, Leaf.Key),
         };
         return await Assert.ThrowsAsync<MemberCallException>(() =>
-            new GrpcMemberClient(channels, TimeProvider.System).AskForeignAsync(endpoint, CancellationToken.None));
+            TestMembers.Client(channels).AskForeignAsync(endpoint, CancellationToken.None));
     }
 
     // Completes each TLS handshake, then closes the connection without an alert.

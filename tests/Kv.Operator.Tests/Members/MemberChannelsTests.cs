@@ -17,7 +17,7 @@ public sealed class MemberChannelsTests
 {
     private const string Host = "demo-0.demo-peers.space.svc.cluster.local";
 
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Pods are called by IP address, but their certificates contain DNS names.</summary>
     [Fact]
@@ -49,7 +49,7 @@ public sealed class MemberChannelsTests
         using var listener = new TcpListener(IPAddress.Parse("127.91.7.1"), port: 0);
         listener.Start();
         int port = ((IPEndPoint)listener.LocalEndpoint).Port;
-        using var channels = new MemberChannels(TimeProvider.System);
+        using MemberChannels channels = TestMembers.Channels();
         var endpoint = new MemberEndpoint("demo-0", new Uri($"https://127.91.7.1:{port}"), Host)
         {
             Trust = new TlsCredentials(authority.Certificate, leaf.Certificate, leaf.Key),

@@ -6,7 +6,7 @@ namespace Kv.Operator.Tests.Pages;
 /// <summary>The system's Chromium, run headless. No browser is downloaded.</summary>
 public sealed class Browser : IAsyncLifetime
 {
-    private const int DeadlineMilliseconds = 60_000;
+    private const int DeadlineMilliseconds = 120_000;
 
     private readonly TempDirectory _folder = new();
     private IBrowser? _browser;

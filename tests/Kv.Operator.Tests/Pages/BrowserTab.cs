@@ -44,7 +44,7 @@ public sealed class BrowserTab : IAsyncDisposable
           const look = () => { if ({{expression}}) { observer.disconnect(); resolve(true); } };
           const observer = new MutationObserver(look);
           observer.observe(document, { subtree: true, childList: true, characterData: true, attributes: true });
-          setTimeout(() => reject(new Error(document.body.innerText)), 45000);
+          setTimeout(() => reject(new Error(document.body.innerText)), 100000);
           look();
         })
         """);

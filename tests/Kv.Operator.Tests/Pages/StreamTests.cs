@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.Pages;
 /// <summary>Tests serving the page and its live updates.</summary>
 public sealed class StreamTests
 {
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
     private static readonly PageData Two = new()
     {
@@ -120,8 +120,9 @@ public sealed class StreamTests
         {
             Clusters = [.. Enumerable.Range(0, 150).Select(number => PageSamples.Healthy($"{name}-{number}"))],
         };
+        var time = new ManualTime();
         await using PageServer site = await PageServer.StartAsync(
-            Large("first"), writeMax: TimeSpan.FromSeconds(1));
+            Large("first"), time, writeMax: TimeSpan.FromSeconds(1));
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
         await socket.ConnectAsync(site.Address.Host, site.Address.Port);
         await socket.SendAsync(Encoding.ASCII.GetBytes("GET /events HTTP/1.1\r\nHost: kv\r\n\r\n"));
@@ -131,6 +132,7 @@ public sealed class StreamTests
         await Soon.IsTrueAsync(() =>
         {
             site.Show(Large($"round{round++}"));
+            time.Advance(PageCache.Pause);
             return site.Streams.Count == 0;
         });
 

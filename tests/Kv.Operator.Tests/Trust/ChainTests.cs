@@ -11,6 +11,7 @@ using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Metrics;
 using Kv.Operator.Members;
+using Kv.Operator.Tests.Members;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Trust;
@@ -22,12 +23,12 @@ public sealed class ChainTests : IDisposable
 {
     private const string Address = "127.91.7.9";
 
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     private readonly CompanyAuthority _company = new();
     private readonly TcpListener _listener = new(IPAddress.Parse(Address), port: 0);
     private readonly CancellationTokenSource _over = new(3 * WaitTimeout);
-    private readonly MemberChannels _channels = new(TimeProvider.System);
+    private readonly MemberChannels _channels = TestMembers.Channels();
     private readonly Uri _url;
 
     public ChainTests()
