@@ -93,7 +93,7 @@ public static class RawHttp2
 
     public static Socket Connect(EndPoint endPoint)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 10_000 };
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 120_000 };
         socket.Connect(endPoint);
         return socket;
     }

@@ -20,10 +20,11 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     /// </summary>
     internal static readonly TimeSpan IdleMax = GrpcMemberClient.StoreLimit + TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(2);
-
     private readonly ConcurrentDictionary<MemberEndpoint, Entry> _entries = new();
     private readonly TimeProvider _clock = clock;
+
+    /// <summary>The time limit for a connection and its TLS handshake.</summary>
+    internal TimeSpan ConnectLimit { get; init; } = TimeSpan.FromSeconds(2);
 
     public CallInvoker For(MemberEndpoint member) => EntryOf(member).Channel.CreateCallInvoker();
 
@@ -69,7 +70,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     private Entry EntryOf(MemberEndpoint member)
     {
         CloseIdle();
-        Entry entry = _entries.GetOrAdd(member, static each => Open(each));
+        Entry entry = _entries.GetOrAdd(member, static (each, limit) => Open(each, limit), ConnectLimit);
         entry.UsedAt = _clock.GetTimestamp();
         return entry;
     }
@@ -89,14 +90,14 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             entry.Dispose();
     }
 
-    private static Entry Open(MemberEndpoint member)
+    private static Entry Open(MemberEndpoint member, TimeSpan connectLimit)
     {
         var handler = new SocketsHttpHandler
         {
             ActivityHeadersPropagator = null,
             AllowAutoRedirect = false,
             ConnectCallback = (_, cancellationToken) => ConnectAsync(member, cancellationToken),
-            ConnectTimeout = ConnectLimit,
+            ConnectTimeout = connectLimit,
             UseCookies = false,
             UseProxy = false,
         };

@@ -6,6 +6,9 @@ namespace Kv.Interop.Tests.Processes;
 /// <summary>A running <c>kv-node archive run</c> that stores a segment every second.</summary>
 internal sealed class ArchiverProcess : IAsyncDisposable
 {
+    // The archiver lowers its priority, so it gets little CPU time beside other tests.
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(5);
+
     private readonly HttpClient _http = new() { BaseAddress = new Uri($"http://{Loopback.NextAddress()}") };
     private readonly Process _process;
     private readonly ProcessOutput _output;
@@ -37,7 +40,7 @@ internal sealed class ArchiverProcess : IAsyncDisposable
         for (JsonNode? status = null; ; await timer.WaitForNextTickAsync())
         {
             Assert.True(
-                !_process.HasExited && Stopwatch.GetElapsedTime(start) < ProgramRun.TimeMax,
+                !_process.HasExited && Stopwatch.GetElapsedTime(start) < WaitMax,
                 $"The archiver says {status}\n{_output.Text}");
             try
             {
@@ -55,7 +58,7 @@ internal sealed class ArchiverProcess : IAsyncDisposable
     public async Task<int> StopAsync()
     {
         await ProgramRun.StartAsync("/bin/kill", [$"{_process.Id}"]);
-        await _process.WaitForExitAsync().WaitAsync(ProgramRun.TimeMax);
+        await _process.WaitForExitAsync().WaitAsync(WaitMax);
         return _process.ExitCode;
     }
 

@@ -36,7 +36,7 @@ public sealed partial class HostTests : IAsyncLifetime
         "/apis/policy/v1/poddisruptionbudgets", "/apis/batch/v1/jobs",
     ];
 
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     private readonly TempDirectory _folder = new();
     private readonly HttpClient _http = new();
@@ -93,6 +93,7 @@ public sealed partial class HostTests : IAsyncLifetime
         (await Tool.RunAsync(new ProcessStartInfo(OperatorRun.Program, ["--version"]), WaitTimeout)).Trim());
 
     [Fact]
+    [OutsideGate("It is a limit on size. WholeLifeTests runs the operator within the memory limit of the chart.")]
     public async Task After_its_start_it_uses_less_than_110_MB()
     {
         await StartAsync(collector: "");

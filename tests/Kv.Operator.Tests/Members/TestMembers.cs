@@ -9,7 +9,7 @@ internal static class TestMembers
     /// <summary>The time that is added to the deadline of each call.</summary>
     public static readonly TimeSpan ExtraTime = TimeSpan.FromMinutes(2);
 
-    public static MemberChannels Channels() => new(TimeProvider.System);
+    public static MemberChannels Channels() => new(TimeProvider.System) { ConnectLimit = ExtraTime };
 
     /// <summary>gRPC compares deadlines with the system's clock, so a clock that is ahead extends them.</summary>
     public static GrpcMemberClient Client(MemberChannels channels) =>

@@ -112,8 +112,9 @@ public sealed class ChainTests : IDisposable
     {
         TlsCredentials trust = Issue("I|L");
         var unknown = new HttpRequestException("", new SocketException((int)SocketError.HostNotFound));
+        var realTime = new GrpcMemberClient(_channels, TimeProvider.System);
 
-        Assert.Equal(ConnectionFailure.Timeout, (await AskAsync(trust)).Reason);
+        Assert.Equal(ConnectionFailure.Timeout, (await FailureOfAsync(trust, realTime)).Reason);
         _listener.Stop();
         Assert.Equal(ConnectionFailure.ConnectionRefused, (await FailureOfAsync(Issue("I|L"))).Reason);
         var failure = new RpcException(new Status(StatusCode.Unavailable, "", unknown));
@@ -128,19 +129,10 @@ public sealed class ChainTests : IDisposable
 
     private MemberEndpoint EndpointOf(TlsCredentials trust) => new("demo-0", _url, Address) { Trust = trust };
 
-    // On a busy machine, the short timeout of a query may come first.
-    private async Task<ConnectionFailure> FailureOfAsync(TlsCredentials trust)
-    {
-        ConnectionFailure failure = await AskAsync(trust);
-        for (int left = 10; left > 0 && failure.Reason == ConnectionFailure.Timeout; left--)
-            failure = await AskAsync(trust);
-        return failure;
-    }
-
-    private async Task<ConnectionFailure> AskAsync(TlsCredentials trust)
+    private async Task<ConnectionFailure> FailureOfAsync(TlsCredentials trust, GrpcMemberClient? client = null)
     {
         ConnectionFailure? failure = null;
-        var client = new GrpcMemberClient(_channels, TimeProvider.System);
+        client ??= TestMembers.Client(_channels);
         Assert.Null(await client.AskAsync(EndpointOf(trust), cause => failure = cause, _over.Token));
         Assert.NotNull(failure);
         return failure;
