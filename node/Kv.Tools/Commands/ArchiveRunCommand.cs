@@ -71,6 +71,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
         var taking = new TakeOptions(_cluster.Read(parsed))
         {
             OwnerUid = "",
+            Log = error,
             ScratchFolder = parsed.GetRequiredValue(_scratch),
             NoteBytesMax = 8 << 20,
             Encoder = options.Encoder,

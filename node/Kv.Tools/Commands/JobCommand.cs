@@ -16,6 +16,8 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
         Description = "also write the result or the error to this file",
     };
 
+    public TextWriter Error => error;
+
     public Command Define(Command command, Func<ParseResult, CancellationToken, Task<string>> run) =>
         DefineWithExit(command, async (parsed, cancellationToken) =>
             await ReportAsync(parsed, await run(parsed, cancellationToken)));

@@ -48,6 +48,7 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
             var options = new TakeOptions(cluster.Read(parsed))
             {
                 OwnerUid = ReadOwner(parsed),
+                Log = job.Error,
                 ScratchFolder = parsed.GetRequiredValue(scratch),
                 Recipients = encoding.ReadRecipients(parsed),
                 Encoder = encoding.CreateEncoder(parsed),

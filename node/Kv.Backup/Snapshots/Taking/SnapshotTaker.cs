@@ -53,7 +53,7 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
             catch (Exception fault) when (IsTransient(fault) && attempt < options.AttemptsMax)
             {
                 wasCompacted |= fault is HistoryCompactedException;
-                await Console.Error.WriteLineAsync(
+                await options.Log.WriteLineAsync(
                     $"attempt {attempt} of {options.AttemptsMax} with {source.Endpoint} failed: {fault.Message}");
             }
         }

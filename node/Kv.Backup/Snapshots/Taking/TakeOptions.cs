@@ -33,4 +33,7 @@ public sealed record TakeOptions : ClusterAccess
     /// <summary>The limit on attempts. A snapshot is retried if the download fails or a compaction prevents
     /// verification.</summary>
     public int AttemptsMax { get; init; } = 5;
+
+    /// <summary>Receives a line for each attempt that is repeated.</summary>
+    public required TextWriter Log { get; init; }
 }
