@@ -39,13 +39,20 @@ join_cgroups() { # NODE
     done < "$dir/cgroups"
 }
 
+# With v2, the node's cgroup can give its pods controllers only if it has no process, not even the parent of the first.
+leave_node_cgroup() { # NODE
+    has_cgroups_v2 || return 0
+    local leaf
+    leaf=$(< "$dir/cgroups")/$1/system
+    mkdir "$leaf"
+    echo $$ > "$leaf/cgroup.procs"
+}
+
 # Called in the node's cgroup and mount namespaces, after /sys was mounted again.
 mount_cgroups() {
     local controllers folder alias
     if ! grep -qv '^0:' /proc/self/cgroup; then
         mount -t cgroup2 cgroup2 /sys/fs/cgroup
-        mkdir /sys/fs/cgroup/system
-        echo $$ > /sys/fs/cgroup/system/cgroup.procs
         delegate_controllers /sys/fs/cgroup
         return
     fi

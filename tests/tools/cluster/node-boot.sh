@@ -2,8 +2,12 @@
 
 isolate_node() { # NAME
     join_cgroups "$1"
-    exec nsenter --net="/run/netns/$1" \
-        unshare --pid --mount-proc --uts --ipc --cgroup --kill-child "${call[@]}" boot_node "$1"
+    exec nsenter --net="/run/netns/$1" unshare --cgroup "${call[@]}" isolate_processes "$1"
+}
+
+isolate_processes() { # NAME
+    leave_node_cgroup "$1"
+    exec unshare --pid --mount-proc --uts --ipc --kill-child "${call[@]}" boot_node "$1"
 }
 
 boot_node() { # NAME
