@@ -8,7 +8,9 @@ require dotnet
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-dotnet restore KvOperator.sln --locked-mode --no-http-cache --artifacts-path "$scratch" -v q --nologo \
-    -p:NuGetAudit=true -p:AdvisoriesAreErrors=true ||
-    fail "the packages did not pass the audit. Raise a package with an advisory in Directory.Packages.props," \
+# NuGet keeps advisories in its HTTP cache, even with --no-http-cache.
+NUGET_HTTP_CACHE_PATH=$scratch/http dotnet restore KvOperator.sln --locked-mode --artifacts-path "$scratch" -v q \
+    --nologo -p:NuGetAudit=true -p:AdvisoriesAreErrors=true ||
+    fail "the packages did not pass the audit. NU1900 means that the feed did not answer." \
+        "If a package has an advisory, raise its version in Directory.Packages.props," \
         "or accept the advisory there with <NuGetAuditSuppress Include=\"URL\" />."
