@@ -108,7 +108,8 @@ check_variables() {
 # Two runs would build into the same folders, and overwrite each other's results.
 claim_checkout() {
     local other
-    if other=$(cat "$scratch/pid" 2> /dev/null) && grep -qsa run.sh "/proc/$other/cmdline"; then
+    if other=$(cat "$scratch/pid" 2> /dev/null) && [ "$other" != $$ ] &&
+        grep -qsa run.sh "/proc/$other/cmdline"; then
         echo "Another test run (process $other) is using this checkout. Wait for it, or use another clone." >&2
         return 1
     fi
@@ -117,11 +118,10 @@ claim_checkout() {
     return 1
 }
 
-# Leaves the phases that it did not reach in the plan.
 run_plan() {
     local phase
-    while [ "${#plan[@]}" -gt 0 ]; do
-        phase=${plan[0]} plan=("${plan[@]:1}")
+    [ "$mode" = failed ] || ! is_whole || for phase in "${plan[@]}"; do touch "$failures/$phase.unreached"; done
+    for phase in "${plan[@]}"; do
         if [ "$mode" = failed ]; then repeat_failures; else run_phase; fi
         [[ $keep_going == yes || ${#failed_names[@]} == 0 ]] || return 0
     done
@@ -129,15 +129,17 @@ run_plan() {
 }
 
 advise() {
+    local unreached
+    unreached=$(phases_with_file .unreached | paste -sd,)
     [ -z "$(seed_settings)" ] || say "to get these seeds again, set" $(seed_settings)
-    [ "${#plan[@]}" = 0 ] || say "not reached: --phase $(IFS=,; echo "${plan[*]}")"
+    [ -z "$unreached" ] || say "not reached: --phase $unreached"
     [ -z "$(failed_phases)" ] || say "to repeat what has failed: tests/run.sh --failed"
     [ "$mode" != quick ] || say "this was the quick tier; a change must also pass tests/run.sh --gate"
 }
 
 check_variables
 parse_arguments "$@"
-[ "${#plan[@]}" -gt 0 ] || { echo "No failure is recorded in this checkout, so there is nothing to repeat."; exit; }
+[ "${#plan[@]}" -gt 0 ] || { echo "No failure is recorded, so there is nothing to repeat."; advise; exit; }
 claim_checkout || exit 1
 own_processes
 [ -z "$(seed_settings)" ] || say "the seeds of this run:" $(seed_settings)

@@ -76,5 +76,5 @@ start_ahead() {
 
 install_tools_and_bases() { install_tools && bash tests/tools/make-base-images.sh "$PWD/artifacts/images"; }
 
-# An interrupted apt would leave the machine's packages half installed.
+# Otherwise apt would outlive a run that has failed early.
 finish_installing() { [ -z "${background[tools]:-}" ] || timed "wait for the tools" await_job tools; }

@@ -84,11 +84,11 @@ phase_format() { check check_whitespace; }
 
 phase_advisories() { check bash release/audit.sh; }
 
-phase_analyzers() { is_whole && check build KvOperator.sln -p:RunAnalyzers=true && provided["build KvOperator.sln"]=0; }
+phase_analyzers() { check build KvOperator.sln -p:RunAnalyzers=true && provided["build KvOperator.sln"]=0; }
 
 phase_source() { run_in_process -trait Reads=source; }
 
-phase_workflows() { is_whole && need tools && check actionlint; }
+phase_workflows() { wants_checks && need tools && check actionlint; }
 
 phase_docs() {
     choose_tests Kv.Operator.Tests "${after_quick[@]}" -namespace '*.Docs' -trait Kubernetes=both &&
@@ -98,7 +98,7 @@ phase_docs() {
 # Slow tests run only their first seeds here, unless the seeds are new; see SeedsAttribute.cs.
 phase_quick() {
     local -x KV_FEW_SEEDS=1
-    [ -z "${KV_FIRST_SEED:-}" ] || is_among seeds "${plan[@]}" || KV_FEW_SEEDS=0
+    [ -z "${KV_FIRST_SEED:-}" ] || [ "$mode" = all ] || KV_FEW_SEEDS=0
 
     # Much of this build uses one core, and the quick tier does not depend on the machine's speed.
     ! is_whole_gate || start_images
@@ -119,7 +119,7 @@ phase_interop() { run_beside_etcd "${after_quick[@]}"; }
 phase_real_nodes() { run_on_real_nodes "${in_gate[@]}" -trait Kubernetes=real; }
 
 phase_imports() {
-    is_whole && need build KvOperator.sln &&
+    wants_checks && need build KvOperator.sln &&
         check dotnet format KvOperator.sln --verify-no-changes --no-restore --diagnostics IMPORTS IDE0003 IDE0049
 }
 

@@ -29,6 +29,7 @@ end_marked_processes() { # MARK OWNER
 # Waits until the owner asks for the cleanup, or has been killed.
 guard() { # MARK OWNER
     local status
+    trap "" TERM # from the guard of a run that has started this one
     while is_alive "$2"; do
         read -rt 1
         status=$?

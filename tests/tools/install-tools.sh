@@ -16,13 +16,15 @@ as_root() {
 
 # A package may start its service when it is installed; policy-rc.d is Debian's way to prevent that.
 install_packages() (
+    # An interrupted test run must not leave packages half installed, so leave its mark and its session.
+    ulimit -S -x hard
     policy=/usr/sbin/policy-rc.d
     if [ ! -e "$policy" ]; then
         trap 'as_root rm -f "$policy"' EXIT
         printf '#!/bin/sh\nexit 101\n' | as_root tee "$policy" >/dev/null && as_root chmod +x "$policy"
     fi
     as_root apt-get update -qq &&
-        as_root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 \
+        as_root setsid --wait env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 \
             apt-get install -y -qq --no-install-recommends "$@" >/dev/null
 )
 

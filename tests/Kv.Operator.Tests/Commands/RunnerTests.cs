@@ -39,6 +39,7 @@ public sealed class RunnerTests : IAsyncLifetime
     public async Task A_red_phase_ends_the_run_unless_it_is_asked_to_keep_going()
     {
         Assert.Contains("not reached: --phase quick\n", await RunAsync("", red: "Style", ran: "Style"), Ordinal);
+        Assert.Contains("not reached: --phase quick\n", await RunAsync("--failed", red: "", ran: "Style"), Ordinal);
         await RunAsync("--keep-going", red: "Style", ran: "Style First Second");
     }
 
@@ -69,6 +70,16 @@ public sealed class RunnerTests : IAsyncLifetime
         await RunAsync("--failed", red: "", ran: "First7");
     }
 
+    [Fact]
+    public async Task A_name_that_matches_no_test_is_reported_beside_one_that_does()
+    {
+        await RunAsync("--phase quick --filter A.Tests.C.First --filter Secnod", red: "the typo", ran: "First");
+        await RunAsync("--phase quick", red: "First Second", ran: "First Second");
+        await File.WriteAllTextAsync(_folder["dotnet"], Dotnet.Replace("Second", "Renamed", Ordinal));
+
+        Assert.Contains("named Kv.A.Tests.C.Second", await RunAsync("--failed", red: "it", ran: "First"), Ordinal);
+    }
+
     [Theory]
     [InlineData("--phase quik", "There is no phase quik")]
     [InlineData("--phase", "--phase needs")]
@@ -92,6 +103,8 @@ public sealed class RunnerTests : IAsyncLifetime
 
         await run;
         await Tool.RunAsync(Shell("while grep -qsa sleep /proc/$(< server)/cmdline; do sleep 0.1; done"), RunMax);
+        File.Delete(_folder["hang"]);
+        await RunAsync("--failed", red: "", ran: "Style");
     }
 
     /// <summary>The SDK decides how it starts a test program, so this uses the real one and this checkout.</summary>
