@@ -11,7 +11,6 @@ namespace Kv.Interop.Tests.Overload;
 /// <summary>Lists the keys of a large lease at a follower. The members have the heaps of 512 MiB containers.
 /// <c>KV_LEASE_MB</c> sets the size of the lease that many clients list.</summary>
 [Collection(MeasuredCollection.Name)]
-[OutsideGate("AttachedKeysTests and LargeDeletionTests check large leases and deletions.")]
 public sealed class LeaseKeysTests
 {
     private const string Lookup = "Lease/LeaseTimeToLive";
@@ -31,6 +30,7 @@ public sealed class LeaseKeysTests
     }
 
     [Fact]
+    [OutsideGate("It is a test under load. The gate runs one such lookup.")]
     public async Task Seventy_lookups_at_a_follower_are_answered_and_the_leader_rejects_no_put()
     {
         const int KeyBytes = 5000;

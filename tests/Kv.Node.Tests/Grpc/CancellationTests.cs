@@ -142,13 +142,17 @@ public sealed class CancellationTests : IAsyncLifetime
     [Fact]
     public async Task Pooled_objects_of_a_cancelled_call_are_reusable()
     {
+        // A token source is reset and reused only with the system's clock.
+        await using NotesServer server = await NotesServer.StartAsync();
+        using ClientChannel channel = server.Channel();
+        var client = new Notes.NotesClient(channel);
         for (int round = 0; round < 20; round++)
         {
             DateTime deadline = TimeProvider.System.GetUtcNow().UtcDateTime + TimeSpan.FromMilliseconds(20);
             RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () =>
-                await _client.EchoAsync(new Note { Text = "wait" }, deadline: deadline));
+                await client.EchoAsync(new Note { Text = "wait" }, deadline: deadline));
             Assert.Equal(StatusCode.DeadlineExceeded, thrown.StatusCode);
-            Assert.Equal(round, (await _client.EchoAsync(new Note { Number = round })).Number);
+            Assert.Equal(round, (await client.EchoAsync(new Note { Number = round })).Number);
         }
     }
 

@@ -25,16 +25,22 @@ public sealed partial class AlertTests : IDisposable
     private readonly TempDirectory _folder = new();
 
     [Fact]
+    public async Task Prometheus_reads_all_rules()
+    {
+        await WriteRulesAsync();
+
+        Assert.Contains("SUCCESS", await PromtoolAsync("check", "rules", "annotated.yaml"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     [OutsideGate("The other tests here check the rules, their metrics and their runbooks.")]
-    public async Task Prometheus_reads_all_rules_and_each_fires_as_its_unit_test_says()
+    public async Task Each_rule_fires_as_its_unit_test_says()
     {
         await WriteRulesAsync();
         File.Copy(Path.Combine(ChartFiles.Operator, "tests", "alerts_test.yaml"), _folder["alerts_test.yaml"]);
 
-        string read = await PromtoolAsync("check", "rules", "annotated.yaml");
         string tested = await PromtoolAsync("test", "rules", "alerts_test.yaml");
 
-        Assert.Contains("SUCCESS", read, StringComparison.Ordinal);
         Assert.Contains("SUCCESS", tested, StringComparison.Ordinal);
     }
 

@@ -144,7 +144,7 @@ public sealed class FollowTests : IAsyncLifetime
     }
 
     [Fact]
-    [OutsideGate("AccessTests simulates logins, and StoredByReleaseTests runs a cluster that needs them.")]
+    [OutsideGate("UserScenarios and StoredByReleaseTests run the operator with authentication.")]
     public async Task Snapshots_and_scaling_work_after_authentication_is_enabled_as_documented()
     {
         await FollowAsync(Of(InstallPage).First());

@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.Monitoring;
 
 /// <summary>Causes real failures in clusters and the operator, and checks that the alerts fire in a real Prometheus.
 /// </summary>
-[OutsideGate("AlertTests evaluates each alert with promtool.")]
+[OutsideGate("AlertTests checks the rules and their metrics.")]
 public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<MonitoredSandbox>
 {
     private const string One = """{ "replicas": 1, "storage": { "size": "1Gi" } }""";

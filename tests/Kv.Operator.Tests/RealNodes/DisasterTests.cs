@@ -9,7 +9,7 @@ namespace Kv.Operator.Tests.RealNodes;
 /// <summary>Deletes everything except the bucket and the private key, and follows docs/backup/disaster.md.</summary>
 [Collection(ClusterWideCollection.Name)]
 [Kubernetes(KubernetesAttribute.Real)]
-[OutsideGate("SnapshotScenarios restores from a bucket alone, and StoredByReleaseTests from an encrypted file.")]
+[OutsideGate("MinioTests restores from a bucket, and StoredByReleaseTests from an encrypted file.")]
 public sealed class DisasterTests : IAsyncLifetime
 {
     public const string Page = "docs/backup/disaster.md";

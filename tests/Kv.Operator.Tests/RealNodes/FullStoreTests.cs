@@ -6,7 +6,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-[OutsideGate("SpaceScenarios fills a store and frees it.")]
+[OutsideGate("CrashTests simulates making room, and ClusterQuotaTests fills real members.")]
 public sealed class FullStoreTests : RealNodeTest
 {
     private const int PutsMax = 1000;

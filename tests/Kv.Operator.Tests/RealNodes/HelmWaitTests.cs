@@ -36,7 +36,7 @@ public sealed class HelmWaitTests : RealNodeTest
     }
 }
 
-[OutsideGate("MemberScenarios kills the operator during a replacement.")]
+[OutsideGate("CrashTests and StormTests kill a simulated operator during such changes.")]
 public sealed class OperatorOutageScenarios : RealNodeTest
 {
     [Fact]

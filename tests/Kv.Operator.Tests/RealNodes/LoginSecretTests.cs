@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.RealNodes;
 
-[OutsideGate("AuthScenarios corrects a wrong login.")]
+[OutsideGate("AccessTests simulates a refused login, and UserScenarios loses a Secret.")]
 public sealed class LoginSecretTests : RealNodeTest
 {
     /// <summary>Less than the minute for which the operator keeps a login that works.</summary>

@@ -61,7 +61,7 @@ public sealed class CutOffNodeTests : NodeLoss
     public Task A_member_on_a_node_that_is_cut_off_is_replaced() => LoseNodeAsync("disconnect", "connect");
 }
 
-[OutsideGate("SimulationTests kills members, and RepairTests checks that they keep their volumes.")]
+[OutsideGate("VolumeSafetyTests simulates evictions, and WholeLifeTests replaces each pod under load.")]
 public sealed class DrainTests : NodeLoss
 {
     [RealFact]

@@ -12,7 +12,7 @@ using static System.StringComparison;
 namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Uses kubectl kv on a cluster with TLS, authentication, a log volume and an arbitrary user ID.</summary>
-[OutsideGate("PluginTests runs the plugin, and WholeLifeTests restores.")]
+[OutsideGate("The plugin creates a KvSnapshot or a KvRestore, and WholeLifeTests runs both.")]
 public sealed class PluginBackupTests : RealNodeTest
 {
     private const string Key = "/shop/planted-key";

@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.RealNodes;
 
 /// <summary>Follows docs/operate/plugin.md on three members that have additions to their pods, and then breaks
 /// them.</summary>
-[OutsideGate("PluginBackupTests runs the plugin, and RollScenarios and RecoveryScenarios run these operations.")]
+[OutsideGate("PluginTests runs the plugin, and RollScenarios and RecoveryScenarios run these operations.")]
 public sealed class PluginRoutineTests : RealNodeTest
 {
     private const string Idle = """["timeout","1h","sleep","1h"]"""; // as process 1, sleep ignores SIGTERM

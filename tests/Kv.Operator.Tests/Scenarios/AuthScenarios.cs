@@ -19,7 +19,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
     private static readonly ByteString Key = ByteString.CopyFromUtf8("kept");
 
     [Fact]
-    [OutsideGate("AccessTests simulates logins, and StoredByReleaseTests runs a cluster that needs them.")]
+    [OutsideGate("UserScenarios and StoredByReleaseTests run the operator with authentication.")]
     public async Task With_a_password_the_operator_scales_takes_a_snapshot_and_recovers_from_a_survivor()
     {
         site.Operator.Start();
@@ -57,7 +57,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
 
     [Fact]
     [Kubernetes(KubernetesAttribute.RealInAll)]
-    [OutsideGate("AccessTests simulates logins, and StoredByReleaseTests runs a cluster that needs them.")]
+    [OutsideGate("UserScenarios and StoredByReleaseTests run the operator with authentication.")]
     public async Task With_client_certificates_the_status_names_the_user_to_add()
     {
         site.Operator.Start();
@@ -84,7 +84,7 @@ public sealed class AuthScenarios(ScenarioFixture site) : IClassFixture<Scenario
 
     [Fact]
     [Kubernetes(KubernetesAttribute.RealInAll)]
-    [OutsideGate("The other tests of this class log in with a password and with a certificate.")]
+    [OutsideGate("UserScenarios and StoredByReleaseTests run the operator with authentication.")]
     public async Task With_TLS_alone_the_operator_and_the_Jobs_have_generated_passwords()
     {
         site.Operator.Start();

@@ -11,7 +11,7 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>Tests the cert-manager integration. The test itself acts as cert-manager.</summary>
 [Collection(UntimedScenarioCollection.Name)]
-[OutsideGate("OperatorUpgradeScenarios runs a cluster with certificates from a Certificate object.")]
+[OutsideGate("TrustTests simulates certificates from another issuer.")]
 public sealed class CertManagerTests(ScenarioFixture site)
 {
     internal const string Definition =

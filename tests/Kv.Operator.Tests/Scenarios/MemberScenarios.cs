@@ -19,7 +19,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
 
     [Theory]
     [Seeds(1)]
-    [OutsideGate("CrashTests kills a simulated operator at each step of these changes.")]
+    [OutsideGate("CrashTests and StormTests kill a simulated operator during such changes.")]
     public async Task An_operator_killed_during_a_scale_out_a_replacement_and_a_roll_resumes_each(int seed)
     {
         ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "trio", spec => spec.Replicas = 1);

@@ -12,7 +12,7 @@ namespace Kv.Operator.Tests.Scenarios;
 
 /// <summary>The operator takes over clusters whose pods are as release 10.0.0 made them. Their peer ports accept the
 /// certificates of clients, so it restarts the members.</summary>
-[OutsideGate("RollScenarios changes TLS and the CA under load, and TrustTests simulates other changes.")]
+[OutsideGate("RollScenarios checks that peer ports reject clients, and ExposureTests simulates the change.")]
 public sealed class OperatorUpgradeScenarios(ScenarioFixture site, ITestOutputHelper output)
     : IClassFixture<ScenarioFixture>, IAsyncDisposable
 {

@@ -60,7 +60,6 @@ public sealed class UserScenarios(ScenarioFixture site, ITestOutputHelper output
     }
 
     [Fact]
-    [OutsideGate("The gate follows one user, and UserSecretTests and AccessTests simulate Secrets and logins.")]
     public async Task Users_and_Secrets_of_others_are_left_alone()
     {
         await using ScenarioCluster cluster = await CreateAsync("others");
@@ -104,7 +103,6 @@ public sealed class UserScenarios(ScenarioFixture site, ITestOutputHelper output
     }
 
     [Fact]
-    [OutsideGate("The gate follows one user, and UserSecretTests and AccessTests simulate Secrets and logins.")]
     public async Task The_operator_keeps_its_access_through_switching_a_lost_Secret_and_a_restore()
     {
         await using ScenarioCluster cluster = await CreateAsync("live", isEnabled: null);
