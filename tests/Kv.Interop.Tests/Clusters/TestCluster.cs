@@ -352,7 +352,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         try
         {
-            return (await CallAsync<T>(node, method, request), "");
+            return (await CallAsync<T>(node, method, request).WaitAsync(TimeSpan.FromSeconds(10)), "");
         }
         catch (Exception refusal) when (refusal is ApiException or HttpRequestException or IOException
             or OperationCanceledException or TimeoutException)
@@ -365,7 +365,7 @@ public sealed class TestCluster : IAsyncDisposable
         where T : IMessage<T>, new()
     {
         using var client = new ApiClient(node.Url);
-        return await client.CallAsync<T>(method, request).WaitAsync(TimeSpan.FromSeconds(10));
+        return await client.CallAsync<T>(method, request).WaitAsync(WaitTimeout);
     }
 
     public async Task UntilAsync(string what, Func<Task<bool>> condition, Func<string>? last = null)

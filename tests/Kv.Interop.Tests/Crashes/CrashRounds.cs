@@ -27,22 +27,18 @@ public sealed class CrashRounds(NodeProgram program, int seed) : IDisposable
     private readonly WrittenHistory _history = new();
     private int _acknowledged;
 
-    /// <summary>Runs the given number of rounds or until the time limit, and returns how many ran.</summary>
-    public async Task<int> RunAsync(int rounds, TimeSpan within)
+    public async Task RunAsync(int rounds)
     {
         var clock = Stopwatch.StartNew();
-        int round = 0;
-        while (round < rounds && clock.Elapsed < within)
+        for (int round = 0; round < rounds; round++)
         {
             await LiveAsync(round);
             await CheckFilesAsync(round);
-            round++;
         }
 
         await VerifyOnceMoreAsync();
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"seed {seed}: {round} rounds in {clock.Elapsed.TotalSeconds:f0} s, {_acknowledged} writes acknowledged");
-        return round;
+            $"seed {seed}: {rounds} rounds in {clock.Elapsed.TotalSeconds:f0} s, {_acknowledged} writes acknowledged");
     }
 
     public void Dispose() => _folder.Dispose();

@@ -27,8 +27,7 @@ public sealed class StalledDiskTests
         {
             await PutUntilStalledAsync(cluster, other, node);
             long held = await GrantAsync(cluster, other, seconds: 60);
-            long abandoned = await GrantAsync(cluster, other, seconds: 4);
-            await cluster.AskAsync<PutResponse>(other, "KV/Put", new PutRequest { Key = Key, Lease = abandoned });
+            await ExpiringKey.PutAsync(cluster, other, new PutRequest { Key = Key });
 
             await cluster.UntilAsync("the lock expires", async () =>
                 (await cluster.AskAsync<RangeResponse>(other, "KV/Range", new RangeRequest { Key = Key })).Count == 0);

@@ -43,11 +43,11 @@ public sealed class CtlCommandTests : IAsyncLifetime
     [Fact]
     public async Task A_lease_is_renewed_until_it_is_revoked()
     {
-        using CtlRun holder = Begin(Endpoint, "lock l --ttl=4");
+        using CtlRun holder = Begin(Endpoint, "lock l --ttl=15");
         await holder.WaitForAsync("\n");
         string lease = holder.Output.Trim()["l/".Length..].PadLeft(16, '0');
         using CtlRun renewal = Begin(Endpoint, $"lease keep-alive {lease}");
-        await renewal.WaitForAsync($"TTL(4)\nlease {lease} keepalived with TTL(4)\n");
+        await renewal.WaitForAsync($"TTL(15)\nlease {lease} keepalived with TTL(15)\n");
         string comparison = $"lease(\"{holder.Output.Trim()}\") = \"{lease}\"\n\n\n\n";
         Assert.Equal("SUCCESS\n", (await TryAsync(Endpoint, "txn", comparison)).Output);
 

@@ -74,6 +74,7 @@ public sealed class CtlConnectionTests
     /// <summary>etcd refuses new calls while it shuts down, but serves open streams until their clients leave.
     /// </summary>
     [Fact]
+    [OutsideGate("A renewal must fall into the seconds of a shutdown. CtlCommandTests renews leases.")]
     public async Task A_lease_is_renewed_while_its_member_shuts_down()
     {
         using var folder = new TempDirectory();

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Etcdserverpb;
 using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
@@ -19,10 +20,11 @@ public sealed class LeaseCheckpointTests
         await cluster.RestartAsync("m1");
         Assert.InRange(await RemainingAsync(cluster, "m1"), 1, Checkpointed);
 
+        var sinceRenewal = Stopwatch.StartNew();
         await CtlRun.AskAsync(cluster.Nodes["m1"].Endpoint, "lease keep-alive --once 1");
         await cluster.KillAsync("m1");
         await cluster.RestartAsync("m1");
-        Assert.True(await RemainingAsync(cluster, "m1") > Checkpointed);
+        await MustBeRenewedAsync(cluster, "m1", sinceRenewal);
     }
 
     /// <summary>etcd does not clear a checkpoint when it renews the lease.</summary>
@@ -33,11 +35,12 @@ public sealed class LeaseCheckpointTests
         await cluster.LeadAsync("m1");
         await GrantAndAwaitCheckpointAsync(cluster);
         await cluster.LeadAsync("m2");
+        var sinceRenewal = Stopwatch.StartNew();
         await CtlRun.AskAsync(cluster.Nodes["m2"].Endpoint, "lease keep-alive --once 1");
-        Assert.True(await RemainingAsync(cluster, "m2") > Checkpointed);
+        await MustBeRenewedAsync(cluster, "m2", sinceRenewal);
 
         await cluster.LeadAsync("m1");
-        Assert.True(await RemainingAsync(cluster, "m1") > Checkpointed);
+        await MustBeRenewedAsync(cluster, "m1", sinceRenewal);
         await cluster.MustAgreeAsync();
     }
 
@@ -50,6 +53,10 @@ public sealed class LeaseCheckpointTests
         await cluster.UntilAsync(
             "a checkpoint is applied", async () => (await cluster.StatusAsync("m1")).RaftAppliedIndex > index);
     }
+
+    // The remaining time is rounded down.
+    private static async Task MustBeRenewedAsync(TestCluster cluster, string name, Stopwatch sinceRenewal) =>
+        Assert.True(await RemainingAsync(cluster, name) >= Ttl - sinceRenewal.Elapsed.TotalSeconds - 1);
 
     private static async Task<long> RemainingAsync(TestCluster cluster, string name) =>
         (await cluster.AskAsync<LeaseTimeToLiveResponse>(

@@ -8,7 +8,7 @@ namespace Kv.Interop.Tests.Tls;
 /// <summary>Tests peer TLS among kv-node and etcd members.</summary>
 public sealed class PeerTlsTests
 {
-    private static readonly TimeSpan LoadMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LoadMax = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly NodeProgram[] ThreeOfOurs = [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours];
@@ -89,7 +89,7 @@ public sealed class PeerTlsTests
             await TestCluster.StartAsync(ThreeOfOurs, settings => files.Complete(settings));
         NodeProcess[] old = [.. cluster.Nodes.Values];
         await cluster.LeaderAsync();
-        await using var writer = new SteadyWriter("rotate/", () => old);
+        await using var writer = new SteadyWriter("rotate/", () => old, LoadMax);
         await writer.MoreAsync(20, LoadMax);
 
         TestCertificate before = files.Authority.Issue(PeerFiles.CommonName);

@@ -40,9 +40,7 @@ public sealed class QuotaTests
         await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Ours, NodeProgram.Etcd35]);
         await cluster.LeadAsync("m1");
         PutRequest put = Put("/a/1");
-        var grant = new LeaseGrantRequest { TTL = 3 };
-        put.Lease = (await cluster.AskAsync<LeaseGrantResponse>("m1", "Lease/LeaseGrant", grant)).ID;
-        await cluster.AskAsync<PutResponse>("m1", "KV/Put", put);
+        await ExpiringKey.PutAsync(cluster, "m1", put);
 
         await cluster.UntilAsync("the key expires", async () =>
             (await cluster.AskAsync<RangeResponse>("m2", "KV/Range", new RangeRequest { Key = put.Key })).Count == 0);

@@ -1,5 +1,6 @@
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Wire;
 
@@ -104,9 +105,9 @@ public sealed class AuthClusterTests
     {
         string token = await cluster.LoginAsync("m2", "u");
         string root = await cluster.LoginAsync("m3", "root");
-        var grant = new LeaseGrantRequest { ID = 77, TTL = 2 };
-        await cluster.CallAsync<LeaseGrantResponse>("m2", token, "Lease/LeaseGrant", grant);
-        await cluster.PutAsync("m3", token, "u/leased", lease: 77);
+        await ExpiringKey.PutAsync(
+            grant => cluster.CallAsync<LeaseGrantResponse>("m2", token, "Lease/LeaseGrant", grant),
+            lease => cluster.PutAsync("m3", token, "u/leased", lease: lease));
         var foreign = new LeaseGrantRequest { ID = 78, TTL = 600 };
         await cluster.CallAsync<LeaseGrantResponse>("m1", root, "Lease/LeaseGrant", foreign);
         await cluster.PutAsync("m1", root, "z", lease: 78);

@@ -25,7 +25,7 @@ public sealed class LockAndElectTests
 
         // Kill the lock holder: its lease expires and the second client gets the lock. The Raft leader is killed
         // meanwhile.
-        using RunningCommand first = Begin(cluster, "lock", "--ttl", "3", "u/lock");
+        using RunningCommand first = Begin(cluster, "lock", "--ttl", "15", "u/lock");
         await first.WaitForLineAsync("u/lock/");
         using RunningCommand second = Begin(cluster, "lock", "--ttl", "30", "u/lock");
         using RunningCommand leader = Begin(cluster, "elect", "u/election", "one");

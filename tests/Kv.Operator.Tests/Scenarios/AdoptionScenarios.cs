@@ -14,7 +14,7 @@ public sealed class AdoptionScenarios(ScenarioFixture site, ITestOutputHelper ou
     // A removed etcd member returns this as it exits; kv-node does not. The request's outcome is unknown.
     private const string Ended = "raft: stopped";
 
-    private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WritesWithin = ScenarioCluster.WaitTimeout;
 
     [Theory]
     [Seeds(1)]

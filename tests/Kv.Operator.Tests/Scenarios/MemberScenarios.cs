@@ -15,7 +15,7 @@ public sealed class MemberScenarios(ScenarioFixture site, ITestOutputHelper outp
 {
     private const string ProcessesOutOfReach = "The processes and volumes of this Kubernetes are out of reach.";
 
-    private static readonly TimeSpan WritesWithin = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WritesWithin = ScenarioCluster.WaitTimeout;
 
     [Theory]
     [Seeds(1)]
