@@ -79,7 +79,7 @@ internal sealed class CatchUp(IHistory history, WatchLimits limits) : IHistorySi
             return;
         }
 
-        delivery.DeliverTo(_index.TakeStaged(), from, headerRevision: current);
+        delivery.DeliverTo(_index.TakeStaged(), from, through: end - 1);
         foreach (Watcher refused in delivery.Refused)
             Remove(refused);
         Advance(from, end, current, arrived);

@@ -13,10 +13,11 @@ internal sealed class Delivery(WatchCounters counters)
 
     public List<Watcher> Refused { get; } = [];
 
-    /// <summary>Delivers the staged events, which start at <paramref name="from"/>, to each watcher from its
-    /// <see cref="Watcher.Next"/> on. Watchers that still need earlier revisions are skipped. If a stream is full, its
-    /// watcher's Next is the first undelivered revision.</summary>
-    public void DeliverTo(List<WatchGroup> groups, long from, long headerRevision)
+    /// <summary>Delivers the staged events, which must be all events of the revisions <paramref name="from"/> to
+    /// <paramref name="through"/>, to each watcher from its <see cref="Watcher.Next"/> on. Watchers that still need
+    /// earlier revisions are skipped. If a stream is full, its watcher's Next is the first undelivered revision.
+    /// </summary>
+    public void DeliverTo(List<WatchGroup> groups, long from, long through)
     {
         foreach (WatchGroup group in groups)
         {
@@ -29,9 +30,9 @@ internal sealed class Delivery(WatchCounters counters)
                 if (member.Next < from)
                     continue;
                 if (member.Next <= events[0].Revision)
-                    DeliverTo(member, events, group.Staged.Cost, headerRevision);
+                    DeliverTo(member, events, group.Staged.Cost, through);
                 else
-                    DeliverFrom(member, events, headerRevision);
+                    DeliverFrom(member, events, through);
             }
 
             group.Staged.Clear();
@@ -54,7 +55,7 @@ internal sealed class Delivery(WatchCounters counters)
         _isBulky = false;
     }
 
-    private void DeliverFrom(Watcher watcher, ReadOnlySpan<PendingEvent> events, long headerRevision)
+    private void DeliverFrom(Watcher watcher, ReadOnlySpan<PendingEvent> events, long through)
     {
         int first = 0;
         while (first < events.Length && events[first].Revision < watcher.Next)
@@ -65,12 +66,12 @@ internal sealed class Delivery(WatchCounters counters)
         long cost = 0;
         foreach (PendingEvent pending in events[first..])
             cost += pending.Cost;
-        DeliverTo(watcher, events[first..], cost, headerRevision);
+        DeliverTo(watcher, events[first..], cost, through);
     }
 
-    private void DeliverTo(Watcher watcher, ReadOnlySpan<PendingEvent> events, long cost, long headerRevision)
+    private void DeliverTo(Watcher watcher, ReadOnlySpan<PendingEvent> events, long cost, long through)
     {
-        if (!watcher.Stream.Outbox.TryAdd(watcher, events, cost, headerRevision, out bool mustWake))
+        if (!watcher.Stream.Outbox.TryAdd(watcher, events, cost, through, out bool mustWake))
         {
             watcher.Next = events[0].Revision;
             Refused.Add(watcher);

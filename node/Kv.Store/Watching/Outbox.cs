@@ -5,7 +5,7 @@ namespace Kv.Store.Watching;
 /// <summary>A watch stream's queue from the hub's thread to the consumer that writes to the client. It holds notices
 /// (responses without events) and per-watcher event batches. New events join the watcher's last batch, so a slow
 /// consumer gets larger responses. They never join a batch before a notice, because a notice reports progress and must
-/// stay in order with events. Header revisions never decrease.
+/// stay in order with events.
 /// <para>At <see cref="WatchLimits.StreamPendingBytesMax"/>, or without room in the budget, the queue rejects events,
 /// which are later read from history. Each addition is accepted or rejected as a whole.</para></summary>
 /// <param name="onRoom">Called from any thread when a queue that has rejected events has room again.</param>
@@ -24,7 +24,6 @@ internal sealed class Outbox(
     private int _events;
     private int _notices;
     private long _noticesEver;
-    private long _toldRevision;
     private bool _consumerWaits = true;
     private bool _roomIsAwaited;
     private volatile bool _waitsForBudget;
@@ -49,8 +48,7 @@ internal sealed class Outbox(
 
     /// <summary>Adds whole revisions of events for one watcher. <paramref name="mustWake"/> says whether to wake the
     /// consumer. Returns false if there is no room.</summary>
-    public bool TryAdd(
-        Watcher watcher, ReadOnlySpan<PendingEvent> events, long cost, long headerRevision, out bool mustWake)
+    public bool TryAdd(Watcher watcher, ReadOnlySpan<PendingEvent> events, long cost, long through, out bool mustWake)
     {
         lock (_lock)
         {
@@ -66,7 +64,7 @@ internal sealed class Outbox(
 
             WatcherBatch batch = OpenBatch(watcher);
             batch.Events.Add(events, cost);
-            batch.HeaderRevision = headerRevision;
+            batch.Through = through;
             _cost += cost;
             _events += events.Length;
             total.Add(cost, events.Length);
@@ -85,11 +83,11 @@ internal sealed class Outbox(
 
     /// <summary>Dequeues a notice, or a watcher's batch into <paramref name="events"/>. If the queue is empty, marks
     /// the consumer as waiting so that it will be woken.</summary>
-    public bool TryTake(EventList events, out WatchNotice? notice, out Watcher? watcher, out long headerRevision)
+    public bool TryTake(EventList events, out WatchNotice? notice, out Watcher? watcher, out long through)
     {
         lock (_lock)
         {
-            headerRevision = 0;
+            through = 0;
             if (_isClosed || !_queue.TryDequeue(out Item item))
             {
                 _consumerWaits = true;
@@ -101,14 +99,12 @@ internal sealed class Outbox(
             if (notice is not null)
             {
                 _notices--;
-                _toldRevision = Math.Max(_toldRevision, notice.Revision);
             }
             else
             {
                 WatcherBatch batch = item.Mail!;
                 batch.IsQueued = false;
-                _toldRevision = Math.Max(_toldRevision, batch.HeaderRevision);
-                headerRevision = _toldRevision;
+                through = batch.Through;
                 bool hasFew = watcher!.Stream.State.Watchers.Count <= FewWatchers;
                 batch.Events.MoveTo(events, hasFew ? int.MaxValue : FewEvents);
             }

@@ -110,9 +110,9 @@ public sealed class WatchOutput : IByteSource
         EventCount = events.Events[range].Length;
     }
 
-    internal void SetStreamed(long watchId, long revision, StreamedRevision streamed, long bytesMax)
+    internal void SetStreamed(long watchId, long revision, StreamedRevision streamed, KvError error)
     {
-        Error = streamed.Measure(bytesMax);
+        Error = error;
         IsProgress = false;
         _headBytes = WriteHead(watchId, revision, streamed.IsFragment);
         _events = null;

@@ -2,12 +2,14 @@ namespace Kv.Store.Watching;
 
 /// <summary>Builds WatchResponses from a stream's queue. It combines a watcher's pending events up to the response
 /// limits. A revision stays in one response unless the watcher requested fragments, which are cut at the same points as
-/// in etcd.</summary>
+/// in etcd.
+/// <para>Clients resume after a header's revision, so it must stay below every event that is still to be sent.</para>
+/// </summary>
 internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput output, IHistory history)
 {
     private readonly EventList _taken = new();
     private Watcher? _watcher;
-    private long _headerRevision;
+    private long _takenThrough;
     private StreamedRevision? _streamed;
 
     // Indexes into _taken. [_from, _to) was returned last, [_to, _responseEnd) belongs to the remaining fragments of
@@ -30,7 +32,7 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
         {
             _taken.Clear();
             (_from, _to, _responseEnd) = (0, 0, 0);
-            if (!outbox.TryTake(_taken, out WatchNotice? notice, out _watcher, out _headerRevision))
+            if (!outbox.TryTake(_taken, out WatchNotice? notice, out _watcher, out _takenThrough))
                 return null;
             if (notice is not null)
             {
@@ -50,15 +52,15 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
     private void CutStreamed(Watcher watcher)
     {
         _from = _to;
-        _streamed ??= new StreamedRevision(history, watcher.Request, _taken.Events[_from].Revision);
+        StreamedRevision streamed = _streamed ?? new(history, watcher.Request, _taken.Events[_from].Revision);
         long bytesMax = watcher.Request.Fragment
-            ? limits.FragmentBytes - output.MeasureHead(watcher.Id, _headerRevision, isFragment: true)
+            ? limits.FragmentBytes - output.MeasureHead(watcher.Id, _takenThrough, isFragment: true)
             : long.MaxValue;
-        output.SetStreamed(watcher.Id, _headerRevision, _streamed, bytesMax);
-        if (_streamed.IsFragment)
-            return;
-        _streamed = null;
-        _responseEnd = ++_to;
+        KvError error = streamed.Measure(bytesMax);
+        _streamed = streamed.IsFragment ? streamed : null;
+        if (!streamed.IsFragment)
+            _responseEnd = ++_to;
+        output.SetStreamed(watcher.Id, SentThrough(), streamed, error);
     }
 
     private void CutEvents(Watcher watcher)
@@ -67,8 +69,11 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
         if (_to == _responseEnd)
             _responseEnd = ResponseEnd();
         _to = watcher.Request.Fragment ? FragmentEnd(watcher) : _responseEnd;
-        output.SetEvents(watcher.Id, _headerRevision, isFragment: _to < _responseEnd, _taken, _from.._to);
+        output.SetEvents(watcher.Id, SentThrough(), isFragment: _to < _responseEnd, _taken, _from.._to);
     }
+
+    /// <summary>The revision up to which the watcher has all its events, with the response that was just cut.</summary>
+    private long SentThrough() => _to == _taken.Count ? _takenThrough : _taken.Events[_to].Revision - 1;
 
     /// <summary>Returns the end of the next response: the revision boundary at which it reaches its limits.</summary>
     private int ResponseEnd()
@@ -94,7 +99,7 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
     private int FragmentEnd(Watcher watcher)
     {
         ReadOnlySpan<PendingEvent> events = _taken.Events[.._responseEnd];
-        long bytes = output.MeasureHead(watcher.Id, _headerRevision, isFragment: true);
+        long bytes = output.MeasureHead(watcher.Id, _takenThrough, isFragment: true);
         int end = _from;
         while (end < events.Length)
         {

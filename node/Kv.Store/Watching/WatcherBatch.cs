@@ -6,8 +6,8 @@ internal sealed class WatcherBatch
 {
     public EventList Events { get; } = new();
 
-    /// <summary>The store's revision when the last of the events was added.</summary>
-    public long HeaderRevision { get; set; }
+    /// <summary>With this batch, the watcher has all its events up to and including this revision.</summary>
+    public long Through { get; set; }
 
     /// <summary>Whether this batch is in the outbox's queue.</summary>
     public bool IsQueued { get; set; }

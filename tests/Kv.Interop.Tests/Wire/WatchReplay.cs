@@ -1,11 +1,12 @@
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Testing;
 
 namespace Kv.Interop.Tests.Wire;
 
 /// <summary>Replays recorded watch scenarios against one member, and compares the responses after each step.</summary>
-public sealed class WatchReplay(Uri node) : IDisposable
+public sealed class WatchReplay(Uri node, bool isOurs) : IDisposable
 {
     private const string WatchMethod = "/etcdserverpb.Watch/Watch";
 
@@ -64,7 +65,8 @@ public sealed class WatchReplay(Uri node) : IDisposable
         while (await stream.NextAsync(Patience(found.Count, recorded.Count, wait)) is { } message)
             found.Add(WatchResponse.Parser.ParseFrom(message));
 
-        string expected = Text(recorded.Select(Expected));
+        IEnumerable<WatchResponse> responses = recorded.Select(Expected);
+        string expected = Text(isOurs ? FragmentHeaders.Lower(responses) : responses);
         string actual = Text(found);
         return expected == actual ? null : $"  recorded {expected}\n  found    {actual}";
     }

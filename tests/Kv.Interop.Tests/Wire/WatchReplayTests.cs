@@ -46,7 +46,7 @@ public sealed class WatchReplayTests
                 : ["--bcrypt-cost", "4"],
         });
         await ClusterVersion.WaitForAsync(node.Url);
-        using var replay = new WatchReplay(node.Url);
+        using var replay = new WatchReplay(node.Url, node.Program.IsOurs);
         bool prepared = false;
         foreach (WatchScenario scenario in scenarios)
         {

@@ -77,8 +77,9 @@ internal sealed class CheckedStream(WatchHub hub, MemoryStore store, WatchLimits
 
     private void Check(WatchResponse response)
     {
-        // Header revisions never decrease, except that a "compacted" response has no revision.
-        Assert.True(response.Header.Revision >= _headerRevision || response.CompactRevision != 0);
+        // A response without events has the hub's revision, except that a "compacted" response has none.
+        if (response.Events.Count == 0 && response.CompactRevision == 0)
+            Assert.True(response.Header.Revision >= _headerRevision);
         _headerRevision = Math.Max(_headerRevision, response.Header.Revision);
         if (response.Created)
         {

@@ -50,14 +50,13 @@ internal sealed class CheckedWatcher(WatchCreate request, MemoryStore store, Wat
             (_next, _subNext) = (expected.Revision.Main, (int)expected.Revision.Sub + 1);
         }
 
-        Assert.True(response.Header.Revision >= response.Events[^1].Kv.ModRevision);
+        // A client may resume after the header's revision.
+        long header = response.Header.Revision;
+        Assert.InRange(header, response.Fragment ? _next - 1 : _next, long.MaxValue);
+        Assert.DoesNotContain(Expected(_next, _subNext).Take(1), change => change.Revision.Main <= header);
         _isInFragments = response.Fragment;
-        if (_isInFragments)
-            return;
-
-        // A response, or the last fragment of one, ends with the last event of a revision.
-        Assert.DoesNotContain(Expected(_next, _subNext), change => change.Revision.Main == _next);
-        (_next, _subNext) = (_next + 1, 0);
+        if (header >= _next)
+            (_next, _subNext) = (header + 1, 0);
     }
 
     public void OnProgress(long revision)

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Store.Watching;
+using Kv.Testing;
 
 namespace Kv.Node.Tests.Watching;
 
@@ -68,7 +69,8 @@ public sealed class RecordedWatchTests
             else if (step["wait_ms"] is not null)
                 world.ExpireLeases();
 
-            List<string> expected = [.. step["recv"]!.AsArray().Select(response => Normalized(Expand(response!)))];
+            List<string> expected =
+                [.. FragmentHeaders.Lower(step["recv"]!.AsArray().Select(Parse)).Select(Normalized)];
             List<string> actual = [.. world.Receive().Select(Normalized)];
             Assert.True(
                 SameForEachWatcher(expected, actual),
@@ -90,8 +92,7 @@ public sealed class RecordedWatchTests
 
     private long WatchIdOf(string response) => _parser.Parse<WatchResponse>(response).WatchId;
 
-    private string Normalized(JsonNode response) =>
-        Normalized(_parser.Parse<WatchResponse>(response.ToJsonString()));
+    private WatchResponse Parse(JsonNode? response) => _parser.Parse<WatchResponse>(Expand(response!).ToJsonString());
 
     private static string Normalized(WatchResponse response)
     {

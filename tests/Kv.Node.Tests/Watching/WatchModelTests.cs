@@ -5,8 +5,8 @@ namespace Kv.Node.Tests.Watching;
 public sealed class WatchModelTests
 {
     /// <summary>Each watcher must receive every change in its range exactly once, in order, with each revision's events
-    /// together. No event may follow a progress notification that covered its revision. If the next revision is
-    /// compacted, the watcher must be notified of that instead.</summary>
+    /// together. No event may follow events or a progress notification whose header covered its revision. If the next
+    /// revision is compacted, the watcher must be notified of that instead.</summary>
     [Theory]
     [Seeds(25)]
     public void Every_watcher_receives_each_event_once_and_in_order(int seed)
