@@ -44,6 +44,7 @@ internal sealed class Simulation : IDisposable
         {
             RefusesWhenEnded = seed % RefusingEvery == RefusingEvery - 1,
             History = HostHistory.Of(seed),
+            Watches = SimulationPlan.DrawWatchLimits(_world.Random),
         };
         if (seed % FullLogEvery == 0)
             hosts = hosts with { Replica = hosts.Replica with { LogBytesMax = FullLogBytes } };
@@ -108,8 +109,9 @@ internal sealed class Simulation : IDisposable
             _stops.Add(() => added.IsStopped = true);
         }
 
-        for (int watcher = 0; watcher < _plan.Watchers; watcher++)
-            _watchers.Add(new WatchingClient(_world, _cluster, _watched, ++number, moveChance: 0.02));
+        _watchers.Add(WatchingClient.Steady(_world, _cluster, _watched, ++number));
+        for (int watcher = 1; watcher < _plan.Watchers; watcher++)
+            _watchers.Add(WatchingClient.Erratic(_world, _cluster, _watched, ++number, _plan.Keys));
         if (_plan.HasLeases)
         {
             var leases = new LeaseClient(
@@ -190,6 +192,8 @@ internal sealed class Simulation : IDisposable
             string reached = string.Join(", ", _watchers.Select(static watcher => watcher.Next - 1));
             throw new SimulationFailedException($"watchers were told up to {reached}, but the store is at {current}");
         }
+
+        _watchers.ForEach(static watcher => watcher.RequireNoGaps());
     }
 
     private SimulationReport Report() => new(

@@ -3,6 +3,7 @@ using Kv.Raft;
 using Kv.Replication;
 using Kv.Simulation.Tests.Faults;
 using Kv.Simulation.Tests.Hosts;
+using Kv.Store.Watching;
 
 namespace Kv.Simulation.Tests;
 
@@ -90,6 +91,19 @@ internal sealed record SimulationPlan
         },
         3 => this with { FaultKinds = [.. FaultKinds, FaultKind.HungDisk] },
         _ => this,
+    };
+
+    /// <summary>Draws limits so low that a run's few, small events fill streams, and need several catch-up steps,
+    /// responses and fragments.</summary>
+    public static WatchLimits DrawWatchLimits(Random random) => WatchLimits.Default with
+    {
+        StreamPendingBytesMax = random.Next(200, 10_000),
+        ResponseRevisionsMax = random.Next(2, 30),
+        ResponseBytesMax = random.Next(100, 2000),
+        FragmentBytes = random.Next(30, 200),
+        CatchUpRevisionsMax = random.Next(2, 50),
+        RevisionEventsMax = random.Next(1, 6),
+        ProgressInterval = TimeSpan.FromMilliseconds(random.Next(100, 2000)),
     };
 
     // Frequent power failures, mostly during slow writes.

@@ -2,55 +2,96 @@ using System.Buffers;
 using Etcdserverpb;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
+using Kv.Store;
 using Kv.Store.Watching;
 using Kv.Testing;
-using Kv.Testing.Linearizability;
 using Cluster = Kv.Simulation.Tests.Hosts.Cluster;
 
 namespace Kv.Simulation.Tests.Clients;
 
-/// <summary>Watches all keys, switching between members and resuming where it left off. Despite any faults, it must
-/// receive each revision once, in order and without gaps, unless the revision was compacted first.</summary>
+/// <summary>Keeps a watch stream open for its watchers, switching between members and resuming them there.</summary>
 internal sealed class WatchingClient
 {
+    private const long AllWatchers = -1;
+
+    // The chances at each look.
+    private const double MoveChance = 0.02;
+    private const double ProgressChance = 0.3;
+    private const double PauseChance = 0.1;
+
+    // The chances after each response.
+    private const double BreakChance = 0.003;
+    private const double BreakAtFragmentChance = 0.02;
+
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan UsualDelay = TimeSpan.FromMilliseconds(0.5);
-    private static readonly byte[] AllKeys = [0];
 
     private readonly SimulatedWorld _world;
     private readonly Cluster _cluster;
-    private readonly WatchedRevisions _watched;
     private readonly RandomLatency _latency;
     private readonly int _number;
-    private readonly double _moveChance;
+    private readonly bool _isErratic;
+
+    // A watcher's index is its watch ID.
+    private readonly List<ResumingWatcher> _watchers = [];
     private MemberProcess? _process;
     private WatchStream? _stream;
     private TimeSpan _lastArrival;
+    private TimeSpan _pausedUntil;
 
-    public WatchingClient(
-        SimulatedWorld world, Cluster cluster, WatchedRevisions watched, int number, double moveChance)
+    private WatchingClient(SimulatedWorld world, Cluster cluster, int number, bool isErratic)
     {
         _world = world;
         _cluster = cluster;
-        _watched = watched;
         _number = number;
-        _moveChance = moveChance;
+        _isErratic = isErratic;
         _latency = new RandomLatency(world, UsualDelay);
         _world.After(Look, Keep);
     }
 
-    /// <summary>The next expected revision.</summary>
-    public long Next { get; private set; } = 2;
+    /// <summary>The next revision of the watcher that is furthest behind.</summary>
+    public long Next => _watchers.Min(static watcher => watcher.Next);
 
-    /// <summary>The number of times the watch was cancelled by a compaction.</summary>
-    public int Misses { get; private set; }
+    /// <summary>A client that follows all keys promptly, so that the history check knows most revisions.</summary>
+    public static WatchingClient Steady(SimulatedWorld world, Cluster cluster, WatchedRevisions watched, int number)
+    {
+        var client = new WatchingClient(world, cluster, number, isErratic: false);
+        client._watchers.Add(new ResumingWatcher(world, watched, number, ResumeRule.AfterEvent, key: null));
+        return client;
+    }
+
+    /// <summary>A client with random watchers, which pauses and loses its connection between responses.</summary>
+    public static WatchingClient Erratic(
+        SimulatedWorld world, Cluster cluster, WatchedRevisions watched, int number, int keys)
+    {
+        var client = new WatchingClient(world, cluster, number, isErratic: true);
+        for (int left = world.Random.Next(1, 4); left > 0; left--)
+        {
+            string? key = world.Chance(0.5) ? Workload.KeyOf(world.Random.Next(keys)) : null;
+            ResumeRule rule = world.Pick(Enum.GetValues<ResumeRule>());
+            client._watchers.Add(new ResumingWatcher(world, watched, number, rule, key));
+        }
+
+        return client;
+    }
+
+    public void RequireNoGaps() => _watchers.ForEach(static watcher => watcher.RequireNoGaps());
 
     /// <summary>Opens a stream if there is none, and occasionally switches to another member.</summary>
     private void Keep()
     {
         _world.After(Look, Keep);
-        if (_stream is not null && _process is { HasEnded: false } && !_world.Chance(_moveChance))
+        if (_stream is { } stream && _process is { HasEnded: false } process && !_world.Chance(MoveChance))
+        {
+            if (_world.Chance(ProgressChance))
+                process.Do(stream.RequestProgress);
+            if (_world.Chance(ProgressChance))
+                process.Do(() => process.Member.Watches.Tick(_world.Now));
+            if (_isErratic && _world.Chance(PauseChance))
+                _pausedUntil = _world.Now + _world.Between(TimeSpan.Zero, PauseMax);
             return;
+        }
 
         Close();
         IReadOnlyList<MemberProcess> running = _cluster.Running;
@@ -72,81 +113,59 @@ internal sealed class WatchingClient
         if (process.IsPaused)
             return;
         WatchStream? stream = null;
-        stream = process.Member.Watches.OpenStream(() => process.After(process.Step(), () => Drain(process, stream!)));
+        stream = process.Member.Watches.OpenStream(
+            () => process.After(process.Step() + PauseLeft(), () => Drain(process, stream!)));
         _process = process;
         _stream = stream;
-        process.Note(TraceKind.Watched, _number, Next, "opened");
-        process.Do(() => stream.Create(new WatchCreate(WatchRange.Of(default, AllKeys), StartRevision: Next)));
+        foreach (ResumingWatcher watcher in _watchers)
+        {
+            WatchCreate request = watcher.Resume();
+            process.Note(TraceKind.Watched, _number, request.StartRevision, "opened");
+            process.Do(() => stream.Create(request));
+        }
     }
+
+    private TimeSpan PauseLeft() => _pausedUntil > _world.Now ? _pausedUntil - _world.Now : TimeSpan.Zero;
 
     // Simulates the server loop that writes responses to the client.
     private void Drain(MemberProcess process, WatchStream stream)
     {
         while (stream == _stream && stream.TryRead(out WatchOutput? output))
         {
-            var encoded = new ArrayBufferWriter<byte>();
-            output.WriteTo(encoded);
-            WatchResponse response = WatchResponse.Parser.ParseFrom(encoded.WrittenSpan);
+            WatchResponse? response = Parse(output);
 
             // Responses on one connection arrive in order.
             TimeSpan arrival = _world.Now + _latency.Draw();
             _lastArrival = arrival > _lastArrival ? arrival : _lastArrival;
             _world.After(_lastArrival - _world.Now, () => OnResponse(process, stream, response));
+            if (response is null)
+                return;
         }
     }
 
-    private void OnResponse(MemberProcess process, WatchStream from, WatchResponse response)
+    // Returns null if the stream fails, because a compaction has removed a revision that was not buffered.
+    private static WatchResponse? Parse(WatchOutput output)
+    {
+        var encoded = new ArrayBufferWriter<byte>();
+        output.WriteTo(encoded);
+        while (output.HasMore)
+            output.WriteMore(encoded);
+        return output.Error == KvError.None ? WatchResponse.Parser.ParseFrom(encoded.WrittenSpan) : null;
+    }
+
+    private void OnResponse(MemberProcess process, WatchStream from, WatchResponse? response)
     {
         if (from != _stream)
             return;
-        if (response.Canceled)
+        if (response is { WatchId: AllWatchers })
+            _watchers.ForEach(watcher => watcher.OnResponse(process, response));
+        else if (response is not null)
+            _watchers[(int)response.WatchId].OnResponse(process, response);
+
+        if (response is null or { Canceled: true }
+            || (_isErratic && _world.Chance(response.Fragment ? BreakAtFragmentChance : BreakChance)))
         {
-            OnCanceled(response);
-            return;
-        }
-
-        for (int first = 0; first < response.Events.Count;)
-        {
-            long revision = response.Events[first].Kv.ModRevision;
-            int end = first;
-            while (end < response.Events.Count && response.Events[end].Kv.ModRevision == revision)
-                end++;
-            OnRevision(process, revision, [.. response.Events.Take(first..end).Select(EtcdMessages.ToChange)]);
-            first = end;
-        }
-
-        if (response.Events.Count > 0)
-            Require(response.Header.Revision >= Next - 1, $"a header of {response.Header.Revision}", process);
-    }
-
-    private void OnCanceled(WatchResponse response)
-    {
-        if (response.CompactRevision < Next)
-            throw new SimulationFailedException($"watcher {_number} was sent away at {Next}: {response}");
-
-        // The compact revision itself may be incomplete, so resume after it.
-        Misses++;
-        Next = response.CompactRevision + 1;
-        Close();
-    }
-
-    private void OnRevision(MemberProcess process, long revision, ObservedChange[] changes)
-    {
-        Require(revision >= Next, $"revision {revision} again", process);
-        bool mayMiss = revision == Next + 1 && _watched.IsCompactedAt(Next);
-        Require(revision == Next || mayMiss, $"revision {revision}", process);
-        Next = revision + 1;
-        process.Note(TraceKind.Watched, _number, revision);
-        _watched.Add(revision, changes, _world.Now, $"watcher {_number} of member {process.Host.Id}");
-    }
-
-    private void Require(bool isSo, string reported, MemberProcess process)
-    {
-        if (!isSo)
-        {
-            throw new SimulationFailedException(
-                $"watcher {_number} was to be told of revision {Next}, "
-                + $"and was told by {process.Host.Id} of {reported}");
+            Close();
         }
     }
 }

@@ -1,6 +1,7 @@
 using Kv.Files.Log;
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Store.Watching;
 
 namespace Kv.Simulation.Tests.Hosts;
 
@@ -9,6 +10,8 @@ namespace Kv.Simulation.Tests.Hosts;
 internal sealed record HostOptions(
     LogOptions Log, CheckpointOptions Checkpoints, ReplicaOptions Replica, RaftOptions Raft)
 {
+    public WatchLimits Watches { get; init; } = WatchLimits.Default;
+
     /// <summary>Whether snapshots are sent as in etcd, where the page file is read after the message is built and can
     /// be ahead of the message's index.</summary>
     public bool SendsSnapshotsLate { get; init; }

@@ -143,6 +143,7 @@ internal sealed class MemberProcess : Process
             Replica = options.Replica with { Disk = disk },
             Random = new Random(World.Random.Next()),
             Raft = options.Raft,
+            Watches = options.Watches,
             Time = _host.Clock,
             LeaseTtlMin = options.History is null ? 1 : HostHistory.LeaseTtlMinOf(_host.Id),
             OpeningPages = options.History is { } history ? history.MakeStale : null,

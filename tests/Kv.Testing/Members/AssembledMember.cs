@@ -24,7 +24,7 @@ public sealed class AssembledMember : IDisposable
             Store.Kv,
             plan.Lanes.Watch,
             new WatchIdentity(MemberPlan.ClusterId, Id.Value, () => View.Term),
-            WatchLimits.Default,
+            plan.Watches,
             plan.Random);
         Store.Kv.Changes = Watches;
         LeaseExpiryTracker = new LeaseExpiryTracker(Store.Leases, plan.Time, new LeaseExpiryOptions());

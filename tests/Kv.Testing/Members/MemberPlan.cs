@@ -4,6 +4,7 @@ using Kv.Files.Pages;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Store;
+using Kv.Store.Watching;
 
 namespace Kv.Testing.Members;
 
@@ -28,6 +29,8 @@ public sealed record MemberPlan(ulong Id, IReadOnlyList<ClusterMember> Founders)
 
     public ReplicaOptions Replica { get; init; } = new(
         TimeSpan.FromMilliseconds(100), RequestTicksMax: 70, ReadRetryTicks: 5, CatchUpEntries: 5);
+
+    public WatchLimits Watches { get; init; } = WatchLimits.Default;
 
     /// <summary>The Raft options. The member sets its own ID and random generator.</summary>
     public RaftOptions Raft { get; init; } = new() { Id = NodeId.None, Random = new Random(1) };
