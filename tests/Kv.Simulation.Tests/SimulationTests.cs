@@ -6,7 +6,7 @@ namespace Kv.Simulation.Tests;
 public sealed class SimulationTests
 {
     [Theory]
-    [Seeds(500)]
+    [Seeds(500, Few = 150)]
     public void Nothing_acknowledged_is_lost_whatever_goes_wrong(int seed) =>
         Assert.True(Simulation.Run(seed).Operations > 0, "no client made a request");
 

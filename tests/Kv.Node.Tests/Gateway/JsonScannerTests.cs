@@ -70,7 +70,7 @@ public sealed class JsonScannerTests
     /// <summary>For random texts split into random chunks, the scanner accepts exactly what .NET's JSON reader accepts.
     /// </summary>
     [Theory]
-    [Seeds(20)]
+    [Seeds(20, Few = 5)]
     public void Accepts_only_valid_JSON(int seed)
     {
         var random = new Random(seed);

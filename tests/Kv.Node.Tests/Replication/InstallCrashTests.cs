@@ -10,7 +10,7 @@ public sealed class InstallCrashTests
 
     /// <summary>Crashes at each disk operation in turn. Sometimes the restart crashes too.</summary>
     [Theory]
-    [Seeds(3)]
+    [Seeds(3, Few = 1)]
     public void Snapshot_install_recovers_from_a_crash_at_any_disk_operation(int seed)
     {
         var random = new Random(seed);

@@ -9,7 +9,7 @@ public sealed class KeyIndexTests
     /// <summary>Compares the index with a naive model at every readable revision, through node splits, merges and
     /// compactions.</summary>
     [Theory]
-    [Seeds(15)]
+    [Seeds(15, Few = 6)]
     public void The_index_matches_the_model(int seed)
     {
         var random = new Random(seed);

@@ -13,7 +13,7 @@ public sealed class UsageTests
 
     /// <summary>There are enough keys for leaves to split and merge, and for branches above them.</summary>
     [Theory]
-    [Seeds(30)]
+    [Seeds(30, Few = 10)]
     public void The_counters_equal_a_full_scan(int seed)
     {
         var random = new Random(seed);

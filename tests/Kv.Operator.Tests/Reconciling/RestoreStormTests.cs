@@ -14,7 +14,7 @@ namespace Kv.Operator.Tests.Reconciling;
 public sealed class RestoreStormTests
 {
     [Theory]
-    [Seeds(100, Few = 25)]
+    [Seeds(100, Few = 15)]
     public async Task Data_is_discarded_only_once_and_with_fresh_consent(int seed)
     {
         var random = new Random(seed);

@@ -43,7 +43,7 @@ public sealed class StormTests
 
     /// <summary>Changes the spec again before the previous change has finished.</summary>
     [Theory]
-    [Seeds(20, Few = 10)]
+    [Seeds(20, Few = 5)]
     public async Task Spec_changes_under_random_faults_converge_to_the_last_spec(int seed)
     {
         var random = new Random(seed);
