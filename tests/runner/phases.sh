@@ -9,12 +9,13 @@ source              quick  the style of the source, and the links and commands o
 workflows           gate   the GitHub workflows
 docs                gate   the commands and examples of the docs, against the sandbox's API server
 quick               quick  components, the simulator, and the operator in simulated time
+crashes             gate   the simulated operator, with a fault in each kind of call
 sandbox             gate   charts, images, the data of each release, and scenarios in the sandbox
 control-plane       gate   admission and scenarios, with a real API server
 interop             gate   the native node beside real etcd
 real-nodes          gate   the images and the charts on real Kubernetes nodes
 imports             all    the rules of style that the compiler cannot run
-seeds               all    the remaining seeds of the quick tier
+seeds               all    the remaining seeds of the tests above
 mutations           all    that the simulator finds injected bugs
 more-interop        all    the remaining tests beside real etcd
 more-sandbox        all    the remaining tests in the sandbox
@@ -32,6 +33,7 @@ phases_of() { # TIER
 # See QuickAttribute.cs, OutsideGateAttribute.cs and KubernetesAttribute.cs.
 in_gate=(-trait- Tier=all)
 after_quick=("${in_gate[@]}" -trait- Tier=quick)
+crash_tests=Kv.Operator.Tests.Reconciling.CrashTests # too slow for the quick tier
 
 check_whitespace() {
     local folder
@@ -105,8 +107,11 @@ phase_quick() {
     run_in_process "${in_gate[@]}" -trait Tier=quick -trait- Reads=source
 }
 
+phase_crashes() { KV_FEW_SEEDS=1 run_in_process -class "$crash_tests"; }
+
 phase_sandbox() {
-    run_in_sandbox "${after_quick[@]}" -trait- Kubernetes=real -trait- Kubernetes=own -trait- Kubernetes=both
+    run_in_sandbox "${after_quick[@]}" -trait- Kubernetes=real -trait- Kubernetes=own -trait- Kubernetes=both \
+        -class- "$crash_tests"
 }
 
 phase_control_plane() {

@@ -7,7 +7,6 @@ namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Crashes the operator or fails its calls at every point of every operation. A new operator must finish the
 /// operation without repeating any effect.</summary>
-[Quick]
 public sealed class CrashTests
 {
     private const int Parts = 8;
