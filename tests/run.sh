@@ -9,7 +9,7 @@
 #
 # These choose tests from every phase, or narrow --gate or --phase:
 #
-#   --filter TEXT                 the tests whose full name contains the text; can be repeated
+#   --filter TEXT                 the tests whose full name contains the text, in the same case; can be repeated
 #   Kv.Node.Tests                 the tests of the named projects
 #
 # Further options:
@@ -75,9 +75,10 @@ parse_arguments() {
             --list) echo "$phase_table"; exit ;;
             -h | --help) usage; exit ;;
             *)
-                is_among "$1" "${all_projects[@]}" ||
+                name=$(basename -- "$1")
+                is_among "$name" "${all_projects[@]}" ||
                     refuse "$1 is neither an option nor a test project: ${all_projects[*]}"
-                projects+=("$1")
+                projects+=("$name")
                 ;;
         esac
         shift
@@ -132,8 +133,8 @@ advise() {
     local unreached
     unreached=$(phases_with_file .unreached | paste -sd,)
     [ -z "$(seed_settings)" ] || say "to get these seeds again, set" $(seed_settings)
-    [ -z "$unreached" ] || say "not reached: --phase $unreached"
-    [ -z "$(failed_phases)" ] || say "to repeat what has failed: tests/run.sh --failed"
+    [ -z "$unreached" ] || say "phases that this or an earlier run has not reached: --phase $unreached"
+    [ -z "$(failed_phases)" ] || say "tests/run.sh --failed repeats the failures recorded for:" $(failed_phases)
     [ "$mode" != quick ] || say "this was the quick tier; a change must also pass tests/run.sh --gate"
 }
 

@@ -10,7 +10,7 @@ namespace Kv.Testing;
 /// <c>tests/run.sh</c> does, so it never interrupts a debugger.</summary>
 public sealed class HangWatch : INotifyTestCollectionLifecycle, INotifyTestLifecycle, IDisposable
 {
-    private const int ProgressSeconds = 30;
+    private const int ProgressSeconds = 15;
 
     private static readonly TimeSpan NoticeInterval = TimeSpan.FromMinutes(4);
 

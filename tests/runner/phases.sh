@@ -37,7 +37,10 @@ crash_tests=Kv.Operator.Tests.Reconciling.CrashTests # too slow for the quick ti
 
 check_whitespace() {
     local folder
-    for folder in node operator tests; do dotnet format whitespace "$folder" --folder --verify-no-changes || return; done
+    for folder in node operator tests; do
+        dotnet format whitespace "$folder" --folder --verify-no-changes ||
+            { echo "To correct this, run: dotnet format whitespace $folder --folder"; return 1; }
+    done
 }
 
 run_in_process() { # FILTER...

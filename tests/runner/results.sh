@@ -142,7 +142,7 @@ names_with() { # OUTCOME
 # A method with many rows counts with their sum. Tests that run side by side each count in full.
 print_slowest() {
     [ -s "$scratch/durations" ] || return 0
-    say "the $slowest_count slowest tests, in seconds"
+    say "the slowest tests, in seconds"
     awk '{ sum[$1] += $2 } END { for (name in sum) printf "%7.1f %s\n", sum[name], name }' "$scratch/durations" |
         LC_ALL=C sort -rn | sed -n "1,${slowest_count}p"
 }

@@ -69,14 +69,17 @@ check() { wants_checks && step "$phase" interruptibly "$@"; } # COMMAND...
 seed_settings() { echo ${KV_FIRST_SEED:+KV_FIRST_SEED=$KV_FIRST_SEED} ${KV_SEED:+KV_SEED=$KV_SEED}; }
 
 run_phase() {
-    local file=$failures/$phase@${KV_FIRST_SEED:-}@${KV_SEED:-} known=${#failed_names[@]} name left=()
+    local file=$failures/$phase@${KV_FIRST_SEED:-}@${KV_SEED:-} known=${#failed_names[@]} name left=() earlier=()
+    [ ! -e "$file" ] || mapfile -t earlier < "$file"
     ! is_whole || rm -f "$failures/$phase.unreached"
     printf '%s\n' "${patterns[@]}" >> "$file"
     "phase_${phase//-/_}"
-    while read -r name; do matches "$name" || left+=("$name"); done < "$file"
+    for name in "${earlier[@]}"; do matches "$name" || left+=("$name"); done
     for name in "${failed_names[@]:known}"; do
         if [ -n "${causes[$name]+of a test}" ]; then left+=("$name"); else left+=("${patterns[@]}"); fi
     done
+    # A machine that cannot run a phase could never clear its failure.
+    ! is_among "prepare machine" "${failed_names[@]:known}" || left=("${earlier[@]}")
     if [ "${#left[@]}" = 0 ]; then rm -f "$file"; else printf '%s\n' "${left[@]}" | sort -u > "$file"; fi
 }
 

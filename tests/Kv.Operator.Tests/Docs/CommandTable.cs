@@ -91,6 +91,7 @@ internal static class CommandTable
             "it takes the compilers for another machine")),
         ("dotnet artifacts/bin/Kv.Operator.Tests", Verification.Not("it runs these very tests")),
         ("KV_KUBERNETES=", Verification.Not("it runs these very tests")),
+        ("dotnet run --project tests/Kv.Interop.Tests", Verification.Not("tests/run.sh runs these tests")),
         ("dotnet test", Verification.Not("it runs this very test")),
         ("tests/tools/record-release.sh", Verification.Not("it writes the fixtures of StoredByReleaseTests")),
         ("tests/tools/regenerate.sh", Verification.Not("it rewrites the files that the tests compare")),
