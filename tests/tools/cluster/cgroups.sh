@@ -78,5 +78,5 @@ remove_cgroups() { # [NODE]
         # runc freezes a container while it updates it, and with v1 a frozen process cannot die.
         find "$group" -name freezer.state -exec sh -c 'echo THAWED | tee "$@" > /dev/null' sh {} +
         find "$group" -depth -type d -delete || return 1
-    done < <(grep /freezer/ "$dir/cgroups"; grep -v /freezer/ "$dir/cgroups")
+    done < <(grep /freezer/ "$dir/cgroups" || true; grep -v /freezer/ "$dir/cgroups")
 }
