@@ -14,7 +14,13 @@ public sealed class QuickTierFramework : XunitTestFramework
     protected override ITestFrameworkDiscoverer CreateDiscoverer(Assembly assembly)
     {
         var all = (XunitTestFrameworkDiscoverer)base.CreateDiscoverer(assembly);
-        return IsDotnetTest ? new QuickDiscoverer(all.TestAssembly) : all;
+        if (!IsDotnetTest)
+            return all;
+
+        // A filter usually matches tests of only one project, and exit code 8 means that a project ran no test.
+        // An option in the project file would also reach "dotnet run", whose runner refuses it.
+        Environment.SetEnvironmentVariable("TESTINGPLATFORM_EXITCODE_IGNORE", "8");
+        return new QuickDiscoverer(all.TestAssembly);
     }
 
     private sealed class QuickDiscoverer(IXunitTestAssembly assembly) : XunitTestFrameworkDiscoverer(assembly)
