@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -33,7 +33,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 automountServiceAccountToken: false
 ---
 apiVersion: apiextensions.k8s.io/v1
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
   name: kvclusters.kvoperator.io
 spec:
   group: kvoperator.io
@@ -3266,7 +3266,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
   name: kvrestores.kvoperator.io
 spec:
   group: kvoperator.io
@@ -3511,7 +3511,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
   name: kvsnapshots.kvoperator.io
 spec:
   group: kvoperator.io
@@ -3886,7 +3886,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
   name: kvusers.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4088,7 +4088,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -4104,7 +4104,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -4119,7 +4119,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 rules:
   - apiGroups:
     - kvoperator.io
@@ -4338,7 +4338,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -4356,7 +4356,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -4376,7 +4376,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -4394,7 +4394,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 spec:
   selector:
     app.kubernetes.io/name: "kv-operator"
@@ -4411,7 +4411,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 spec:
   replicas: 1
   revisionHistoryLimit: 3
@@ -4445,7 +4445,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: kv-operator
-          image: kvoperator/kv-operator:10.3.0
+          image: kvoperator/kv-operator:10.4.0
           imagePullPolicy: Never
           args:
             - --health-address=0.0.0.0:8081
@@ -4454,7 +4454,7 @@ spec:
             - --leader-elect=true
             - --lease-namespace=kv-operator
             - --image-repository=kvoperator/kv-node
-            - --default-version=10.3.0
+            - --default-version=10.4.0
             - --member-address=0.0.0.0
             - --cluster-domain=cluster.local
             - --workers=8
@@ -4548,7 +4548,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -4575,7 +4575,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 spec:
   # Otherwise no namespace could be deleted while the CRD is missing.
   failurePolicy: Ignore
@@ -4598,7 +4598,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 spec:
   policyName: kv-operator-kv-operator-clusters
   validationActions: [Deny]
@@ -4610,7 +4610,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.3.0"
+    app.kubernetes.io/version: "10.4.0"
 spec:
   policyName: kv-operator-kv-operator-namespaces
   paramRef: { selector: {}, parameterNotFoundAction: Allow }
