@@ -32,9 +32,11 @@ namespace Kv.Operator.Api;
     "spec.prefixQuotas cannot be nested: no prefix may begin with another")]
 public sealed class KvClusterSpec : ApiModel
 {
+    public const int ReplicasMax = 9;
+
     [Default]
     [RangeMinimum(1)]
-    [RangeMaximum(9)]
+    [RangeMaximum(ReplicasMax)]
     [Description("Number of voting members. Use an odd number: four members tolerate no more failures than three.")]
     public int Replicas { get; set; } = 3;
 

@@ -85,6 +85,12 @@ public sealed class KvClusterStatus : ApiModel
         "detect unexpected membership changes.")]
     public string? MembersBeforeRoll { get; set; }
 
+    [Description("The settings that the members fall back on. Set once the cluster has formed.")]
+    public KvSettingsStatus? Settings { get; set; }
+
+    [Description("Why the members do not get the settings in the spec. Absent unless those have failed.")]
+    public KvFailedRolloutStatus? FailedRollout { get; set; }
+
     [Description("Time when the cluster started from copied volumes, with a new ID.")]
     public DateTime? CopiedAt { get; set; }
 
@@ -217,8 +223,14 @@ public sealed class KvMemberStatus : ApiModel
     [Description("Time when the operator last restarted the member.")]
     public DateTime? RestartedAt { get; set; }
 
-    [Description("Hash of the pod template that a rolling update last applied to this member while it was healthy.")]
+    [Description("Hash of the pod template that a rollout has given to this member.")]
     public string? RolledTo { get; set; }
+
+    [Description("Hash of the pod template with which the member last served, and with which it returns.")]
+    public string? Served { get; set; }
+
+    [Description("Time since which the member has not served although its pod is on a node that is up.")]
+    public DateTime? FailingSince { get; set; }
 
     [Description("Time when the operator last defragmented the member.")]
     public DateTime? DefragmentedAt { get; set; }

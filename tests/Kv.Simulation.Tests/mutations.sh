@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Breaks the rules that keep data safe, one line at a time, and prints the seed with which the simulator finds each bug.
+# For a patch of the operator, the storms with the passive twin take the simulator's place.
 #
 #   tests/Kv.Simulation.Tests/mutations.sh                  all of Mutations/*.patch
 #   tests/Kv.Simulation.Tests/mutations.sh vote-twice ...   those named
@@ -17,23 +18,36 @@ build() { # PROJECT OPTION...
 
 # A mutation changes one assembly, so only that assembly is built and replaced.
 build_broken() { # PATCH
-    local assembly
-    assembly=$(sed -nE 's,^\+\+\+ b/node/([^/]+)/.*,\1,p' "$1")
+    local project assembly
+    project=$(sed -nE 's,^\+\+\+ b/([^/]+/[^/]+)/.*,\1,p' "$1")
+    assembly=${project#*/} tests=Kv.Simulation.Tests
+    [ "$assembly" != Kv.Operator ] || assembly=kv-operator tests=Kv.Operator.Tests
+    sound=artifacts/bin/$tests/release
+    [ -d "$sound" ] || build "tests/$tests"
     git apply "$1"
-    build "node/$assembly" --no-dependencies --no-restore
+    build "$project" --no-dependencies --no-restore
     git apply --reverse "$1"
     cp -rT "$sound" broken
-    cp "artifacts/bin/$assembly/release/$assembly.dll" broken
+    cp "artifacts/bin/${project#*/}/release/$assembly.dll" broken
 }
 
-simulate() { timeout "$seconds_max" dotnet "$1/Kv.Simulation.Tests.dll" "${@:2}" > run.log 2>&1; } # FOLDER OPTION...
+run() { timeout "$seconds_max" dotnet "$1/$tests.dll" "${@:2}" > run.log 2>&1; } # FOLDER OPTION...
+
+simulate() { # FOLDER [SEED]
+    if [ "$tests" = Kv.Operator.Tests ]; then
+        KV_SEED=${2-} KV_FEW_SEEDS=0 run "$1" -class '*TwinStormTests' -noColor -stopOnFail && return
+        sed -i -E '/\[FAIL\]/ { N; s/.*\(seed: ([0-9]+)\).*\n */seed \1: / }' run.log
+        return 1
+    fi
+    if [ $# = 2 ]; then run "$1" --seed "$2"; else run "$1" --from 1 --seeds "$seeds_max"; fi
+}
 
 is_found() { # NAME
     local finding seed
-    simulate broken --from 1 --seeds "$seeds_max"
+    simulate broken
     finding=$(grep -am 1 -E '^seed [0-9]+: ' run.log) || { echo "$1: NOT FOUND: $(tail -n 1 run.log)"; return 1; }
     seed=${finding%%:*}
-    simulate "$sound" --seed "${seed#seed }" || { echo "$1: $seed also fails without the mutation"; return 1; }
+    simulate "$sound" "${seed#seed }" || { echo "$1: $seed also fails without the mutation"; return 1; }
     echo "$1: ${finding:0:120}"
 }
 
@@ -45,11 +59,9 @@ done
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 cd "$here/../.."
-cp -r --parents Directory.* global.json .editorconfig node tests/{*.targets,Kv.Testing,Kv.Simulation.Tests} "$copy"
+cp -r --parents Directory.* global.json .editorconfig charts crds docs node operator tests "$copy"
 cd "$copy"
 git init -q # otherwise git would apply the patches relative to a repository around the copy
-build tests/Kv.Simulation.Tests
-sound=artifacts/bin/Kv.Simulation.Tests/release
 
 missed=0
 for name; do

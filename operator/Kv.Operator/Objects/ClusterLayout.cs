@@ -19,7 +19,24 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
 
     public V1KvCluster Cluster => cluster;
 
-    public KvClusterSpec Spec => cluster.Spec;
+    /// <summary>The spec in force. While the spec is refused, it has the members' last valid settings.</summary>
+    public KvClusterSpec Spec { get; init; } =
+        (cluster.Status?.Settings?.Refused == true ? MemberSettings.WithLastValid(cluster) : null) ?? cluster.Spec;
+
+    /// <summary>The image in the members' pods.</summary>
+    public string MemberImage
+    {
+        get => field ?? Images.ForMembers;
+        private init;
+    }
+
+    /// <summary>The layout for Jobs and the archiver, which must not share settings that have failed on a member while
+    /// others serve.</summary>
+    public ClusterLayout Working => cluster.Status is { FailedRollout: not null, Settings.Templates: { } all } status &&
+        all.LastOrDefault(each => status.Members?.Any(line => line.Healthy == true && line.Served == each.Hash) == true)
+            is { } served
+            ? WithTemplate(served.Spec) ?? this
+            : this;
 
     public string Name => cluster.Name();
 
@@ -128,6 +145,13 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
             ? FormerQuotaMax
             : QuotaMax,
         VolumeBytes / 4 * 3);
+
+    /// <summary>The layout that builds pods from stored settings; null if there are none, or they cannot be read.
+    /// </summary>
+    public ClusterLayout? WithTemplate(string? settings) =>
+        MemberSettings.WithTemplate(Spec, settings) is { Image: { } image } spec
+            ? new ClusterLayout(cluster, defaults) { Spec = spec, MemberImage = image }
+            : null;
 
     public string TlsSecretOf(string user) => $"{Name}-user-{user}-tls";
 

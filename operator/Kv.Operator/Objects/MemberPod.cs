@@ -18,6 +18,7 @@ public static class MemberPod
     internal const string PeerTlsFolder = "/etc/kv/peer-tls";
 
     internal const string Container = "kv-node";
+    internal const string JwtVolume = "jwt";
 
     /// <summary>A subdirectory of the volume, so that other files can be stored next to it.</summary>
     internal const string DataDirectory = $"{DataFolder}/data";
@@ -48,7 +49,7 @@ public static class MemberPod
         ];
 
         // Added outside the template, because these do not justify restarting members.
-        container.ImagePullPolicy = layout.PullPolicyOf(layout.Images.ForMembers);
+        container.ImagePullPolicy = layout.PullPolicyOf(layout.MemberImage);
         container.Env =
         [
             .. container.Env!,
@@ -143,7 +144,7 @@ public static class MemberPod
     private static V1Container Node(ClusterLayout layout, string member) => new()
     {
         Name = Container,
-        Image = layout.Images.ForMembers,
+        Image = layout.MemberImage,
         ImagePullPolicy = layout.Spec.ImagePullPolicy.ToString(),
         Args = [.. NodeFlags.Of(layout, member)],
         Env = [.. NodeVariables.Of(layout, member)],
@@ -171,7 +172,7 @@ public static class MemberPod
                 : new[] { new V1VolumeMount { Name = "log", MountPath = LogFolder } },
             .. layout.HasClientTls ? [Mount("client-tls", ClientTlsFolder)] : Array.Empty<V1VolumeMount>(),
             .. layout.HasPeerTls ? [Mount("peer-tls", PeerTlsFolder)] : Array.Empty<V1VolumeMount>(),
-            .. layout.Spec.Auth?.Jwt is null ? [] : new[] { Mount("jwt", NodeFlags.JwtFolder) },
+            .. layout.Spec.Auth?.Jwt is null ? [] : new[] { Mount(JwtVolume, NodeFlags.JwtFolder) },
         ],
     };
 
@@ -194,7 +195,7 @@ public static class MemberPod
         if (layout.HasPeerTls)
             volumes.Add(Certificates("peer-tls", SecretOf(TlsPort.Peer, layout.PeerTlsSecret)));
         if (layout.Spec.Auth?.Jwt is { } jwt)
-            volumes.Add(Certificates("jwt", jwt.SecretName));
+            volumes.Add(Certificates(JwtVolume, jwt.SecretName));
         return volumes;
     }
 

@@ -13,7 +13,7 @@ internal static class PodExtras
     public static readonly string[] OwnContainers =
         [MemberPod.Container, "restore", "detach", "keep-data", "keep-log", "place-log"];
 
-    private static readonly string[] OwnVolumes = ["data", "log", "tmp", "client-tls", "peer-tls", "jwt", "snapshot"];
+    public static readonly string[] OwnVolumes = ["data", "log", "tmp", "client-tls", "peer-tls", "jwt", "snapshot"];
 
     /// <summary>Prefixes of the flags that would lose data, or change how the operator finds and reaches members.
     /// </summary>
@@ -61,6 +61,9 @@ internal static class PodExtras
         }
     }
 
+    public static bool IsReserved(string flag) =>
+        ReservedFlags.Any(prefix => $"{flag.TrimStart('-')}=".StartsWith(prefix, StringComparison.Ordinal));
+
     private static string? ProblemOfNames(string kind, IEnumerable<string> names, string[] reserved) =>
         names.FirstOrDefault(reserved.Contains) is { } taken
             ? $"spec.pod has a {kind} named {taken}, which is one of the operator's. Choose another name."
@@ -79,13 +82,13 @@ internal static class PodExtras
     private static string? ProblemOf(ClusterLayout layout, string flag)
     {
         string name = flag.TrimStart('-').Split('=')[0];
-        bool isOwn = ReservedFlags.Any(prefix => $"{name}=".StartsWith(prefix, StringComparison.Ordinal)) ||
+        bool isOwn = IsReserved(flag) ||
             NodeFlags.Of(layout, "member").Any(own => own.StartsWith($"--{name}=", StringComparison.Ordinal));
         return isOwn
             ? $"spec.pod.flags cannot have --{name}, because the operator sets it or it endangers the data."
             : null;
     }
 
-    private static List<T> Read<T>(IList<JsonElement>? items) =>
+    public static List<T> Read<T>(IList<JsonElement>? items) =>
         [.. (items ?? []).Select(item => item.Deserialize<T>(KubernetesJson.Options)).OfType<T>()];
 }

@@ -11,6 +11,7 @@ internal static class Spread
 {
     private const string HostKey = "kubernetes.io/hostname";
     private const string ZoneKey = "topology.kubernetes.io/zone";
+    private const string Replaces = $"{Names.Group}/replaces";
 
     /// <exception cref="JsonException">The spec's affinity is invalid.</exception>
     public static V1Affinity? Affinity(ClusterLayout layout)
@@ -51,11 +52,11 @@ internal static class Spread
             ];
     }
 
-    /// <summary>Keeps the replacement of a moved member away from crowded nodes and zones. This is not part of the
+    /// <summary>Keeps a new member away from crowded nodes and zones. This is not part of the
     /// template, so it makes no pod outdated, and ends with the pod.</summary>
     public static void Avoid(V1Pod pod, AvoidedPlaces? places)
     {
-        if (places is null)
+        if (places is null || pod.Spec.Affinity?.NodeAffinity is not null)
             return;
         static V1NodeSelectorRequirement NotIn(string key, params string[] values) =>
             new() { Key = key, OperatorProperty = "NotIn", Values = values };
@@ -72,6 +73,35 @@ internal static class Spread
             RequiredDuringSchedulingIgnoredDuringExecution = new V1NodeSelector { NodeSelectorTerms = [term] },
         };
     }
+
+    /// <summary>Lets a new member take the node or zone of one that is leaving. Anti-affinity works in both directions,
+    /// so each pod also admits the one that is labelled as its own replacement.</summary>
+    public static void Overlook(V1Pod pod, ClusterLayout layout, string[] leaving)
+    {
+        static V1LabelSelectorRequirement NotIn(string key, params string[] values) =>
+            new() { Key = key, OperatorProperty = "NotIn", Values = values };
+        V1LabelSelectorRequirement[] staying = leaving.Length == 0 ? [] : [NotIn(Names.Member, leaving)];
+        if (pod.Spec.TopologySpreadConstraints is [{ } zones] && staying.Length > 0)
+            zones.LabelSelector.MatchExpressions = staying;
+        if (OwnNodeRule(pod, layout) is not { } rule)
+            return;
+        rule.LabelSelector.MatchExpressions = [.. staying, NotIn(Replaces, pod.Name())];
+        pod.SetLabel(Replaces, leaving.FirstOrDefault());
+    }
+
+    /// <summary>Drops the rules that could only keep a member from a volume that is tied to its zone or node.</summary>
+    public static void Relax(V1Pod pod, ClusterLayout layout, bool isTiedToNode)
+    {
+        if (pod.Spec.TopologySpreadConstraints is [{ } zones])
+            zones.WhenUnsatisfiable = "ScheduleAnyway";
+        if (isTiedToNode && OwnNodeRule(pod, layout) is not null)
+            pod.Spec.Affinity.PodAntiAffinity = null;
+    }
+
+    private static V1PodAffinityTerm? OwnNodeRule(V1Pod pod, ClusterLayout layout) =>
+        layout.Spec.Scheduling?.Affinity is null
+            ? pod.Spec.Affinity?.PodAntiAffinity?.RequiredDuringSchedulingIgnoredDuringExecution?[0]
+            : null;
 
     private static V1LabelSelector Members(ClusterLayout layout) => new() { MatchLabels = layout.Selector() };
 }

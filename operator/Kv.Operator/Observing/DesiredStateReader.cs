@@ -91,7 +91,7 @@ public static class DesiredStateReader
     private static string? ProblemOf(ClusterLayout layout)
     {
         KvClusterSpec spec = layout.Spec;
-        if (spec.Replicas is < 1 or > 9)
+        if (spec.Replicas is < 1 or > KvClusterSpec.ReplicasMax)
             return $"spec.replicas is {spec.Replicas}, but must be between 1 and 9.";
         if (spec is { Image: not null, Version: not null })
             return "spec.image and spec.version are both set. Set only one of them.";
@@ -118,8 +118,8 @@ public static class DesiredStateReader
         return isAmount ? null : $"{field} is '{text}', but must be a size such as 10Gi.";
     }
 
-    /// <summary>A large number is a deliberate byte count. A cluster that already has members is exempt, because an
-    /// invalid spec would stop its repairs.</summary>
+    /// <summary>A large number is a deliberate byte count. A cluster that already has members is exempt, because
+    /// earlier releases accepted it.</summary>
     private static string? ProblemOfUnit(ClusterLayout layout, string field, string? text)
     {
         const long ByteCountMin = 10_000_000;

@@ -14,17 +14,18 @@ internal sealed class NodeHealth(IKubernetesClient client, TimeProvider clock)
             ? ObservedStateReader.TimeOf(down.LastTransitionTime)
             : null;
 
-    public async Task<DateTimeOffset?> DownSinceAsync(
-        ObservedPod observed, V1Pod pod, CancellationToken cancellationToken)
+    public async Task<ObservedPod> AddAsync(ObservedPod observed, V1Pod pod, CancellationToken cancellationToken)
     {
         if (observed is { Node: "" } or { IsTerminating: false, ReadySince: not null })
-            return null;
+            return observed;
         if (await FindAsync(observed.Node, cancellationToken) is { } node)
-            return DownSince(node);
+            return observed with { NodeDownSince = DownSince(node), IsNodeCordoned = node.Spec?.Unschedulable == true };
 
         // Without a Node to read, the only sign is a pod that outlives its grace period.
         DateTimeOffset due = ObservedStateReader.TimeOf(pod.DeletionTimestamp());
-        return observed.IsTerminating && clock.GetUtcNow() - due >= TerminationSlack ? due : null;
+        return observed.IsTerminating && clock.GetUtcNow() - due >= TerminationSlack
+            ? observed with { NodeDownSince = due }
+            : observed;
     }
 
     private async Task<V1Node?> FindAsync(string name, CancellationToken cancellationToken)

@@ -30,6 +30,7 @@ public static class StatusRecord
             }
             : null,
         MembersBeforeRoll = status.MembersBeforeRoll ?? "",
+        FailedRollout = status.FailedRollout is { } failed ? Read(failed) : null,
         UpgradeSnapshot = status.UpgradeSnapshot is { From: not null } snapshot ? Read(snapshot) : null,
         AdoptedAt = ToTime(status.Adoption?.AdoptedAt),
         Tls = TlsInForce.Recorded(status),
@@ -52,6 +53,7 @@ public static class StatusRecord
         status.Recovery = record.Recovery is { } recovery ? Write(recovery) : null;
         status.LastRecovery = record.LastRecovery is { } last ? Write(last) : null;
         status.MembersBeforeRoll = record.MembersBeforeRoll.Length == 0 ? null : record.MembersBeforeRoll;
+        status.FailedRollout = record.FailedRollout is { } failed ? Write(failed) : null;
         status.UpgradeSnapshot = record.UpgradeSnapshot is { } snapshot ? Write(snapshot) : null;
         status.Hibernation = record.Hibernation is { } sleep
             ? new KvHibernationStatus
@@ -136,6 +138,24 @@ public static class StatusRecord
         Step = snapshot.Step.ToString(),
     };
 
+    private static FailedRollout Read(KvFailedRolloutStatus line) =>
+        new(line.Template ?? "", line.Member ?? "", line.Error ?? "")
+        {
+            At = ToTime(line.At),
+            Attempts = line.Attempts ?? 0,
+            ShowsInCheck = line.ShowsInCheck == true,
+        };
+
+    private static KvFailedRolloutStatus Write(FailedRollout failed) => new()
+    {
+        Template = failed.Template,
+        Member = failed.Member.Length == 0 ? null : failed.Member,
+        Error = failed.Error,
+        At = failed.At?.UtcDateTime,
+        Attempts = failed.Attempts,
+        ShowsInCheck = failed.ShowsInCheck ? true : null,
+    };
+
     private static MemberRecord Read(KvMemberStatus line) => new(line.Name, SerialOf(line.Name))
     {
         Phase = Enum.TryParse(line.Phase, out MemberPhase phase) ? phase : MemberPhase.Joining,
@@ -146,6 +166,8 @@ public static class StatusRecord
         Restarts = line.Restarts ?? 0,
         RestartedAt = ToTime(line.RestartedAt),
         RolledTo = line.RolledTo ?? "",
+        Served = line.Served ?? "",
+        FailingSince = ToTime(line.FailingSince),
         DefragmentedAt = ToTime(line.DefragmentedAt),
         Reason = line.Reason ?? "",
     };
@@ -162,6 +184,8 @@ public static class StatusRecord
         line.Restarts = member.Restarts == 0 ? null : member.Restarts;
         line.RestartedAt = member.RestartedAt?.UtcDateTime;
         line.RolledTo = member.RolledTo.Length == 0 ? null : member.RolledTo;
+        line.Served = member.Served.Length == 0 ? null : member.Served;
+        line.FailingSince = member.FailingSince?.UtcDateTime;
         line.DefragmentedAt = member.DefragmentedAt?.UtcDateTime;
         line.Reason = member.Reason.Length == 0 ? null : member.Reason;
         return line;

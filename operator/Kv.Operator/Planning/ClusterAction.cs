@@ -276,8 +276,11 @@ public abstract record ClusterAction(string Why)
     /// <summary>Takes over a claim that a deleted KvCluster of the same name left behind.</summary>
     public sealed record ResumeVolume(string Member, string Uid, string Why) : ClusterAction(Why);
 
-    /// <summary>Starts a pod that reports what a restored volume holds.</summary>
-    public sealed record InspectVolume(string Member, string Uid, string Why) : ClusterAction(Why);
+    /// <summary>Starts a pod that reports what a volume holds.</summary>
+    public sealed record InspectVolume(string Member, string Uid, string Why) : ClusterAction(Why)
+    {
+        internal AvoidedPlaces? Avoids { get; init; }
+    }
 
     /// <summary>Makes a copied claim the volume of a new cluster's first member.</summary>
     public sealed record TakeCopy(string Member, string Uid, ulong OriginalId, string Why) : ClusterAction(Why)
@@ -297,7 +300,7 @@ public abstract record ClusterAction(string Why)
     public sealed record CreatePod(string Member, PodStart Start, string InitialCluster, string Why)
         : ClusterAction(Why)
     {
-        /// <summary>Where the pod must not run; null unless it replaces a member that is being moved.</summary>
+        /// <summary>Where the pod must not run; null unless the member is new.</summary>
         public AvoidedPlaces? Avoids { get; init; }
     }
 
@@ -305,7 +308,19 @@ public abstract record ClusterAction(string Why)
     public sealed record OpenToClients(string Member, string Uid, string Why) : ClusterAction(Why);
 
     /// <summary>Deletes a pod that is no longer needed or is not serving.</summary>
-    public sealed record DeletePod(string Member, string Uid, string Version, string Why) : ClusterAction(Why);
+    public sealed record DeletePod(string Member, string Uid, string Version, string Why) : ClusterAction(Why)
+    {
+        /// <summary>The member's next <see cref="MemberRecord.RolledTo"/>; null to leave it.</summary>
+        internal string? RollsTo { get; init; }
+
+        /// <summary>Set if the member goes back to the template with which it last served.</summary>
+        internal FailedRollout? Failure { get; init; }
+
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
+            Failure is not null ? record.Failing(Member, Failure)
+            : RollsTo is not null ? record.Rolling(Member, RollsTo)
+            : record;
+    }
 
     /// <summary>Deletes a pod so that it is recreated. A dry run first checks that the API server would accept the new
     /// pod.</summary>
@@ -321,15 +336,12 @@ public abstract record ClusterAction(string Why)
         /// <summary>The membership before the restart.</summary>
         public string MembersNow { get; init; } = "";
 
-        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
-        {
-            ClusterRecord changed = IsRepair
-                ? record
-                : record.Change(Member, member => member with { RolledTo = RollsTo });
-            return RollsTo.Length == 0
-                ? changed
-                : changed with { MembersBeforeRoll = ClusterRecord.FormatRoll(RollsTo, MembersNow) };
-        }
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) => RollsTo.Length == 0
+            ? record
+            : record.Rolling(Member, RollsTo) with
+            {
+                MembersBeforeRoll = ClusterRecord.FormatRoll(RollsTo, MembersNow),
+            };
 
         /// <summary>Counts the restart only after it has happened, because too many restarts get a member replaced.
         /// </summary>

@@ -40,6 +40,8 @@ public sealed record ClusterRecord
     /// or if the operator has changed the membership since.</summary>
     public string MembersBeforeRoll { get; init; } = "";
 
+    public FailedRollout? FailedRollout { get; init; }
+
     /// <summary>The snapshot for the current upgrade; null if there is no upgrade, or if it has not started.</summary>
     public UpgradeSnapshot? UpgradeSnapshot { get; init; }
 
@@ -75,6 +77,17 @@ public sealed record ClusterRecord
             member => member with { Phase = enter.Phase, Cause = enter.Cause, Since = now, Reason = enter.Why });
         return isCancelled ? changed with { MoveFailedAt = now } : changed;
     }
+
+    /// <summary>Gives a member a template. If that has failed before, this is another attempt.</summary>
+    public ClusterRecord Rolling(string name, string template) =>
+        Change(name, member => member with { RolledTo = template }) with
+        {
+            FailedRollout = FailedRollout?.Template == template ? FailedRollout with { At = null } : FailedRollout,
+        };
+
+    /// <summary>Takes a template back from a member, and ends the rollout.</summary>
+    public ClusterRecord Failing(string name, FailedRollout failure) =>
+        Rolling(name, "") with { FailedRollout = failure, MembersBeforeRoll = "" };
 
     public ClusterRecord Without(string name) =>
         this with { Members = [.. Members.Where(member => member.Name != name)] };

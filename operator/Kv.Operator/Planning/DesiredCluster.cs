@@ -94,8 +94,11 @@ public sealed record DesiredCluster
     /// <summary>Whether to remove the original etcd members once the new members have joined.</summary>
     public bool IsAdoptionFinal { get; init; }
 
-    /// <summary>A spec error that the schema did not catch; null if the spec is valid.</summary>
+    /// <summary>A spec error that blocks everything, because no valid spec is known.</summary>
     public string? Problem { get; init; }
+
+    /// <summary>Why the last valid spec is in force instead of the present one; null if it is not.</summary>
+    public string? Refusal { get; init; }
 
     public PlanTimeouts Times { get; init; } = new();
 

@@ -79,6 +79,14 @@ public sealed class MemberContext(
 
     public bool HasNodeTimedOut => context.Now - pod?.NodeDownSince >= context.Desired.Times.NodeTimeout;
 
+    /// <summary>How long its present pod has failed to serve or to find a node.</summary>
+    public TimeSpan FailingFor => pod switch
+    {
+        { Trouble: PodProblem.Unschedulable } => context.Now - pod.CreatedAt,
+        not null when record.FailingSince is { } since => context.Now - (since > pod.CreatedAt ? since : pod.CreatedAt),
+        _ => TimeSpan.Zero,
+    };
+
     private bool IsFormingSeed => record is { IsSeed: true, Phase: MemberPhase.Joining };
 
     /// <summary>The pod's problem as reported by Kubernetes, formatted as a message suffix.</summary>

@@ -58,9 +58,15 @@ public sealed record MemberRecord(string Name, int Serial)
 
     public DateTimeOffset? RestartedAt { get; init; }
 
-    /// <summary>The template hash to which the member was last updated while healthy. If it fails afterwards, the
-    /// template is the suspect rather than the member.</summary>
+    /// <summary>The template hash that a rollout has given to the member. If it fails afterwards, the template is
+    /// the suspect rather than the member.</summary>
     public string RolledTo { get; init; } = "";
+
+    /// <summary>The template hash with which the member last served; empty if that is unknown.</summary>
+    public string Served { get; init; } = "";
+
+    /// <summary>Since when it has not served, although its pod is on a node that is up.</summary>
+    public DateTimeOffset? FailingSince { get; init; }
 
     public DateTimeOffset? DefragmentedAt { get; init; }
 

@@ -14,6 +14,12 @@ public sealed record ObservedCluster
 
     public IReadOnlyList<ObservedVolume> Volumes { get; init; } = [];
 
+    /// <summary>The known templates, the oldest first and the desired one last.</summary>
+    public IReadOnlyList<PodTemplate> Templates { get; init; } = [];
+
+    /// <summary>Whether a Job is checking the desired image and flags.</summary>
+    public bool AwaitsCheck { get; init; }
+
     /// <summary>The member list from a linearizable read; null if no member could serve one.</summary>
     public IReadOnlyList<MemberEntry>? Members { get; init; }
 

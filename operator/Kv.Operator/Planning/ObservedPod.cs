@@ -79,6 +79,9 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Since when its node, or the node that holds its volume, is down; null if it is not.</summary>
     public DateTimeOffset? NodeDownSince { get; init; }
 
+    /// <summary>Whether its node takes no new pods. Known only for a pod that is not ready.</summary>
+    public bool IsNodeCordoned { get; init; }
+
     public PodProblem Trouble { get; init; }
 
     /// <summary>The problem as described by Kubernetes.</summary>

@@ -30,6 +30,8 @@ public sealed class PlanContext
     /// <summary>The leader according to the member with the highest term; 0 for none.</summary>
     public ulong LeaderId { get; }
 
+    public Rollout Rollout => new(this);
+
     public bool HasFormed => Observed.Record.ClusterId != 0;
 
     public IEnumerable<MemberContext> Voters => Members.Where(member => member.IsVoter);

@@ -27,6 +27,13 @@ public sealed record PlanTimeouts
     /// <summary>A rolling update stops if an updated pod is not healthy within this time.</summary>
     public TimeSpan RollDeadline { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>How long a pod must meet errors before its template is blamed. The kubelet tries twice meanwhile.
+    /// </summary>
+    public TimeSpan FailingBeforeChange { get; init; } = TimeSpan.FromSeconds(20);
+
+    /// <summary>The delay before a failed template is tried again. It grows fourfold with each attempt.</summary>
+    public TimeSpan BetweenRollouts { get; init; } = TimeSpan.FromMinutes(5);
+
     /// <summary>How long a restarted member must be ready before the next one is restarted.</summary>
     public TimeSpan StableBeforeNext { get; init; } = TimeSpan.FromSeconds(5);
 

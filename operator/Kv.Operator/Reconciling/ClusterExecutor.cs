@@ -18,6 +18,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
 {
     private readonly DefaultMemory _memory = new(client);
     private readonly LogClaims _logs = new(client);
+    private readonly PodPlacer _placer = new(client);
 
     /// <exception cref="KubernetesException">The API server rejected the action; the next reconcile plans again.
     /// </exception>
@@ -48,23 +49,33 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 layout, use.Member, use.Uid, claim => Use(layout, claim, use.ClusterId), cancellationToken),
             ClusterAction.TakeCopy take => ChangeVolumeAsync(
                 layout, take.Member, take.Uid, claim => TakeCopy(layout, claim, take), cancellationToken),
-            ClusterAction.InspectVolume inspect => InspectAsync(layout, observation, inspect, cancellationToken),
+            ClusterAction.InspectVolume inspect =>
+                InspectAsync(NextFor(inspect.Member, layout, state), observation, inspect, cancellationToken),
             ClusterAction.AdoptPod adopt => AdoptAsync(layout, adopt, cancellationToken),
             ClusterAction.DropRequest drop => DropRequestAsync(layout, drop, state, cancellationToken),
             ClusterAction.DeleteVolume delete => DeleteVolumeAsync(layout, delete, cancellationToken),
             ClusterAction.TakeLastSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), cancellationToken),
             ClusterAction.SwitchTls { DropsBridge: true } last =>
                 client.DeleteAsync<V1Secret>(layout.BridgeSecretOf(last.Port), layout.Namespace, cancellationToken),
-            ClusterAction.CreatePod create => CreatePodAsync(layout, observation, create, cancellationToken),
+            ClusterAction.CreatePod create =>
+                CreatePodAsync(NextFor(create.Member, layout, state), observation, create, cancellationToken),
             ClusterAction.TakeSnapshot take => CreateAsync(UpgradeSnapshots.Build(layout, take), cancellationToken),
             ClusterAction.DropSnapshot drop => client.DeleteAsync<V1KvSnapshot>(
                 drop.Name, layout.Namespace, Exactly(drop.Uid, drop.Version), cancellationToken),
             ClusterAction.OpenToClients open => OpenAsync(layout, open, cancellationToken),
             ClusterAction.DeletePod delete => client.DeleteAsync<V1Pod>(
                 delete.Member, layout.Namespace, Exactly(delete.Uid, delete.Version), cancellationToken),
-            ClusterAction.RestartPod restart => RestartAsync(layout, observation, restart, cancellationToken),
+            ClusterAction.RestartPod restart => RestartAsync(
+                restart.RollsTo.Length > 0 ? layout : NextFor(restart.Member, layout, state),
+                observation,
+                restart,
+                cancellationToken),
             _ => AskClusterAsync(layout, observation, state, action, cancellationToken),
         };
+
+    /// <summary>The layout that builds the member's next pod.</summary>
+    private static ClusterLayout NextFor(string member, ClusterLayout layout, ReconcileState state) =>
+        layout.WithTemplate(state.View!.Rollout.NextFor(member)?.Settings) ?? layout;
 
     private Task AskClusterAsync(
         ClusterLayout layout,
@@ -158,7 +169,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         bool isReady = observation.Observed.Record.Find(create.Member) is { Phase: MemberPhase.Ready };
         bool isServing = isReady && create.Start != PodStart.Survive;
         V1Pod pod = MemberPod.Build(layout, create.Member, create.Start, create.InitialCluster, isServing);
-        Spread.Avoid(pod, create.Avoids);
+        await _placer.PlaceAsync(pod, layout, observation, create.Avoids, cancellationToken);
         ObservedVolume? copy =
             observation.Observed.Volumes.FirstOrDefault(
                 volume => volume.Member == create.Member && volume.IsChosenCopy);
@@ -197,6 +208,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         CancellationToken cancellationToken)
     {
         V1Pod pod = InspectionPod.Build(layout, inspect.Member, inspect.Uid);
+        await _placer.PlaceAsync(pod, layout, observation, inspect.Avoids, cancellationToken);
         await CreateAsync(
             await _memory.AddAsync(pod, layout, observation.Observed.Volumes, cancellationToken), cancellationToken);
     }

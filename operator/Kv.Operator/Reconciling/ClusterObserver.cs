@@ -182,6 +182,7 @@ public sealed class ClusterObserver(
         ClusterRecord record = observed.Record;
         observed = observed with
         {
+            Templates = PodTemplates.Read(layout, desired, observed, pods),
             UpgradeSnapshot = await UpgradeSnapshots.FindAsync(client, layout, desired, record, cancellationToken),
             LastSnapshot = await UpgradeSnapshots.FindLastAsync(client, layout, record, cancellationToken),
             PortUsers = await state.Clients.ReadAsync(
@@ -230,8 +231,8 @@ public sealed class ClusterObserver(
             read = await starts.ExplainAsync(read, pod, client, clock.GetUtcNow(), cancellationToken);
             (bool? isStranded, DateTimeOffset? downSince) =
                 await new StrandedVolumes(client, clock).FindAsync(read, pod, claim, cancellationToken);
-            downSince ??= await new NodeHealth(client, clock).DownSinceAsync(read, pod, cancellationToken);
-            read = read with { NodeDownSince = downSince };
+            read = await new NodeHealth(client, clock)
+                .AddAsync(read with { NodeDownSince = downSince }, pod, cancellationToken);
             if (isStranded == true)
                 stranded.Add(read.Member);
             found.Add(isStranded is not null ? read : read with

@@ -34,6 +34,7 @@ public sealed class ClusterReconciler(
     private readonly SharedObjectsReconciler _sharedObjects = new(client);
     private readonly AuthorityKeeper _authority = new(client, cached);
     private readonly ClaimKeeper _claims = new(client);
+    private readonly SpecCheck _spec = new(client, defaults);
     private readonly NodeZones _zones = new(client, clock);
 
     /// <summary>The planner's timeouts. Tests shorten them.</summary>
@@ -120,7 +121,6 @@ public sealed class ClusterReconciler(
     private async Task<ClusterAction> PassAsync(
         IClusterObjects objects, V1KvCluster cluster, CancellationToken cancellationToken)
     {
-        bool mayAct = objects is LiveObjects;
         bool needsFinalizer =
             Deletions is null || await Deletions.NeedsFinalizersAsync(cluster.Namespace() ?? "", cancellationToken);
         if (!needsFinalizer && cluster.HasFinalizer(Names.Finalizer) && cluster.DeletionTimestamp() is null)
@@ -130,10 +130,10 @@ public sealed class ClusterReconciler(
             cluster = await DiscardStatusAsync(cluster, cancellationToken);
 
         ReconcileState state = MemoryOf(cluster);
-        var layout = new ClusterLayout(cluster, defaults);
-        DesiredCluster desired = DesiredStateReader.Read(layout, Times) with { NeedsFinalizer = needsFinalizer };
-        if (desired.Problem is null)
-            desired = desired with { NextWindow = RolloutWindows.NextOpening(cluster.Spec, clock.GetUtcNow()) };
+        (ClusterLayout layout, DesiredCluster desired) = await _spec.ReadAsync(cluster, Times, cancellationToken);
+        DateTimeOffset? window =
+            desired.Problem is null ? RolloutWindows.NextOpening(layout.Spec, clock.GetUtcNow()) : null;
+        desired = desired with { NeedsFinalizer = needsFinalizer, NextWindow = window };
         (ClusterAction? obstacle, ClusterCertificates? certificates) =
             await PrepareAsync(objects, layout, desired, state, cancellationToken);
 
@@ -162,6 +162,7 @@ public sealed class ClusterReconciler(
             AwaitsAliases = awaitsAliases,
             AwaitedAuth = AwaitedAuthOf(layout),
         };
+        observed = await state.Check.AddAsync(client, layout, new PlanContext(desired, observed), cancellationToken);
         state.View = new PlanContext(desired, observed);
         Step step =
             AccessReport.Add(PlanStep(desired, observed, obstacle, certificates is null), observation, isLockedOut);
@@ -171,10 +172,10 @@ public sealed class ClusterReconciler(
             IsProtected = await state.Protection.CheckAsync(client, cluster, observed.Now, cancellationToken),
         };
 
-        if (!step.Action.IsPassive && !mayAct)
+        if (!step.Action.IsPassive && objects is not LiveObjects)
             return step.Action;
 
-        record = step.Action.RecordIntent(record, observed.Now);
+        record = step.Action.RecordIntent(observed.Record, observed.Now);
         return await ActAsync(layout, observation with { Observed = observed }, record, state, step, cancellationToken);
     }
 
@@ -238,7 +239,7 @@ public sealed class ClusterReconciler(
                 state.Adoption.Refusal = null;
                 ReconcileSpan.AddEvent(EventReasons.Of(step.Action), EventText.Of(step.Action));
                 ClusterRecord concluded = step.Action.RecordResult(record, observation.Observed.Now);
-                if (!ReferenceEquals(concluded, record))
+                if (wasRefused || !ReferenceEquals(concluded, record))
                     await ReportAsync(layout, observation, concluded, step, cancellationToken);
             }
 
@@ -261,15 +262,18 @@ public sealed class ClusterReconciler(
         catch (Exception refused) when (refused is KubernetesException { IsRefusal: true } or ObstacleException)
         {
             state.Refused = step.Action;
-            ClusterAction.Blocked blocked = refused is ObstacleException obstacle
-                ? new(obstacle.Obstacle, obstacle.Message)
-                : BlockOf((KubernetesException)refused);
-            step = BlockedBy(step.Desired, blocked) with { IsProtected = step.IsProtected };
+            if (step.Action is ClusterAction.CreatePod create && refused is KubernetesException { Status: var status })
+                record = TemplateRules.OnRefusal(state.View!, create.Member, status.Message ?? "");
+            step = BlockedBy(step.Desired, BlockOf(refused)) with { IsProtected = step.IsProtected };
             layout = await ReportAsync(layout, observation, record, step, cancellationToken);
             PublishEvent(layout.Cluster, state, step);
             return step.Action;
         }
     }
+
+    private static ClusterAction.Blocked BlockOf(Exception refused) => refused is ObstacleException obstacle
+        ? new(obstacle.Obstacle, obstacle.Message)
+        : BlockOf((KubernetesException)refused);
 
     /// <summary>An invalid object implies an invalid spec. A forbidden object may be allowed later.</summary>
     private static ClusterAction.Blocked BlockOf(KubernetesException refused) => new(
@@ -409,7 +413,7 @@ public sealed class ClusterReconciler(
         if (OpenMessageOf(status) is { } open && OpenMessageOf(layout.Cluster.Status) is null)
             events.Publish(written, isWarning: true, EventReasons.Open, open);
         AccessConditions.Publish(layout.Cluster.Status, written, events);
-        return new ClusterLayout(written, defaults);
+        return new ClusterLayout(written, defaults) { Spec = layout.Spec };
     }
 
     private static string? OpenMessageOf(KvClusterStatus? status) =>

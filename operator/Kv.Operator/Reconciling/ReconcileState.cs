@@ -41,6 +41,8 @@ public sealed class ReconcileState
 
     public DeletionProtection Protection { get; } = new();
 
+    public RolloutCheck Check { get; } = new();
+
     public ClientNames Clients { get; } = new();
 
     public ClusterHistory History { get; } = new();

@@ -30,9 +30,8 @@ public static class Conditions
         var blocked = step.Action as ClusterAction.Blocked;
         bool isDone = step.Action is ClusterAction.Nothing && !context.Desired.IsPaused;
 
-        writer.Set(
-            "SpecValid", context.Desired.Problem is null, context.Desired.Problem is null ? "Valid" : "InvalidSpec",
-            context.Desired.Problem ?? "");
+        string? problem = context.Desired.Refusal ?? context.Desired.Problem;
+        writer.Set("SpecValid", problem is null, problem is null ? "Valid" : "InvalidSpec", problem ?? "");
         writer.Set("Paused", context.Desired.IsPaused, context.Desired.IsPaused ? "Paused" : "NotPaused", "");
         Available(writer, context, step);
         string reason = blocked?.Obstacle.ToString() ?? step.Reason.ToString();
@@ -109,6 +108,8 @@ public static class Conditions
             writer.Set("Degraded", true, "MemberDown", $"{silent.Name} is unhealthy. Check its pod and its log.");
         else if (context.IsReplacing)
             writer.Set("Degraded", true, "MemberReplacing", "A member has failed. Its replacement does not vote yet.");
+        else if (TemplateRules.ReportFailure(context) is { } failed)
+            writer.Set("Degraded", true, failed.Obstacle.ToString(), failed.Why);
         else if (adoptionDelay is not null)
             writer.Set("Degraded", true, "AdoptionDelayed", adoptionDelay);
         else

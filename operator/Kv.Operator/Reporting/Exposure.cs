@@ -34,7 +34,11 @@ public sealed record Exposure(bool IsOpen, string Reason, string Message)
 
     public static Exposure Of(ClusterLayout layout, Observation observation)
     {
-        V1Pod[] pods = [.. observation.Pods.Where(pod => pod.GetAnnotation(Names.ClusterUid) == layout.Uid)];
+        V1Pod[] pods =
+        [
+            .. observation.Pods.Where(
+                pod => pod.GetAnnotation(Names.ClusterUid) == layout.Uid && pod.GetAnnotation(Names.Inspects) is null),
+        ];
         NetworkPolicySpec? policy = layout.Spec.NetworkPolicy is { Enabled: true } enabled ? enabled : null;
         bool RefusesPlainText(TlsPort port) => layout.TlsState.Of(port).Mode == TlsMode.Tls &&
             pods.All(pod => MemberPod.ModeOf(pod, port) is null or TlsMode.Tls);

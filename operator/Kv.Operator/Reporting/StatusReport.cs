@@ -28,6 +28,7 @@ public static class StatusReport
                 Describe(line, context, observation);
         }
 
+        status.Settings = SettingsOf(layout, context) ?? status.Settings;
         status.ObservedGeneration = layout.Cluster.Generation();
         status.ObservedUid = layout.Uid;
         status.ObservedAt ??= observation.Observed.Now.UtcDateTime;
@@ -65,6 +66,16 @@ public static class StatusReport
     /// <summary>Whether the next status has a larger default quota than the one that the plan was made with.</summary>
     public static bool RaisesQuota(ClusterLayout layout, Observation observation) =>
         QuotaOf(layout, observation, layout.Cluster.Status?.DefaultQuota) > layout.QuotaBytes;
+
+    /// <summary>Null if the cluster has not formed, or if no valid spec is known.</summary>
+    private static KvSettingsStatus? SettingsOf(ClusterLayout layout, PlanContext context) =>
+        context.Observed.Templates.Count == 0 ? null : new KvSettingsStatus
+        {
+            ObservedGeneration = layout.Cluster.Generation(),
+            LastValid = MemberSettings.CheckedPartOf(layout.Spec),
+            Refused = context.Desired.Refusal is null ? null : true,
+            Templates = PodTemplates.Write(context),
+        };
 
     private static KvOldVolume[] OldVolumesOf(Observation observation) =>
     [

@@ -22,6 +22,7 @@ internal static class BackupJob
     public static V1Job Build(
         ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> owner, string name, string? serviceAccount)
     {
+        layout = layout.Working;
         var labels = new Dictionary<string, string>
         {
             [Names.AppName] = IngressRules.SnapshotAppName,

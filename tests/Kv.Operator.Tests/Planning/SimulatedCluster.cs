@@ -10,6 +10,8 @@ public sealed class SimulatedCluster(Random random)
     private readonly List<MemberEntry> _config = [];
     private readonly Dictionary<ulong, int> _looksCaughtUp = [];
     private readonly Dictionary<string, DateTimeOffset> _silentUntil = [];
+    private readonly List<PodTemplate> _templates = [];
+    private ObservedCluster? _seen;
     private int _configVersion;
     private int _clustersFormed;
     private ulong _nextId = 100;
@@ -75,8 +77,11 @@ public sealed class SimulatedCluster(Random random)
         bool useEarlier = isStale && earlier is not null;
         ObservedMemberStatus[] answers = [.. Volumes.Values.Where(volume => Answers(volume.Member)).Select(Answer)];
         bool isListed = HasQuorum && answers.Length > 0 && random.Next(50) != 0;
-        return new ObservedCluster
+        _templates.RemoveAll(each => each.Hash == Desired.Template);
+        _templates.Add(new PodTemplate(Desired.Template, ""));
+        return _seen = new ObservedCluster
         {
+            Templates = Record.ClusterId == 0 ? [] : [.. _templates],
             Restores = Restores,
             Now = Now,
             Record = Record,
@@ -266,7 +271,9 @@ public sealed class SimulatedCluster(Random random)
             !isForced || Record.Recovery is { Step: RecoveryStep.Forcing } forcing && forcing.Member == create.Member,
             "a cluster made of one that nobody asked for");
         Demand(!(isForced || (isNew && isAgain)) || AreOthersFenced(create.Member), "a second majority");
-        Pods.TryAdd(create.Member, new SimulatedPod(create.Member, $"p{_nextUid++}", Desired.Template, Now)
+        string template = new PlanContext(Desired, _seen! with { Record = Record }).Rollout.NextFor(create.Member)?.Hash
+            ?? Desired.Template;
+        Pods.TryAdd(create.Member, new SimulatedPod(create.Member, $"p{_nextUid++}", template, Now)
         {
             Start = create.Start,
             Recovery = isForced ? Record.Recovery!.Number : 0,

@@ -109,6 +109,8 @@ public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IK
     {
         if (IsEnding)
             throw Ending();
+        if (Mistakes.IsInvalid(entity))
+            throw Refusal(HttpStatusCode.UnprocessableEntity, StatusReason.Invalid, "a request is above its limit");
         if (options.DryRun)
         {
             TEntity admitted = KubernetesJson.Clone(entity);

@@ -201,10 +201,9 @@ public sealed class ReconcilerTests
         harness.Kubelet.BadImages.Add("bad:3.7.2");
 
         harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Image = "bad:3.7.2");
-        for (int step = 0; step < 400; step++)
-            await harness.StepAsync();
+        await harness.RunAsync(minutes: 7);
 
-        Assert.Equal(2, harness.Api.All<V1Pod>().Count(pod => harness.Members.IsUp(pod.Name())));
+        Assert.Equal(3, harness.Api.All<V1Pod>().Count(pod => harness.Members.IsUp(pod.Name())));
         AssertCondition(harness.Cluster!.Status, "Degraded", "True", "RolloutStalled");
         AssertCondition(harness.Cluster!.Status, "Available", "True", "QuorumServes");
 

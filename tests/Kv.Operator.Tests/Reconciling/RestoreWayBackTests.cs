@@ -54,7 +54,7 @@ public sealed class RestoreWayBackTests
     }
 
     [Fact]
-    public async Task A_stuck_rollout_keeps_a_restore_from_stopping_the_other_members()
+    public async Task A_restore_during_a_failed_rollout_uses_the_settings_that_work()
     {
         using Harness world = await StartAsync();
         world.Kubelet.BadImages.Add("bad:3.7.2");
@@ -63,12 +63,10 @@ public sealed class RestoreWayBackTests
 
         world.Restores.Confirms = true;
         world.Restores.Ask("one", SimulatedRestores.Daily);
-        await world.RunAsync(minutes: 2);
-
-        Assert.Contains("revert the change", world.Restores["one"].Status.Message, StringComparison.Ordinal);
-        Assert.Equal(2, world.Cluster!.Status.Members!.Count(each => each.Healthy == true));
-        world.Change(cluster => cluster.Spec.Image = null);
         await world.Restores.UntilAsync("one", Done);
+
+        await world.StepUntilAsync(() => world.Cluster!.Status is { Phase: "Blocked", ReadyReplicas: 3 });
+        Assert.Equal(1, world.Members.Discards);
     }
 
     [Fact]

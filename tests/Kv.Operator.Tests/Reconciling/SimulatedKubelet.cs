@@ -14,6 +14,12 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     /// <summary>Images that cannot be fetched.</summary>
     public HashSet<string> BadImages { get; } = [];
 
+    /// <summary>What keeps a pod with these settings from running.</summary>
+    public Func<V1PodSpec, PodProblem> ProblemOf { get; set; } = Mistakes.ProblemOf;
+
+    /// <summary>If set, it places the pods.</summary>
+    public SimulatedNodes? Nodes { get; set; }
+
     /// <summary>Members whose pods do not run, and why.</summary>
     public Dictionary<string, PodProblem> Troubles { get; } = [];
 
@@ -56,8 +62,13 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     /// <summary>Advances all pods and claims by one step.</summary>
     public void Tick()
     {
+        Nodes?.Tick();
+        RunChecks();
         foreach (V1Pod pod in api.All<V1Pod>().Where(pod => !Frozen.Contains(pod.Name())))
         {
+            if (Nodes is { } all &&
+                (all.IsOff(pod.Spec.NodeName) || !(pod.DeletionTimestamp() is { } || all.Schedule(pod))))
+                continue;
             if (pod.DeletionTimestamp() is not null)
                 api.Remove<V1Pod>(pod.Name());
             else if (pod.GetAnnotation(Kv.Operator.Api.Names.Inspects) is not null)
@@ -73,6 +84,28 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
                 api.Remove<V1PersistentVolumeClaim>(claim.Name());
             else if (!Frozen.Contains(claim.Name()))
                 Provide(claim, user);
+        }
+    }
+
+    /// <summary>Runs the Jobs that check an image and its flags, and removes their pods with them.</summary>
+    private void RunChecks()
+    {
+        const string Prefix = "demo-flags-";
+        foreach (V1Pod pod in api.All<V1Pod>().Where(pod => pod.Name().StartsWith(Prefix, StringComparison.Ordinal)))
+            api.Remove<V1Pod>(pod.Name());
+        foreach (V1Job job in api.All<V1Job>().Where(job => job.Name().StartsWith(Prefix, StringComparison.Ordinal)))
+        {
+            string image = job.Spec.Template.Spec.Containers[0].Image;
+            V1ContainerStatus status = Container(
+                image, BadImages.Contains(image) ? PodProblem.ImageMissing : ProblemOf(job.Spec.Template.Spec));
+            if (status.Ready)
+                status.State = new() { Terminated = new() };
+            api.Add(new V1Pod
+            {
+                Metadata = new() { Name = job.Name(), NamespaceProperty = "default", Labels = job.Labels() },
+                Spec = job.Spec.Template.Spec,
+                Status = new() { ContainerStatuses = [status] },
+            });
         }
     }
 
@@ -99,9 +132,9 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             return;
 
         string image = pod.Spec.Containers![0].Image!;
-        PodProblem problem = BadImages.Contains(image)
-            ? PodProblem.ImageMissing
-            : Troubles.GetValueOrDefault(pod.Name());
+        PodProblem problem = BadImages.Contains(image) ? PodProblem.ImageMissing
+            : Nodes?.IsBooting(pod.Spec.NodeName) == true ? PodProblem.Crashing
+            : Troubles.GetValueOrDefault(pod.Name(), ProblemOf(pod.Spec));
         if (claim.Status.Capacity?["storage"].ToInt64() < RoomNeeded.GetValueOrDefault(pod.Name()))
             problem = pod.Spec.InitContainers is { Count: > 0 } ? PodProblem.InitFailing : PodProblem.Crashing;
         if (problem == PodProblem.InitFailing && pod.Spec.InitContainers is not { Count: > 0 })

@@ -95,18 +95,14 @@ public sealed class SpecCorrectionTests
     [InlineData(RecoveryStep.Restarting)]
     public async Task A_survivor_whose_image_cannot_be_fetched_goes_on_when_that_is_corrected(RecoveryStep step)
     {
-        const string Bad = "bad:3.7.2";
         using Harness harness = await LostAsync();
-        string good = harness.Cluster!.Status.Image!;
-        harness.Kubelet.BadImages.Add(Bad);
         Disasters.Ask(harness, "survivor=demo-0");
-        if (step == RecoveryStep.Restarting)
-            await harness.StepUntilAsync(() => harness.Members.Members.Count == 1);
-        harness.Change(cluster => cluster.Spec.Image = Bad);
-        await harness.StepUntilAsync(() => harness.Cluster!.Status.Recovery?.Step == step.ToString() &&
-            harness.Api.All<V1Pod>().Any(pod => pod.Spec.Containers![0].Image == Bad));
+        await harness.StepUntilAsync(() => harness.Cluster!.Status.Recovery?.Step == step.ToString());
+        harness.Kubelet.BadImages.Add(harness.Cluster!.Status.Image!);
+        await harness.RunAsync(minutes: 1);
+        Assert.Equal(step.ToString(), harness.Cluster!.Status.Recovery?.Step);
 
-        harness.Change(cluster => cluster.Spec.Image = good);
+        harness.Change(cluster => cluster.Spec.Image = "mirror:3.7.1");
 
         await harness.SettleAsync();
     }

@@ -74,8 +74,7 @@
   annotations:
     summary: "The rolling update of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has stalled."
     description: >-
-      The first updated member did not become healthy. The other members keep running with the old settings. Fix or
-      revert the change to the spec.
+      New settings have failed. The members keep those with which they last served. Fix or revert the change.
 - alert: KvClusterSpecInvalid
   expr: max by (namespace, kvcluster) (kvcluster_condition{type="SpecValid"}) == 0
   for: 5m
@@ -83,7 +82,7 @@
   annotations:
     summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has an invalid spec."
     description: >-
-      The operator does not change or repair the cluster until you fix the field named in the SpecValid condition.
+      The members keep their last valid settings until you fix the field named in the SpecValid condition.
 - alert: KvClusterBackupMissing
   expr: max by (namespace, kvcluster, reason) (kvcluster_backup_missing{reason!="NoneYet"}) == 1
   for: 10m

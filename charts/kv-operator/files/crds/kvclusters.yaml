@@ -2776,6 +2776,30 @@ spec:
                 description: Storage quota in bytes that applies if spec.storage.quota is unset. It increases only after all volumes have been expanded.
                 type: integer
                 format: int64
+              failedRollout:
+                description: Why the members do not get the settings in the spec. Absent unless those have failed.
+                type: object
+                properties:
+                  at:
+                    description: Time of the last failure. Absent while the template is tried again.
+                    type: string
+                    format: date-time
+                  attempts:
+                    description: Number of times that a member has failed with it.
+                    type: integer
+                    format: int32
+                  error:
+                    description: The error.
+                    type: string
+                  member:
+                    description: The member that failed with it. Absent if a check found the error before the rollout.
+                    type: string
+                  showsInCheck:
+                    description: True if a Job can tell whether the error persists, without stopping a member.
+                    type: boolean
+                  template:
+                    description: Hash of the pod template that failed.
+                    type: string
               hibernation:
                 description: Progress of spec.hibernated. Absent while the cluster is awake.
                 type: object
@@ -2862,6 +2886,10 @@ spec:
                       description: Time when the operator last defragmented the member.
                       type: string
                       format: date-time
+                    failingSince:
+                      description: Time since which the member has not served although its pod is on a node that is up.
+                      type: string
+                      format: date-time
                     healthy:
                       description: "True if the member is a voter and passes the operator's health check."
                       type: boolean
@@ -2903,11 +2931,14 @@ spec:
                       description: "Raft role of the member: Leader, Voter, Learner or None."
                       type: string
                     rolledTo:
-                      description: Hash of the pod template that a rolling update last applied to this member while it was healthy.
+                      description: Hash of the pod template that a rollout has given to this member.
                       type: string
                     seed:
                       description: True if the cluster was bootstrapped from this member.
                       type: boolean
+                    served:
+                      description: Hash of the pod template with which the member last served, and with which it returns.
+                      type: string
                     silentSince:
                       description: Time when the member stopped serving requests. Unset while it is healthy.
                       type: string
@@ -3080,6 +3111,33 @@ spec:
               selector:
                 description: Label selector for the member pods. Autoscalers read it through the scale subresource.
                 type: string
+              settings:
+                description: The settings that the members fall back on. Set once the cluster has formed.
+                type: object
+                properties:
+                  lastValid:
+                    description: "The members' settings in the last valid spec, as JSON."
+                    type: string
+                  observedGeneration:
+                    description: The metadata.generation that was last checked.
+                    type: integer
+                    format: int64
+                  refused:
+                    description: True while the spec is refused, so that lastValid is in force.
+                    type: boolean
+                  templates:
+                    description: The pod templates that members run, have last served with, or are to get. The oldest is first.
+                    type: array
+                    maxItems: 72
+                    items:
+                      type: object
+                      properties:
+                        hash:
+                          description: Hash of the template, as in the annotation of a pod.
+                          type: string
+                        spec:
+                          description: The fields of the spec from which the pod is built, as JSON.
+                          type: string
               snapshots:
                 description: State of the snapshot schedule in spec.snapshots.
                 type: object

@@ -48,7 +48,7 @@ public static class AlarmRules
 
         bool isRoomy =
             context.Observed.Members!.All(entry => context.AnswerOf(entry) is { } answer && HasRoom(context, answer));
-        if (isRoomy && context.Ready.Any(member => member.IsOutdated))
+        if (isRoomy && context.Rollout.Failure is null && context.Ready.Any(member => member.IsOutdated))
             return null; // some members may not run with the new quota yet
         if (isRoomy)
         {

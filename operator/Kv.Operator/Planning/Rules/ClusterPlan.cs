@@ -21,7 +21,7 @@ public static class ClusterPlan
         // A person is working on the cluster.
         new("pause", ProgressReason.Paused, LifecycleRules.Pause),
 
-        // No object may be built from an invalid spec.
+        // No object may be built from an invalid spec, and no valid one is known.
         new("validate spec", ProgressReason.InvalidSpec, LifecycleRules.RefuseInvalid),
 
         // It must exist before anything that could be left behind.
@@ -65,7 +65,7 @@ public static class ClusterPlan
         // The pod template follows from that record.
         new("switch TLS", ProgressReason.SwitchingTls, TlsRules.Advance),
 
-        // A corrected template must take effect even without a quorum.
+        // A failed template must be taken back, and a corrected one take effect, even without a quorum.
         new("delete dead pod", ProgressReason.Repairing, ReattachRules.DeleteDeadPod),
 
         // It does not change the membership, so it is always safe.
@@ -99,6 +99,9 @@ public static class ClusterPlan
         // A joining member would block the repair.
         new("cancel move", ProgressReason.Repairing, PlacementRules.Cancel),
 
+        // A vote is given up only for a replacement that can run.
+        new("find a place", ProgressReason.Repairing, VacancyRules.Find),
+
         // Removing a dead voter first keeps the required quorum small.
         new("finish removal", ProgressReason.Removing, RemovalRules.Continue),
 
@@ -113,6 +116,9 @@ public static class ClusterPlan
 
         // It restores votes before planned changes start.
         new("repair", ProgressReason.Repairing, RepairRules.Repair),
+
+        // That can take days, and the other members are repaired meanwhile.
+        new("wait for a place", ProgressReason.Repairing, VacancyRules.Await),
 
         // A repair may have unblocked it.
         new("report blocked removal", ProgressReason.Removing, RemovalRules.ReportBlocked),
@@ -196,6 +202,12 @@ public static class ClusterPlan
 
         // It is optional, so everything else must be in order.
         new("move member", ProgressReason.Repairing, PlacementRules.Move),
+
+        // The last valid spec is in force for all earlier rules.
+        new("report refused spec", ProgressReason.InvalidSpec, LifecycleRules.ReportRefusal),
+
+        // The members have the settings with which they last served.
+        new("report failed rollout", ProgressReason.Rolling, TemplateRules.ReportFailure),
     ];
 
     /// <summary>Waits for others. A problem that is known from elsewhere is reported instead.</summary>

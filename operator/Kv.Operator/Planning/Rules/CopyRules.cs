@@ -190,7 +190,8 @@ internal static class CopyRules
     {
         bool isDecided = context.Members.Count > 0 ||
             context.Observed.Volumes.Any(volume => volume is { IsOurs: true, IsRetained: false });
-        ObservedPod? pod = context.Observed.Pods.Where(pod => pod.Inspection is not null)
+        ObservedPod? pod = context.Observed.Pods
+            .Where(pod => pod.Inspection is not null && !VacancyRules.Reserves(context, pod))
             .OrderBy(pod => pod.IsTerminating).FirstOrDefault();
 
         // A pod on a dead node never ends, and must not keep a cluster that has formed from being maintained.

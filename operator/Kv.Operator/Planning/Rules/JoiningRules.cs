@@ -92,7 +92,7 @@ public static class JoiningRules
         if (IsTooMany(context))
             return AbortJoin(member, "It is no longer needed to reach spec.replicas.");
 
-        if (member.Pod is { IsTerminating: true })
+        if (member.Pod is { IsTerminating: true } or { Inspection: not null })
             return null;
         if (member.Pod is { } pod)
         {
@@ -117,7 +117,9 @@ public static class JoiningRules
                 ? new ClusterAction.CreatePod(
                     member.Name, PodStart.JoinCluster, context.InitialCluster(), "The member was added as a learner.")
                 : new ClusterAction.CreatePod(member.Name, PodStart.Resume, "", "The member has its data but no pod.");
-            return create with { Avoids = PlacementRules.PlacesToAvoid(context) };
+            AvoidedPlaces? taken =
+                isFirstStart && context.Desired.NeedsOwnNodes ? VacancyRules.FullNodes(context) : null;
+            return create with { Avoids = PlacementRules.PlacesToAvoid(context) ?? taken };
         }
 
         if (member.Pod.IsTerminating)
@@ -208,7 +210,7 @@ public static class JoiningRules
         answer.ClusterId == context.Observed.Record.ClusterId && answer.Id == member.Entry!.Id;
 
     /// <summary>A member that has data and is not listed as a learner may have been promoted already.</summary>
-    private static ClusterAction.EnterPhase AbortJoin(MemberContext member, string why)
+    internal static ClusterAction.EnterPhase AbortJoin(MemberContext member, string why)
     {
         bool mayHaveVoted = member.IsVoter || member is { Entry: null, Volume.MarkedFor: not 0 };
         return new(member.Name, MemberPhase.Replacing, why)

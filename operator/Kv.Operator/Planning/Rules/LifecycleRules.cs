@@ -33,6 +33,9 @@ public static class LifecycleRules
     public static ClusterAction? RefuseInvalid(PlanContext context) =>
         context.Desired.Problem is { } problem ? new ClusterAction.Blocked(Obstacle.InvalidSpec, problem) : null;
 
+    public static ClusterAction? ReportRefusal(PlanContext context) =>
+        context.Desired.Refusal is { } refusal ? new ClusterAction.Blocked(Obstacle.InvalidSpec, refusal) : null;
+
     private static ClusterAction? Volumes(PlanContext context)
     {
         foreach (ObservedVolume volume in context.Observed.Volumes)

@@ -4,25 +4,19 @@ namespace Kv.Operator.Planning.Rules;
 /// of other problems.</summary>
 public static class ReattachRules
 {
-    /// <summary>Deletes pods that cannot recover: those in a terminal phase, and outdated ones that are not running.
-    /// This also lets a corrected template replace a bad one.</summary>
+    /// <summary>Deletes pods that cannot recover: those that need another template, and those in a terminal phase.
+    /// </summary>
     public static ClusterAction? DeleteDeadPod(PlanContext context) =>
-        context.Members.Select(DeleteDeadPod).FirstOrDefault(action => action is not null);
+        context.Members.Select(member => DeleteDeadPod(context, member)).FirstOrDefault(action => action is not null);
 
-    internal static ClusterAction? DeleteDeadPod(MemberContext member)
+    internal static ClusterAction? DeleteDeadPod(PlanContext context, MemberContext member)
     {
         if (member.Pod is not { IsTerminating: false } pod)
             return null;
-        if (pod.IsFinished)
-        {
-            return new ClusterAction.DeletePod(
-                member.Name, pod.Uid, pod.Version, "The pod has stopped and will not restart.");
-        }
-
-        return member.IsOutdated && member.IsIdle
+        return TemplateRules.Change(context, member, pod) ?? (pod is { IsFinished: true, Inspection: null }
             ? new ClusterAction.DeletePod(
-                member.Name, pod.Uid, pod.Version, "The pod is not running, and its settings are outdated.")
-            : null;
+                member.Name, pod.Uid, pod.Version, "The pod has stopped and will not restart.")
+            : null);
     }
 
     public static ClusterAction? Reattach(PlanContext context)

@@ -17,7 +17,12 @@ public static class RecordTimers
             ReplacingSince = context.IsReplacing ? observed.Record.ReplacingSince ?? observed.Now : null,
             Hibernation = hibernation,
             Tls = observed.Record.Tls ?? (context.HasFormed ? TlsRules.Recall(context) : null),
-            Members = [.. context.Members.Select(member => Refresh(member, isAsleep, observed.Now))],
+            FailedRollout = TemplateRules.FailureToKeep(context),
+            Members =
+            [
+                .. context.Members.Select(
+                    member => TemplateRules.Refresh(context, member, Refresh(member, isAsleep, observed.Now))),
+            ],
         };
     }
 

@@ -75,7 +75,7 @@ public static class RemovalRules
                 member.Name, MemberPhase.Ready, "It is needed again to reach spec.replicas.");
         }
 
-        if (!context.DoViewsAgree || AwaitsReplacement(context, member))
+        if (!context.DoViewsAgree || AwaitsReplacement(context, member) || VacancyRules.AwaitsPlace(context, member))
             return null;
 
         bool isAllowed = entry.IsLearner || (member.Record.Phase == MemberPhase.Leaving && member.HasData

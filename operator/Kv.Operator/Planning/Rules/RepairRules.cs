@@ -79,15 +79,14 @@ public static class RepairRules
     /// memory never is.</summary>
     private static bool CrashesAlone(PlanContext context, MemberContext member) =>
         member.Pod is { Trouble: PodProblem.Crashing, HasExternalFault: false } pod &&
-        !member.IsOutdated && member.IsIdle && pod.Crashes >= context.Desired.Times.CrashesMax &&
-        context.Ready.Any(other => other is { IsHealthy: true, IsOutdated: false } && other != member);
+        member.IsIdle && pod.Crashes >= context.Desired.Times.CrashesMax &&
+        context.Ready.Any(other => other.IsHealthy && other.Pod?.Template == pod.Template);
 
-    /// <summary>Whether the member was healthy until an unfinished rolling update gave it the new template, which makes
-    /// the template the suspect. A member that was already unhealthy is not a canary, because that would block its
-    /// repair.</summary>
+    /// <summary>Whether an unfinished rollout has given the member a template with which it has yet to serve, which
+    /// makes the template the suspect. <see cref="TemplateRules"/> takes it back where that is possible.</summary>
     private static bool IsCanary(PlanContext context, MemberContext member) =>
         !member.IsOutdated && member.Record.RolledTo == context.Desired.Template &&
-        context.Ready.Any(other => other.IsOutdated);
+        member.Record.Served != context.Desired.Template && context.Ready.Any(other => other.IsOutdated);
 
     private static ClusterAction Canary(PlanContext context, MemberContext member)
     {
@@ -148,6 +147,7 @@ public static class RepairRules
             ? ReplaceIfAllowed(context, member, Unhealthy, $"Its node has been down for at least {seconds} seconds.")
             : context.Wait(
                 $"the node of {member.Name} to come back. " +
-                $"The member is replaced after {seconds} seconds (spec.repair.nodeTimeoutSeconds)");
+                $"The member is replaced after {seconds} seconds (spec.repair.nodeTimeoutSeconds), " +
+                "if another node has room");
     }
 }

@@ -110,8 +110,8 @@ public static class RestoreChecks
             return $"{doomed.Name} to be replaced, because its deleted volume would go with its pod";
         MemberContext[] updated = [.. context.Members.Where(member => member.IsUpdated)];
         return context.Ready.Any(member => member.IsOutdated) && !updated.Any(member => member.IsHealthy) &&
-            (updated.Length > 0 || !context.IsRolloutDeferred)
-                ? "a member to run with the changed spec, which every new pod gets. If none can, revert the change"
+            (updated.Length > 0 || !context.IsRolloutDeferred) && context.Rollout.Failure is null
+                ? "a member to run with the changed spec, which the restored cluster gets"
                 : null;
     }
 

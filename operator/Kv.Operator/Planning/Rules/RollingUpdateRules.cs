@@ -37,7 +37,7 @@ public static class RollingUpdateRules
     public static ClusterAction? Roll(PlanContext context)
     {
         MemberContext[] outdated = [.. context.Ready.Where(member => member.IsOutdated)];
-        if (outdated.Length == 0 || context.IsRolloutDeferred)
+        if (outdated is [] || context.IsRolloutDeferred || !context.Rollout.MayTry || context.Rollout.NeedsPerson)
             return null;
         if (!context.DoViewsAgree)
             return context.Wait("all voters to agree on the member list");
@@ -45,14 +45,15 @@ public static class RollingUpdateRules
             return Settle(context, young);
 
         MemberContext next = outdated
-            .OrderBy(member => member.IsLeader)
+            .OrderBy(member => member.Name != context.Rollout.Failure?.Member)
+            .ThenBy(member => member.IsLeader)
             .ThenByDescending(member => member.Record.Serial)
             .First();
-        return Restart(context, next, "Its settings are outdated.");
+        return Restart(context, next, "Its settings are outdated.", rollsTo: context.Desired.Template);
     }
 
     /// <summary>Restarts a healthy member if the quorum rules allow stopping it.</summary>
-    internal static ClusterAction Restart(PlanContext context, MemberContext member, string why)
+    internal static ClusterAction Restart(PlanContext context, MemberContext member, string why, string rollsTo = "")
     {
         if (!context.Quorum.AllowsStopOf(member.IsHealthy))
         {
@@ -64,7 +65,7 @@ public static class RollingUpdateRules
         return RemovalRules.MoveLeaderFrom(context, member, "The current leader is about to be restarted.")
             ?? new ClusterAction.RestartPod(member.Name, member.Pod!.Uid, member.Pod.Version, why)
             {
-                RollsTo = member.IsOutdated ? context.Desired.Template : "",
+                RollsTo = rollsTo,
                 MembersNow = context.MembersNow(),
             };
     }

@@ -1,0 +1,57 @@
+namespace Kv.Operator.Planning;
+
+/// <summary>Decides which template a member's next pod gets: the one with which it last served, unless a rollout has
+/// given it the desired one and that has not failed.</summary>
+public sealed class Rollout(PlanContext context)
+{
+    private const int BackoffStepsMax = 4;
+
+    /// <summary>The failure that holds the rollout of the desired template; null if there is none.</summary>
+    public FailedRollout? Failure =>
+        context.Observed.Record.FailedRollout is { At: not null } failed && failed.Template == Desired ? failed : null;
+
+    /// <summary>The newest template with which a member has served; null if none is known.</summary>
+    public PodTemplate? Proven => context.Observed.Templates.LastOrDefault(
+        each => !each.IsTooOld && context.Members.Any(member => member.Record.Served == each.Hash));
+
+    /// <summary>The delay grows with each attempt, unless there is no quorum to lose.</summary>
+    public DateTimeOffset? RetryAt => Failure?.At + (context.Desired.Times.BetweenRollouts *
+        Math.Pow(4, context.Quorum.Holds ? Math.Clamp((Failure?.Attempts ?? 0) - 1, 0, BackoffStepsMax) : 0));
+
+    /// <summary>Whether a member that is down may be given the desired template.</summary>
+    public bool MayTry => Failure is null || (context.Now >= RetryAt && !context.Observed.AwaitsCheck);
+
+    /// <summary>Whether another attempt would be an outage, with nothing to show that it can succeed.</summary>
+    public bool NeedsPerson => Failure is { ShowsInCheck: false } && context.Quorum.Voters <= 2;
+
+    private string Desired => context.Desired.Template;
+
+    /// <summary>The template for the next pod of this name; null for the desired one.</summary>
+    public PodTemplate? NextFor(string name)
+    {
+        if (context.Members.FirstOrDefault(each => each.Name == name) is { } member)
+            return member.Record.RolledTo == Desired && Failure is null ? null : WayBackOf(member);
+
+        // The first member of a restored cluster. The spec may have been changed to give it a place.
+        return Failure is not null || context.IsRolloutDeferred ? Proven : null;
+    }
+
+    /// <summary>The template with which the member last served; null if that is the desired one, or unknown. It gets
+    /// the newest proven one instead if it is new, or if its own would admit what another member already refuses.
+    /// </summary>
+    public PodTemplate? WayBackOf(MemberContext member)
+    {
+        PodTemplate? proven = Proven;
+        PodTemplate? back = context.Observed.Templates.FirstOrDefault(
+            each => each.Hash == member.Record.Served && !each.IsTooOld && each.Access == proven?.Access) ?? proven;
+        return back?.BuildsAs == Desired ? null : back;
+    }
+
+    /// <summary>Members that fail together count as one attempt.</summary>
+    public FailedRollout Fail(MemberContext member, string error) => Failure ?? new(Desired, member.Name, error)
+    {
+        At = context.Now,
+        Attempts = 1 + (context.Observed.Record.FailedRollout?.Attempts ?? 0),
+        ShowsInCheck = member.Pod?.Trouble == PodProblem.ImageMissing,
+    };
+}

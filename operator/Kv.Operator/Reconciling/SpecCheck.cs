@@ -1,0 +1,54 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Observing;
+using Kv.Operator.Planning;
+
+namespace Kv.Operator.Reconciling;
+
+/// <summary>Decides which spec is in force: the present one, or the last valid one if the operator or the API server
+/// refuses the members' settings. A refused spec is checked again in every pass.</summary>
+internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defaults)
+{
+    public async Task<(ClusterLayout Layout, DesiredCluster Desired)> ReadAsync(
+        V1KvCluster cluster, PlanTimeouts times, CancellationToken cancellationToken)
+    {
+        var layout = new ClusterLayout(cluster, defaults) { Spec = cluster.Spec };
+        DesiredCluster desired = DesiredStateReader.Read(layout, times);
+        string? problem = desired.Problem ?? await TryPodAsync(layout, desired, cancellationToken);
+        if (problem is null || MemberSettings.WithLastValid(cluster) is not { } valid)
+            return (layout, desired);
+        var earlier = new ClusterLayout(cluster, defaults) { Spec = valid };
+        return DesiredStateReader.Read(earlier, times) is { Problem: null } kept
+            ? (earlier, kept with { Refusal = $"{problem.TrimEnd('.')}. The members keep the last valid settings." })
+            : (layout, desired);
+    }
+
+    /// <summary>Dry-runs a pod with a template that is new. A policy or a quota may allow it later, so only an invalid
+    /// pod counts. The rollout reports the others.</summary>
+    private async Task<string?> TryPodAsync(
+        ClusterLayout layout, DesiredCluster desired, CancellationToken cancellationToken)
+    {
+        if (desired.IsDeleting || layout.Cluster.Status?.Settings is not { Templates: { } known } settings ||
+            known.Any(each => each.Hash == desired.Template))
+        {
+            return null;
+        }
+
+        try
+        {
+            V1Pod pod = MemberPod.Build(layout, $"{layout.Name}-trial", PodStart.Resume, "", isServing: false);
+            await client.CreateAsync(
+                pod, new WriteOptions { DryRun = true, FieldManager = Names.FieldManager }, cancellationToken);
+            return null;
+        }
+        catch (KubernetesException refused)
+        {
+            bool wasRefused = settings.Refused == true && settings.ObservedGeneration == layout.Cluster.Generation();
+            return refused.IsInvalid || (wasRefused && !refused.IsForbidden)
+                ? $"The API server rejected an object of this cluster: {refused.Status.Message}"
+                : null;
+        }
+    }
+}

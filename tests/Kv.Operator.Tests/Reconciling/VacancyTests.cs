@@ -1,0 +1,79 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>No vote is given up without a gain, and a member can return to its volume.</summary>
+[Quick]
+public sealed class VacancyTests
+{
+    [Theory]
+    [InlineData(SpreadRule.Required, true)]
+    [InlineData(SpreadRule.Required, false)]
+    [InlineData(SpreadRule.Preferred, true)]
+    [InlineData(SpreadRule.Preferred, false)]
+    public async Task A_member_keeps_its_vote_until_its_node_returns_or_another_is_added(SpreadRule rule, bool returns)
+    {
+        using var world = new Harness();
+        SimulatedNodes nodes = await FormAsync(world, 3, SimulatedNodes.Host, new() { NodeSpread = rule });
+
+        nodes.SwitchOff("node-1");
+        await world.RunAsync(minutes: 13);
+        nodes.Evict("node-2"); // Its node is free for a moment.
+        await world.RunAsync(minutes: 2);
+        Assert.Contains("demo-1 keeps its vote", world.Cluster!.Status.Message, StringComparison.Ordinal);
+        if (returns)
+            nodes.Restore("node-1");
+        else
+            nodes.Add();
+        await world.StepUntilAsync(() => world.Cluster!.Status.Phase == "Running", stepsMax: 40);
+
+        Assert.Equal((returns, 3), (world.Members.IsVoter("demo-1"), world.Members.VoterCount));
+        Assert.Equal(returns, world.ClaimOf("demo-3") is null);
+        Assert.NotNull(world.ClaimOf("demo-1"));
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5)]
+    public async Task The_replacement_of_a_serving_member_takes_its_zone_and_node(int count)
+    {
+        using var world = new Harness();
+        SimulatedNodes nodes = await FormAsync(world, count, SimulatedNodes.Zone, Strict());
+
+        world.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-2");
+        await world.SettleAsync(stepsMax: 60);
+
+        Assert.Equal("node-2", nodes.Of("demo-3"));
+    }
+
+    [Theory]
+    [InlineData(SimulatedNodes.Zone, 4)]
+    [InlineData(SimulatedNodes.Host, 3)]
+    public async Task A_member_returns_to_a_volume_that_the_spread_rules_forbid(string volumeKey, int count)
+    {
+        using var world = new Harness();
+        var nodes = new SimulatedNodes(world, count, volumeKey);
+        nodes.Cordon("node-2");
+        await world.SettleAsync();
+        nodes.Restore("node-2");
+
+        world.Change(cluster => cluster.Spec.Scheduling = Strict());
+        await world.SettleAsync(stepsMax: 60);
+
+        Assert.DoesNotContain(world.Reasons, each => each.Reason == "PodUnschedulable");
+    }
+
+    private static SchedulingSpec Strict() =>
+        new() { NodeSpread = SpreadRule.Required, ZoneSpread = SpreadRule.Required };
+
+    private static async Task<SimulatedNodes> FormAsync(
+        Harness world, int count, string volumeKey, SchedulingSpec scheduling)
+    {
+        var nodes = new SimulatedNodes(world, count, volumeKey);
+        world.Change(cluster => cluster.Spec.Scheduling = scheduling);
+        await world.SettleAsync();
+        return nodes;
+    }
+}
