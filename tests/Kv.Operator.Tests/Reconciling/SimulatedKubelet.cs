@@ -151,6 +151,8 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
             }
 
             changed.Status.ContainerStatuses = [Container(image, problem)];
+            if (Nodes?.IsBooting(pod.Spec.NodeName) == true)
+                changed.Status.ContainerStatuses[0].RestartCount = 0;
             changed.Status.InitContainerStatuses =
                 [.. (pod.Spec.InitContainers ?? []).Select(step => Step(step, problem))];
             V1PodCondition? ready = changed.Status.Conditions?.FirstOrDefault(each => each.Type == "Ready");

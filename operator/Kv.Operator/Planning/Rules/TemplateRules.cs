@@ -110,7 +110,7 @@ public static class TemplateRules
     private static TimeSpan PatienceWith(PlanContext context, ObservedPod pod)
     {
         (ClusterRecord record, PlanTimeouts times) = (context.Observed.Record, context.Desired.Times);
-        if (context.Quorum.Holds || context.Ready.Count() < 3)
+        if (context.Quorum.Holds || context.Members.Count < 3)
             return Exits(pod) ? times.FailingBeforeChange : times.RollDeadline;
 
         // The others wait for this member's vote. If a rollout has stopped it, its old settings are known to work.
