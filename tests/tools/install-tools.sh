@@ -29,7 +29,7 @@ install_packages() (
 )
 
 all=no tools=(s3rver minio kubernetes-models kubectl promtool actionlint kubernetes coredns)
-[ "${1:-}" != --all ] || { all=yes tools+=(azurite seaweedfs); shift; }
+[ "${1:-}" != --all ] || { all=yes tools+=(azurite seaweedfs clients); shift; }
 missing=("$@")
 command -v etcd >/dev/null || missing+=(etcd-server)
 command -v etcdctl >/dev/null || missing+=(etcd-client)
@@ -51,6 +51,7 @@ if [ "$all" = yes ]; then
     command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
     command -v skopeo >/dev/null || missing+=(skopeo)
     command -v docker-registry >/dev/null || missing+=(docker-registry)
+    /usr/bin/python3 -c 'import etcd3' 2>/dev/null || missing+=(python3-etcd3)
     compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql)
     /usr/bin/python3 -c 'import etcd, idna, psycopg2, psutil, yaml, dateutil' 2>/dev/null || # for Patroni
         missing+=(python3-etcd python3-idna python3-psycopg2 python3-psutil python3-yaml python3-dateutil)

@@ -177,6 +177,18 @@ public sealed class TestCluster : IAsyncDisposable
         _nodes = _nodes.Add(name, await NodeProcess.StartAsync(program, settings));
     }
 
+    /// <summary>Ends all members at once, and starts them again.</summary>
+    public async Task RestartAllAsync(Func<NodeProcess, Task> end)
+    {
+        NodeProcess[] before = [.. _nodes.Values];
+        await Task.WhenAll(before.Select(end));
+        NodeProcess[] after =
+            await Task.WhenAll(before.Select(node => NodeProcess.StartAsync(node.Program, node.Settings)));
+        _nodes = _nodes.SetItems(after.Select(node => KeyValuePair.Create(node.Settings.Name, node)));
+        foreach (NodeProcess node in before)
+            await node.DisposeAsync();
+    }
+
     /// <summary>Gives a member a new peer URL and restarts it there.</summary>
     public async Task MoveAsync(string name)
     {
