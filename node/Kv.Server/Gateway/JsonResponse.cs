@@ -3,7 +3,9 @@ using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
+using Grpc.Core;
 using Kv.Wire;
+using Microsoft.AspNetCore.WebUtilities;
 
 namespace Kv.Server.Gateway;
 
@@ -46,7 +48,15 @@ internal static class JsonResponse
             writer.WriteNumber("code", code);
             writer.WriteString("message", message);
             if (isOfMany)
+            {
+                // etcd dropped these after 3.5. Without them, lua-resty-etcd throws instead of trying another member.
+                int status = GatewayStatus.ToHttp((StatusCode)code);
+                writer.WriteNumber("grpc_code", code);
+                writer.WriteNumber("http_code", status);
+                writer.WriteString("http_status", ReasonPhrases.GetReasonPhrase(status));
                 writer.WriteEndObject();
+            }
+
             writer.WriteEndObject();
         }
 

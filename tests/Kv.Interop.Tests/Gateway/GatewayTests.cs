@@ -69,6 +69,7 @@ public sealed class GatewayTests
         await content.WriteAsync("{]"u8.ToArray());
         JsonNode error = JsonNode.Parse((await lines.ReadLineAsync().WaitAsync(WaitTimeout))!)!["error"]!;
         Assert.Equal("3", error["code"]!.ToString());
+        Assert.Equal("3 400 Bad Request", $"{error["grpc_code"]} {error["http_code"]} {error["http_status"]}");
         Assert.Null(await lines.ReadLineAsync().WaitAsync(WaitTimeout));
         content.Close();
     }

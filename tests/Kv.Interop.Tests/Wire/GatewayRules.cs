@@ -37,6 +37,10 @@ public sealed class GatewayRules(bool isOurs)
         // etcd 3.5 repeats the message in an "error" field, which the recording lacks.
         if (!isOurs && answer is JsonObject fields && fields.ContainsKey("message"))
             fields.Remove("error");
+
+        // A stream's error keeps the fields of earlier etcd releases.
+        if (isOurs && (answer as JsonObject)?["error"] is JsonObject error)
+            Array.ForEach(["grpc_code", "http_code", "http_status"], name => error.Remove(name));
         return answer;
     }
 
