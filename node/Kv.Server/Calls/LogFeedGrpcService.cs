@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Client;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Consensus;
@@ -109,6 +110,8 @@ internal sealed class LogFeedGrpcService(
             do
             {
                 // The call may outlast the user's password or role, and authentication may be enabled during it.
+                if (authorizer.CheckLogin(call) == LoginCheck.Due)
+                    return;
                 RequireLogin(call);
                 batch = cursor.Read(applied);
                 bytes += batch.Entries.Length;

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
+using Kv.Client;
 using Kv.Grpc;
 using Kv.Raft;
 using Kv.Replication;
@@ -47,6 +48,13 @@ internal sealed class MaintenanceGrpcService(
 
     public override async Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
     {
+        // This needs no login. It shows only what the error of a refused call would show.
+        if (authorizer.CheckLogin(context) is { } login)
+        {
+            await context.WriteResponseHeadersAsync(new() { { LoginCheck.Header, login } });
+            return new StatusResponse { IsLearner = store.Members.Find(headers.MemberId) is { IsLearner: true } };
+        }
+
         Caller caller = authorizer.RequireUser(context);
         if (context is GrpcCall call && extras.For(call, authorizer.IsRoot(caller)) is { Count: > 0 } asked)
             await context.WriteResponseHeadersAsync(asked);

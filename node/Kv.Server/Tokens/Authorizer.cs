@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Kv.Client;
 using Kv.Client.Tls;
 using Kv.Grpc;
 using Kv.Store;
@@ -51,6 +52,20 @@ internal sealed class Authorizer(AuthStore auth, StoreParts store, IUserTokens t
         : TokenOf(call) is not { } token ? IdentifyByCertificate(call).UserName
         : tokens.TryFind(token, auth, out Caller caller) ? caller.UserName
         : null;
+
+    /// <summary>Answers a <see cref="LoginCheck"/>; null if the call has none. A certificate replaces the login only if
+    /// its user has the root role.</summary>
+    public string? CheckLogin(ServerCallContext context)
+    {
+        if (HeaderOf(context, LoginCheck.Header) is null)
+            return null;
+        if (IsAuthDisabled)
+            return LoginCheck.Off;
+        bool isKnown = Identify(context, out Caller caller) == KvError.None && !caller.IsAnonymous;
+        return isKnown && (TokenOf(context) is null ? IsRoot(caller) : caller.AuthRevision >= auth.Revision)
+            ? LoginCheck.Valid
+            : LoginCheck.Due;
+    }
 
     /// <summary>Throws unless the caller has the root role or auth is disabled.</summary>
     public Caller RequireRoot(ServerCallContext context)

@@ -201,14 +201,41 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     private async Task<T> LoggedInAsync<T>(
         MemberEndpoint member, TimeSpan limit, Func<CallOptions, Task<T>> call, CancellationToken cancellationToken)
     {
+        (string? present, RpcException? failure) = await LogInIfDueAsync(member, limit, cancellationToken);
         try
         {
-            return await call(Within(limit, member.Login?.Token, cancellationToken));
+            return await call(Within(limit, present, cancellationToken));
+        }
+        catch (RpcException refused) when (
+            Logins.IsRefused(refused) && failure is not null && Logins.IsWrongPassword(failure))
+        {
+            throw failure;
         }
         catch (RpcException refused) when (member.Login is { } login && Logins.IsRefused(refused))
         {
             string? token = await login.RenewAsync(channels, member, Within(ChangeLimit, null, cancellationToken));
             return await call(Within(limit, token, cancellationToken));
+        }
+    }
+
+    // A failed login does not end the call: a member without a quorum issues no token, but may accept the certificate.
+    private async Task<(string? Token, RpcException? Failure)> LogInIfDueAsync(
+        MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        if (member.Login is not { Token: var token } login)
+            return default;
+        limit = limit < ChangeLimit ? limit : ChangeLimit;
+        LoginCheck check = await LoginCheck.AskAsync(channels.For(member), Within(limit, token, cancellationToken));
+        if (check.Answer != LoginCheck.Due)
+            return (token, null);
+        try
+        {
+            MemberEndpoint issuer = check.IsLearner ? login.Voter ?? member : member;
+            return (await login.RenewAsync(channels, issuer, Within(limit, null, cancellationToken)), null);
+        }
+        catch (RpcException failure) when (!cancellationToken.IsCancellationRequested)
+        {
+            return (token, failure);
         }
     }
 
@@ -226,13 +253,13 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
     {
         CallInvoker invoker = channels.For(member);
-        Task<IReadOnlyList<MemberListItem>?> list = ListAsync(invoker, options);
         Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, cancellationToken);
         CallOptions asking = options.WithHeaders(StatusHeaders.Request(options.Headers));
         using AsyncUnaryCall<StatusResponse> call =
             new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), asking);
         StatusResponse status = await call;
-        MemberReport report = ReportOf(member, status, await version, await list);
+        IReadOnlyList<MemberListItem>? list = status.IsLearner ? null : await ListAsync(invoker, options);
+        MemberReport report = ReportOf(member, status, await version, list);
         return report with { Answer = StatusHeaders.AddTo(report.Answer, await call.ResponseHeadersAsync) };
     }
 
@@ -299,7 +326,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         }
         catch (RpcException refused) when (!Logins.IsRefused(refused))
         {
-            return null; // a learner, or a voter without quorum
+            return null; // a voter without quorum
         }
     }
 

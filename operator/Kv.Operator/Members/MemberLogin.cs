@@ -5,7 +5,7 @@ using Kv.Client;
 namespace Kv.Operator.Members;
 
 /// <summary>The operator's user in one cluster, and its current token. A token is valid on all members, but expires,
-/// and a member forgets it when it restarts. The password is sent only after a member has refused a call.</summary>
+/// and a member forgets it when it restarts. The password is sent only if a member asks for a login.</summary>
 public sealed class MemberLogin(string user, string password)
 {
     private volatile string? _token;
@@ -24,6 +24,8 @@ public sealed class MemberLogin(string user, string password)
 
     /// <summary>Null before the first login.</summary>
     public string? Token => _token;
+
+    public MemberEndpoint? Voter => _voter;
 
     public void ForgetToken() => _token = null;
 

@@ -21,7 +21,9 @@ internal static class EtcdUser
             .Select(role => role[RolePrefix.Length..]);
 
     /// <param name="password">Null for a user with a certificate.</param>
-    public static async Task KeepAsync(AuthStoreClient store, AuthListing found, V1KvUser user, string? password)
+    /// <param name="isRenewed">Whether the password is known to be new, so that a login would be refused.</param>
+    public static async Task KeepAsync(
+        AuthStoreClient store, AuthListing found, V1KvUser user, string? password, bool isRenewed = false)
     {
         string name = NameOf(user);
         string role = RoleOf(name);
@@ -30,7 +32,7 @@ internal static class EtcdUser
             await store.AddRoleAsync(role);
         await KeepPermissionsAsync(store, role, hasRole ? await store.PermissionsOfAsync(role) : [], user);
 
-        bool exists = found.Users.Contains(name) && await TryKeepLoginAsync(store, found, name, password);
+        bool exists = found.Users.Contains(name) && await TryKeepLoginAsync(store, found, name, password, isRenewed);
         if (!exists)
             await store.AddUserAsync(name, password);
         IList<string> roles = exists ? await store.RolesOfAsync(name) : [];
@@ -88,13 +90,13 @@ internal static class EtcdUser
     /// <returns>False if the user was deleted and must be added again. etcd cannot give a password to a user that was
     /// created without one.</returns>
     private static async Task<bool> TryKeepLoginAsync(
-        AuthStoreClient store, AuthListing found, string name, string? password)
+        AuthStoreClient store, AuthListing found, string name, string? password, bool isRenewed)
     {
         if (password is null)
             return true;
         if (found.IsEnabled)
         {
-            if (await store.HasPasswordAsync(name, password))
+            if (!isRenewed && await store.HasPasswordAsync(name, password))
                 return true;
             await store.SetPasswordAsync(name, password);
             if (await store.HasPasswordAsync(name, password))

@@ -135,7 +135,7 @@ internal sealed class UserPass(
         if (taker is not null)
             throw new UserProblemException("UserExists", $"The etcd user {name} {taker}. Choose another name.");
 
-        (string? password, bool hadPassword, DateTimeOffset issuedAt) =
+        (string? password, bool isRenewed, bool hadPassword, DateTimeOffset issuedAt) =
             await new UserSecret(client, layout, user).KeepAsync(Issuer, clock.GetUtcNow(), cancellationToken);
         if (hadPassword && password is null && found.Users.Contains(name))
         {
@@ -144,7 +144,7 @@ internal sealed class UserPass(
         }
 
         if (memory.Of(user) is not { } known || known.Input != input || known.Password != (password ?? ""))
-            await EtcdUser.KeepAsync(store, found, user, password);
+            await EtcdUser.KeepAsync(store, found, user, password, isRenewed);
         string message = IsEnforced
             ? $"The credentials are in the Secret {UserSecret.NameOf(user)}."
             : "Authentication is off, so every client can access all keys. Set spec.auth.enabled in the cluster.";

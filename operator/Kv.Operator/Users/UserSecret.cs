@@ -66,9 +66,10 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
         }
     }
 
-    /// <returns>The password, if any; whether the Secret had one before; and when the credentials were made.</returns>
+    /// <returns>The password, if any; whether it is new; whether the Secret had one before; and when the credentials
+    /// were made.</returns>
     /// <exception cref="UserProblemException">The Secret cannot be written as the spec asks.</exception>
-    public async Task<(string? Password, bool HadPassword, DateTimeOffset IssuedAt)> KeepAsync(
+    public async Task<(string? Password, bool IsRenewed, bool HadPassword, DateTimeOffset IssuedAt)> KeepAsync(
         UserIssuer issuer, DateTimeOffset now, CancellationToken cancellationToken)
     {
         CheckSpec();
@@ -112,7 +113,7 @@ internal sealed partial class UserSecret(IKubernetesClient client, ClusterLayout
             await client.CreateAsync(wanted, cancellationToken);
         else if (KubernetesJson.Serialize(found) != KubernetesJson.Serialize(wanted))
             await client.PatchAsync(found, wanted, cancellationToken);
-        return (password, _hadPassword, issuedAt);
+        return (password, password != before, _hadPassword, issuedAt);
     }
 
     private static string IdOf(V1KvUser user) => $"{user.Namespace()}/{user.Name()}";

@@ -53,7 +53,7 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
             await ForwardedPort.OpenAsync(kubectl, pod.Name(), ClientPort), credentials, cluster.UsesTls);
     }
 
-    public Task<int> RunEtcdctlAsync(string[] arguments, CancellationToken cancellationToken)
+    public async Task<int> RunEtcdctlAsync(string[] arguments, CancellationToken cancellationToken)
     {
         bool IsGiven(string flag) => arguments.Any(each => each.Split('=')[0] == flag);
         var variables = Inherited.Where(name => Environment.GetEnvironmentVariable(name) != null)
@@ -63,17 +63,19 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
             variables["ETCDCTL_CACERT"] = Credentials.FromSecret;
         if (usesTls && credentials.HasCertificate && !IsGiven("--cert"))
             variables["ETCDCTL_CERT"] = variables["ETCDCTL_KEY"] = Credentials.FromSecret;
-        if (credentials.Login is var (user, password) && !IsGiven("--user") && !IsGiven("--cert"))
+        if (credentials.Login is var (user, password) && !IsGiven("--user") && !IsGiven("--cert") &&
+            !await IsAuthOffAsync(cancellationToken))
+        {
             (variables["ETCDCTL_USER"], variables["ETCDCTL_PASSWORD"]) = (user, password);
-        return Etcdctl.RunEmbeddedAsync(arguments, variables, credentials, RefuseOffline, cancellationToken);
+        }
+
+        return await Etcdctl.RunEmbeddedAsync(arguments, variables, credentials, RefuseOffline, cancellationToken);
     }
 
     public async Task<CallInvoker> ConnectAsync(CancellationToken cancellationToken)
     {
-        var handler = new SocketsHttpHandler { UseProxy = false, SslOptions = usesTls ? TlsOptions() : new() };
-        _channel = GrpcChannel.ForAddress(
-            Endpoint, new() { HttpHandler = handler, DisposeHttpClient = true, MaxReceiveMessageSize = null });
-        if (credentials.Login is not var (user, password))
+        _channel = OpenChannel();
+        if (credentials.Login is not var (user, password) || await IsAuthOffAsync(cancellationToken))
             return _channel.CreateCallInvoker();
         string? token = await Logins.TokenAsync(
             new Auth.AuthClient(_channel),
@@ -92,6 +94,28 @@ internal sealed class StoreSession(ForwardedPort port, Credentials credentials, 
     {
         error.WriteLine("Error: this command works on local files. Run it with etcdutl or kv-node.");
         return 1;
+    }
+
+    // A cluster can have a login Secret before it has authentication, and would then refuse the login.
+    private async Task<bool> IsAuthOffAsync(CancellationToken cancellationToken)
+    {
+        _channel ??= OpenChannel();
+        try
+        {
+            return !(await new Auth.AuthClient(_channel).AuthStatusAsync(
+                new(), deadline: DateTime.UtcNow.AddSeconds(5), cancellationToken: cancellationToken)).Enabled;
+        }
+        catch (RpcException)
+        {
+            return false; // The command itself reports what is wrong.
+        }
+    }
+
+    private GrpcChannel OpenChannel()
+    {
+        var handler = new SocketsHttpHandler { UseProxy = false, SslOptions = usesTls ? TlsOptions() : new() };
+        return GrpcChannel.ForAddress(
+            Endpoint, new() { HttpHandler = handler, DisposeHttpClient = true, MaxReceiveMessageSize = null });
     }
 
     private SslClientAuthenticationOptions TlsOptions()

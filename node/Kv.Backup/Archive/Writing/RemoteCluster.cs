@@ -71,8 +71,8 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
         // not close it.
         using ClientChannel channel = options.Connect(session.Endpoint);
         var request = new FollowRequest { ClusterId = member.ClusterId, Index = index, TakesPieces = true };
-        using AsyncServerStreamingCall<LogBatch> call =
-            new LogFeed.LogFeedClient(channel).Follow(request, session.Headers, cancellationToken: cancellationToken);
+        using AsyncServerStreamingCall<LogBatch> call = new LogFeed.LogFeedClient(channel)
+            .Follow(request, LoginCheck.Request(session.Headers), cancellationToken: cancellationToken);
         ArrayBufferWriter<byte>? pieces = null;
         for (bool hasBegun = false; await MoveNextAsync(session, call, hasBegun, cancellationToken); hasBegun = true)
         {
@@ -141,7 +141,7 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
         {
             (HoldResponse held, TimeSpan took) = await CallAsync();
             if (took > TimedMax && !request.WantsMarks)
-                (held, took) = await CallAsync(); // The first call may have had to connect and log in.
+                (held, took) = await CallAsync(); // The first call may have had to connect.
             long offset =
                 held.UnixMilliseconds - (TimeProvider.System.GetUtcNow() - (took / 2)).ToUnixTimeMilliseconds();
             return options.ClusterId == 0 || held.ClusterId == options.ClusterId
@@ -159,10 +159,15 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
 
         async Task<(HoldResponse, TimeSpan)> CallAsync()
         {
-            long began = TimeProvider.System.GetTimestamp();
-            var feed = new LogFeed.LogFeedClient(session.Channel);
-            HoldResponse held =
-                await session.CallAsync(call => feed.HoldAsync(request, call), _holdLimit, cancellationToken);
+            long began = 0;
+            HoldResponse held = await session.CallAsync(
+                call =>
+                {
+                    began = TimeProvider.System.GetTimestamp();
+                    return new LogFeed.LogFeedClient(session.Channel).HoldAsync(request, call);
+                },
+                _holdLimit,
+                cancellationToken);
             return (held, TimeProvider.System.GetElapsedTime(began));
         }
     }

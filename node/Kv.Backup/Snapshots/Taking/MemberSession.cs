@@ -57,11 +57,17 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
         _ => $"{endpoint}: {fault.Status.Detail} ({fault.StatusCode})",
     };
 
-    /// <summary>Makes a call. If the member wants a new token, logs in and makes it again.</summary>
+    /// <summary>Makes a call, after a login if one is due. If the token lapses in between, it tries again.</summary>
     internal async Task<T> CallAsync<T>(
         Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan limit, CancellationToken cancellationToken)
     {
         CallOptions Options() => new(_headers, TimeProvider.System.GetUtcNow().UtcDateTime + limit, cancellationToken);
+        if (access.Login is not null &&
+            await LoginCheck.AskAsync(Channel.CreateCallInvoker(), Options()) is { Answer: LoginCheck.Due })
+        {
+            _headers = await UserLogin.HeadersAsync(access.Login, Channel, cancellationToken);
+        }
+
         try
         {
             return await call(Options());

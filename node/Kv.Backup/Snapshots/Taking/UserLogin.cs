@@ -32,8 +32,13 @@ public sealed class UserLogin(string user, string password)
         if (login is null)
             return null;
         DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + Limit;
-        return Logins.HeadersOf(await Logins.TokenAsync(
-            new Auth.AuthClient(channel), login.Request, new(deadline: end, cancellationToken: cancellationToken)));
+        var options = new CallOptions(deadline: end, cancellationToken: cancellationToken);
+        return await LoginCheck.AskAsync(channel.CreateCallInvoker(), options) switch
+        {
+            { Answer: LoginCheck.Off } => null,
+            { IsLearner: true } => throw new RpcException(new(StatusCode.Unavailable, "a learner accepts no login")),
+            _ => Logins.HeadersOf(await Logins.TokenAsync(new Auth.AuthClient(channel), login.Request, options)),
+        };
     }
 
     private AuthenticateRequest Request => new() { Name = user, Password = password };
