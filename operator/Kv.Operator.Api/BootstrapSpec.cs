@@ -32,6 +32,9 @@ public sealed class SnapshotSource : ApiModel
     /// <summary>More revisions than any cluster writes between two snapshots.</summary>
     public const long DefaultBump = 1_000_000_000;
 
+    /// <summary>JSON numbers are exact up to a little above this.</summary>
+    public const long NewRevisionMax = 9_000_000_000_000_000;
+
     [Pattern(Patterns.ObjectName)]
     [Length(1, 253)]
     [Description(
@@ -63,6 +66,13 @@ public sealed class SnapshotSource : ApiModel
         "restore. All earlier revisions are marked as compacted. 0 keeps the snapshot's revision. With the " +
         "default, the revision comes from the clock if that is higher.")]
     public long BumpRevision { get; set; } = DefaultBump;
+
+    [RangeMinimum(2)]
+    [RangeMaximum(NewRevisionMax)]
+    [Description(
+        "The revision with which the cluster begins. Clients that have seen a higher one must be restarted. If it " +
+        "is not above the backup's revision, bumpRevision applies instead.")]
+    public long? NewRevision { get; set; }
 }
 
 public sealed class NewestSnapshot : ApiModel

@@ -100,6 +100,11 @@ public sealed class KvClusterStatus : ApiModel
     [Description("Revision of the store at that compaction.")]
     public long? CompactedRevision { get; set; }
 
+    [Description(
+        "How far the revision is ahead of the one that a restore without a quorum takes from the clock. Such a " +
+        "restore adds it. Usually unset.")]
+    public long? RevisionLead { get; set; }
+
     [Description("Time when the operator began to replace a failed member. Unset once the replacement votes.")]
     public DateTime? ReplacingSince { get; set; }
 

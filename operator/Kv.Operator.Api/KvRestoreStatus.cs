@@ -64,6 +64,9 @@ public sealed class KvRestoreBasis : ApiModel
 
     [Description("The revision with which the restored cluster begins, if the members' image can set it.")]
     public long? NewRevision { get; set; }
+
+    [Description("The revision that the operator would have chosen. Set only if spec.newRevision is lower.")]
+    public long? SafeRevision { get; set; }
 }
 
 public sealed class KvRestorePlan : ApiModel

@@ -86,6 +86,9 @@ public static class Names
     /// <summary>On a copied claim that a new cluster starts from: the ID of the original cluster.</summary>
     public const string CopyOf = "kvoperator.io/copy-of";
 
+    /// <summary>Beside <see cref="CopyOf"/>: the highest revision on the copied volumes.</summary>
+    public const string CopiedRevision = "kvoperator.io/copied-revision";
+
     /// <summary>On a pod that only inspects a volume: the UID of the claim.</summary>
     public const string Inspects = "kvoperator.io/inspects";
 

@@ -21,6 +21,9 @@ public sealed class V1KvRestore : CustomKubernetesEntity<KvRestoreSpec, KvRestor
 [ValidationRule(
     "self.cluster == oldSelf.cluster && self.from == oldSelf.from",
     "spec.cluster and spec.from of a KvRestore cannot be changed: create a new KvRestore instead")]
+[ValidationRule(
+    "(has(self.newRevision) ? self.newRevision : 0) == (has(oldSelf.newRevision) ? oldSelf.newRevision : 0)",
+    "spec.newRevision of a KvRestore cannot be changed: create a new KvRestore instead")]
 public sealed class KvRestoreSpec : ApiModel
 {
     [Required]
@@ -32,6 +35,13 @@ public sealed class KvRestoreSpec : ApiModel
     [Required]
     [Description("Where the data comes from. Cannot be changed later.")]
     public RestoreOrigin From { get; set; } = new();
+
+    [RangeMinimum(2)]
+    [RangeMaximum(SnapshotSource.NewRevisionMax)]
+    [Description(
+        "The revision with which the restored cluster begins. It must be above that of the restored data. The plan " +
+        "warns if clients may have seen it. By default, it is above all that they have seen. Cannot be changed later.")]
+    public long? NewRevision { get; set; }
 
     [Length(1, 64)]
     [Description(

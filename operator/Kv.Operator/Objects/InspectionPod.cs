@@ -73,6 +73,7 @@ public static class InspectionPod
             ClusterId = (string?)result["clusterId"] ?? throw new FormatException("The cluster ID is missing."),
             Term = (ulong?)result["term"] ?? 0,
             Index = (ulong?)result["index"] ?? 0,
+            Revision = (long?)result["revision"] ?? 0,
             RaisesRevision = (bool?)result["raisesRevision"] ?? false,
             Voters = (int?)result["voters"] ?? 0,
             IsLearner = (bool?)result["isLearner"] ?? false,

@@ -17,6 +17,9 @@ public sealed record RestoreSource(string Url, StoreAccess Access, long BumpRevi
     /// source's revision.</summary>
     public long NewRevision { get; init; }
 
+    /// <summary>How far the snapshot's revision was ahead of the clock; 0 if it was not, or is not known.</summary>
+    public long RevisionLead { get; init; }
+
     /// <summary>Limits the search in a folder to one cluster's snapshots.</summary>
     public string? ClusterId { get; init; }
 

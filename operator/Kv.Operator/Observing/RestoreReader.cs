@@ -69,6 +69,7 @@ internal static class RestoreReader
             QuorumLostSince = StatusRecord.ToTime(basis.QuorumLostSince),
             NeedsQuorumLoss = NeedsQuorumLoss(restore),
             WantsBestSurvivor = restore.Spec.From.Survivor is { Member: null },
+            MayGoBack = basis.SafeRevision is not null,
             ExpiresAt = StatusRecord.ToTime(restore.Status.Plan?.ExpiresAt),
         };
     }

@@ -25,7 +25,8 @@ internal static class RestoredState
             return read with { IsOurs = false, IsLeftOver = false };
 
         ulong copyOf = read.MarkedFor == 0 ? StatusRecord.ParseId(claim.GetAnnotation(Names.CopyOf)) : 0;
-        read = read with { CopyOf = copyOf };
+        long revision = long.TryParse(claim.GetAnnotation(Names.CopiedRevision), out long copied) ? copied : 0;
+        read = read with { CopyOf = copyOf, CopiedRevision = revision };
         if (read.IsLeftOver && copyOf != 0)
             return AsCopy(read) with { MarkedFor = copyOf }; // Its KvCluster was deleted before it had formed.
 

@@ -26,9 +26,12 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             { Request: var request } => FindInArchiveAsync(layout, TriedMomentOf(layout, request), cancellationToken),
         });
 
+        if (source is not null && record.Recovery is null && layout.Spec.Bootstrap?.FromSnapshot?.NewRevision is { } at)
+            return (source with { NewRevision = at }, null);
+
         // The clock-based revision applies only with the default bump. An explicit bumpRevision is used exactly.
         return source?.BumpRevision == SnapshotSource.DefaultBump
-            ? (source with { NewRevision = RevisionFloor.At(now) }, null)
+            ? (source with { NewRevision = RevisionFloor.At(now) + source.RevisionLead }, null)
             : (source, problem);
     }
 
@@ -166,7 +169,12 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             { } root when location.StartsWith(root, StringComparison.Ordinal) => location,
             _ => null,
         };
-        return url is null ? null : new RestoreSource(url, access, bump) { Sha256 = HashOf(snapshot) };
+        return url is null ? null : new RestoreSource(url, access, bump)
+        {
+            Sha256 = HashOf(snapshot),
+            RevisionLead =
+                RevisionFloor.LeadOf(snapshot.Status.Revision, StatusRecord.ToTime(snapshot.Status.StartedAt)),
+        };
     }
 
     private static string? HashOf(V1KvSnapshot snapshot) =>

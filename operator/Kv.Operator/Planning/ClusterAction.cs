@@ -187,7 +187,9 @@ public abstract record ClusterAction(string Why)
                 {
                     RestoreUid = recovery.RestoreUid,
                     IsRestored = recovery.Step == RecoveryStep.Ending,
-                    NewRevision = Math.Max(recovery.NewRevision, record.LastRecovery?.NewRevision ?? 0),
+                    NewRevision = recovery is { Step: RecoveryStep.Ending, NewRevision: > 0 }
+                        ? recovery.NewRevision
+                        : Math.Max(recovery.NewRevision, record.LastRecovery?.NewRevision ?? 0),
                     StartedAt = recovery.StartedAt,
                     EndedAt = now,
                     Outcome = Why,
@@ -285,6 +287,8 @@ public abstract record ClusterAction(string Why)
     /// <summary>Makes a copied claim the volume of a new cluster's first member.</summary>
     public sealed record TakeCopy(string Member, string Uid, ulong OriginalId, string Why) : ClusterAction(Why)
     {
+        public long Revision { get; init; }
+
         /// <summary>A copy must not join the etcd cluster that its original has adopted.</summary>
         public bool EndsAdoption { get; init; }
 

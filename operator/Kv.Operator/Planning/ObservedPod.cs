@@ -141,6 +141,12 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
 
     public bool IsChosenCopy => IsOurs && !IsRetained && CopyOf != 0;
 
+    /// <summary>The revision that the inspection found on a chosen copy; 0 if it is not known.</summary>
+    public long CopiedRevision { get; init; }
+
+    /// <summary>The revision with which a cluster on this copy begins.</summary>
+    public long FloorAt(DateTimeOffset now) => RevisionFloor.Estimate(now, CopiedRevision);
+
     /// <summary>Whether it was taken over from an earlier KvCluster.</summary>
     public bool IsResumed { get; init; }
 

@@ -15,6 +15,9 @@ public sealed record ObservedRestore(RecoveryRecord Recovery, ulong ClusterId)
     /// used.</summary>
     public bool WantsBestSurvivor { get; init; }
 
+    /// <summary>Whether a person has named the new revision, and the plan warns that it may go back.</summary>
+    public bool MayGoBack { get; init; }
+
     /// <summary>When the plan expires; null until the restore has a plan.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 }

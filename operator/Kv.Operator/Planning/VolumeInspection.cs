@@ -37,6 +37,9 @@ public sealed record VolumeContents
     /// <summary>The index of the last log entry.</summary>
     public ulong Index { get; init; }
 
+    /// <summary>The revision of the database, without the entries that only the log has.</summary>
+    public long Revision { get; init; }
+
     /// <summary>Whether the inspecting image can raise the revision to the <see cref="RevisionFloor"/>.</summary>
     public bool RaisesRevision { get; init; }
 

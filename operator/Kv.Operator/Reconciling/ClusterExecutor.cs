@@ -175,7 +175,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 volume => volume.Member == create.Member && volume.IsChosenCopy);
         RecoveryRecord? recovery = observation.Observed.Record.Recovery;
         if (create.Start == PodStart.FormCluster && copy is not null)
-            VolumePreparation.Detach(pod, layout, create.Member, copy.Uid, RevisionFloor.At(observation.Observed.Now));
+            VolumePreparation.Detach(pod, layout, create.Member, copy.Uid, copy.FloorAt(observation.Observed.Now));
         else if (create.Start == PodStart.FormCluster && observation.Snapshot is { } source)
             VolumePreparation.Restore(pod, layout, create.Member, source);
         else if (create.Start == PodStart.Survive)
@@ -326,6 +326,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         Resume(layout, claim);
         claim.SetAnnotation(Names.InitializedFor, null);
         claim.SetAnnotation(Names.CopyOf, StatusRecord.FormatId(take.OriginalId));
+        claim.SetAnnotation(Names.CopiedRevision, $"{take.Revision}");
     }
 
     private static void Fence(ClusterLayout layout, V1PersistentVolumeClaim claim, ClusterAction.FenceVolume fence)

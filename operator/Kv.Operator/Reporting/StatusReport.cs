@@ -55,6 +55,7 @@ public static class StatusReport
         status.Tls = TlsReport.Make(layout, context, observation.Pods);
         status.Adoption = AdoptionReport.Make(context, status.Adoption);
         status.Leader = context.Members.FirstOrDefault(member => member.IsLeader)?.Name;
+        status.RevisionLead = context.Quorum.Holds ? RevisionLeadOf(context) : status.RevisionLead;
         status.Phase = PhaseOf(context, step);
         status.Message = step.Message;
         status.Operation = OperationOf(step, status.Operation, observation.Observed.Now);
@@ -76,6 +77,12 @@ public static class StatusReport
             Refused = context.Desired.Refusal is null ? null : true,
             Templates = PodTemplates.Write(context),
         };
+
+    private static long? RevisionLeadOf(PlanContext context)
+    {
+        long lead = RevisionFloor.LeadOf(context.Members.Max(member => member.Answer?.Revision), context.Now);
+        return lead > 0 ? lead : null;
+    }
 
     private static KvOldVolume[] OldVolumesOf(Observation observation) =>
     [

@@ -33,8 +33,11 @@ internal static class RestoreAdmission
             : awaited is null ? null : new RestoreStep(RestorePhase.Pending, $"Waiting for {awaited}.");
     }
 
-    public static KvRestoreBasis BasisOf(RestoreContext context, string? member)
+    public static KvRestoreBasis BasisOf(
+        RestoreContext context, string? member, long? restored = null, DateTime? takenAt = null)
     {
+        long? named = context.Restore.Spec.NewRevision;
+        long safe = RestoreRevision.SafeFor(context, restored, takenAt);
         ClusterRecord record = context.View.Observed.Record;
         return new KvRestoreBasis
         {
@@ -42,7 +45,8 @@ internal static class RestoreAdmission
             Recovery = context.View.NextRecoveryNumber,
             QuorumLostSince = context.View.HasLostQuorum ? record.QuorumLostSince?.UtcDateTime : null,
             Member = member,
-            NewRevision = RevisionFloor.At(context.View.Now, context.KnownRevision),
+            NewRevision = named ?? safe,
+            SafeRevision = named < safe ? safe : null,
         };
     }
 

@@ -40,7 +40,7 @@ internal static class RestorePlans
             (silent.Length > 0 ? $" The log of {string.Join(" and ", silent)} could not be compared." : "") +
             " If the other members can come back, wait for them instead. Their volumes are kept." +
             (answer is null ? MayKeepRevision : answer.LastEntry is null ? KeepsRevision : "");
-        return Offer(context, summary, answer?.Revision) with { Basis = RestoreAdmission.BasisOf(context, name) };
+        return Offer(context, summary, answer?.Revision, RestoreAdmission.BasisOf(context, name));
     }
 
     public static RestoreStep OfSnapshot(RestoreContext context, V1KvSnapshot? snapshot)
@@ -66,7 +66,7 @@ internal static class RestorePlans
             $"with {point.Keys} keys and {point.Leases} leases. " +
             $"{point.Warning} {LossOf(context, point.Revision, point.ClusterId)}".TrimStart(),
             point.Revision);
-        step.Plan!.Timeline = point.Timeline;
+        step.Plan?.Timeline = point.Timeline;
         return step;
     }
 
@@ -83,23 +83,27 @@ internal static class RestorePlans
                 : $" Only {voters} of {best.Voters} volumes are usable, so its last writes may be missing.") +
             $" {StateOf(context)} All writes since that recovery will be lost. The present volumes are kept." +
             (best.RaisesRevision ? "" : KeepsRevision);
-        return Offer(context, summary, revision: null) with { Basis = RestoreAdmission.BasisOf(context, member) };
+        return RestoreRevision.RefuseTooLow(context, best.Revision) ??
+            Offer(context, summary, revision: null, RestoreAdmission.BasisOf(context, member, best.Revision));
     }
 
     public static string InstructionOf(KvRestorePlan plan) =>
         $"{plan.Summary} To carry it out, set spec.confirm to {plan.Id} before {plan.ExpiresAt:u}.";
 
-    private static RestoreStep Offer(RestoreContext context, string summary, long? revision)
+    private static RestoreStep Offer(
+        RestoreContext context, string summary, long? revision, KvRestoreBasis? basis = null)
     {
+        if (RestoreRevision.RefuseTooLow(context, revision) is { } refusal)
+            return refusal;
         var plan = new KvRestorePlan
         {
             Id = $"plan-{ShortHash.Of($"{context.Restore.Uid()} {context.View.Now.UtcTicks}")}",
             ExpiresAt = (context.View.Now + RestoreChecks.PlanLife).UtcDateTime,
-            Summary = summary,
+            Summary = summary + RestoreRevision.Describe(basis ?? context.Restore.Status.Basis!),
             Revision = revision,
             ClusterRevision = context.ClusterRevision,
         };
-        return new RestoreStep(RestorePhase.AwaitingConfirmation, InstructionOf(plan)) { Plan = plan };
+        return new RestoreStep(RestorePhase.AwaitingConfirmation, InstructionOf(plan)) { Plan = plan, Basis = basis };
     }
 
     private static string StateOf(RestoreContext context) => context.ClusterRevision is { } revision

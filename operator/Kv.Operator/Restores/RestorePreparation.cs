@@ -133,9 +133,10 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         }
 
         // An older image ignores NewRevision, so the bump alone must raise the revision above the cluster's.
-        long behind = Math.Max(0, context.KnownRevision - (snapshot?.Status.Revision ?? 0));
-        return await finder.FindAsync(
-            context.Layout, context.From.Snapshot!.Name, behind + SnapshotSource.DefaultBump, token);
+        long restored = snapshot?.Status.Revision ?? 0;
+        long bump = (context.Restore.Spec.NewRevision - restored) ??
+            (Math.Max(0, context.KnownRevision - restored) + SnapshotSource.DefaultBump);
+        return await finder.FindAsync(context.Layout, context.From.Snapshot!.Name, bump, token);
     }
 
     // The data claim comes first, because the sweep finds the log's claim through it.
@@ -186,9 +187,15 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         return delay is not null ? new RestoreStep(RestorePhase.Preparing, $"Jobs read the old volumes{delay}.")
             : usable.Count > 0 ? RestorePlans.OfOldVolumes(context, recovery!.Value, usable)
             : problems.Length > 0 ? RestoreStep.Fail(
-                $"No volume of recovery {recovery} has usable data.{problems} status.oldVolumes lists the others")
-            : RestoreStep.Refuse("The cluster has no such old volumes. Its status.oldVolumes lists those that it has.");
+                $"No volume of recovery {recovery} has usable data.{problems} {OthersThan(recovery, old)}")
+            : RestoreStep.Refuse($"The cluster has no such old volumes. {OthersThan(recovery, old)}.");
     }
+
+    // A withdrawn restore uses up a number, so a user cannot tell the valid ones by counting.
+    private static string OthersThan(int? recovery, ObservedVolume[] old) =>
+        old.Select(volume => volume.FencedBy).Except([recovery]).Order().ToArray() is [_, ..] others
+            ? $"Choose recovery {string.Join(" or ", others)} instead"
+            : "No other recovery has left volumes";
 
     private static RestoreStep Rejected(KubernetesException refused) =>
         RestoreStep.Fail($"The API server rejected an object of the restore: {refused.Status.Message}");

@@ -192,6 +192,11 @@ public sealed class RestoreReconciler(
     {
         if (context.From.Survivor is not null)
             return RestorePlans.OfSurvivor(context);
+        V1KvSnapshot? snapshot = context.From.Snapshot is { Name: var name }
+            ? await client.GetAsync<V1KvSnapshot>(name, context.Layout.Namespace, token)
+            : null;
+        if (RestoreRevision.RefuseTooLow(context, snapshot?.Status.Revision) is { } refusal)
+            return refusal;
         string? member = null;
         if (context.From.OldVolumes is null)
         {
@@ -204,7 +209,7 @@ public sealed class RestoreReconciler(
 
         return new RestoreStep(RestorePhase.Preparing, "Preparing the data. The cluster does not change yet.")
         {
-            Basis = RestoreAdmission.BasisOf(context, member),
+            Basis = RestoreAdmission.BasisOf(context, member, snapshot?.Status.Revision, snapshot?.Status.StartedAt),
         };
     }
 

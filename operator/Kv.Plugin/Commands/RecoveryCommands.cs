@@ -31,6 +31,18 @@ internal static class RecoveryCommands
         },
     };
 
+    private static readonly Option<long?> NewRevision = new("--new-revision")
+    {
+        Description = "the revision with which the restored cluster begins; default: above all that clients have seen",
+        CustomParser = given =>
+        {
+            if (long.TryParse(given.Tokens[0].Value, CultureInfo.InvariantCulture, out long number) && number > 1)
+                return number;
+            given.AddError("--new-revision needs a whole number above 1");
+            return null;
+        },
+    };
+
     private static readonly Option<string?> Into = Text("--into", "create this new cluster instead");
 
     public static Subcommand[] All { get; } =
@@ -38,10 +50,13 @@ internal static class RecoveryCommands
         Subcommand.Of(
             "restore",
             "Restores a moment of the archive or a snapshot, in place or into a new cluster",
-            [Cluster, .. ArchiveMoment.Options, Snapshot, Old, Into, Yes, Minutes],
+            [Cluster, .. ArchiveMoment.Options, Snapshot, Old, Into, NewRevision, Yes, Minutes],
             RestoreAsync),
         Subcommand.Of(
-            "recover", "Rebuilds a cluster that has lost its quorum", [Cluster, Survivor, Yes, Minutes], RecoverAsync),
+            "recover",
+            "Rebuilds a cluster that has lost its quorum",
+            [Cluster, Survivor, NewRevision, Yes, Minutes],
+            RecoverAsync),
     ];
 
     private static async Task<int> RestoreAsync(Invocation run)
@@ -66,7 +81,8 @@ internal static class RecoveryCommands
             run,
             point is not null ? JsonPaths.Nest("archive", point)
             : snapshot is not null ? JsonPaths.Nest("snapshot.name", snapshot)
-            : JsonPaths.Nest("oldVolumes.recovery", old));
+            : JsonPaths.Nest("oldVolumes.recovery", old),
+            run.Of(NewRevision));
     }
 
     /// <summary>The operator would not restore over the volumes of a deleted cluster, but wait for a decision.
@@ -96,6 +112,13 @@ internal static class RecoveryCommands
             : JsonPaths.Nest("archive", moment.Of(cluster));
         if ((snapshot.At("spec.destination") ?? cluster.ArchiveDestination).At("encryption") is not null)
             source["identitySecret"] = ArchiveMoment.IdentityOf(cluster);
+        if (run.Of(NewRevision) is { } revision)
+        {
+            source["newRevision"] = revision;
+            run.Screen.Line(
+                $"For clients that move to {name}, the revision may go back to {revision}. Restart them.", Tone.Bad);
+        }
+
         spec["bootstrap"] = JsonPaths.Nest("fromSnapshot", source);
         await run.Kubectl.CreateAsync(new JsonObject
         {
@@ -120,6 +143,7 @@ internal static class RecoveryCommands
         run.Screen.Line(cluster.Condition("Available").Text("message"));
         new StatusScreen(run.Screen, cluster, DateTimeOffset.UtcNow).WriteMembers(
             await run.Kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(run.Name)}"));
-        return await RestoreInPlace.RunAsync(run, JsonPaths.Nest("survivor.member", run.Of(Survivor)));
+        return await RestoreInPlace.RunAsync(
+            run, JsonPaths.Nest("survivor.member", run.Of(Survivor)), run.Of(NewRevision));
     }
 }

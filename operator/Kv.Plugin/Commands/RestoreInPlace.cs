@@ -12,17 +12,20 @@ internal static class RestoreInPlace
     private const string Awaiting = "AwaitingConfirmation";
 
     /// <param name="from">The value of <c>spec.from</c>. The API server drops nulls.</param>
-    public static async Task<int> RunAsync(Invocation run, JsonObject from)
+    public static async Task<int> RunAsync(Invocation run, JsonObject from, long? newRevision)
     {
+        var spec = new JsonObject { ["cluster"] = run.Name, ["from"] = from };
+        if (newRevision is not null)
+            spec["newRevision"] = newRevision; // An earlier CRD rejects the field even if it is null.
         JsonNode created = await run.Kubectl.CreateAsync(new JsonObject
         {
             ["apiVersion"] = "kvoperator.io/v1",
             ["kind"] = "KvRestore",
             ["metadata"] = JsonPaths.Nest("generateName", $"{run.Name}-"),
-            ["spec"] = new JsonObject { ["cluster"] = run.Name, ["from"] = from },
+            ["spec"] = spec,
         });
         string entity = $"{ClusterView.Restores}/{created.Name()}";
-        string plan = await AskAsync(run, entity);
+        string plan = await AskAsync(run, entity, newRevision);
         await run.Kubectl.RunAsync(
             "patch", entity, "--type=merge", $"--patch={JsonPaths.Nest("spec.confirm", plan).ToJsonString()}");
         string withdrawal = $"kubectl delete kvr {created.Name()} -n {created.Text("metadata.namespace")}";
@@ -44,7 +47,7 @@ internal static class RestoreInPlace
     /// ends without a plan, the KvRestore is deleted, because it may hold a volume and delay the next restore. If only
     /// the wait times out, the KvRestore is left running.</summary>
     /// <returns>The ID of the plan that the user has confirmed.</returns>
-    private static async Task<string> AskAsync(Invocation run, string entity)
+    private static async Task<string> AskAsync(Invocation run, string entity, long? newRevision)
     {
         JsonNode? restore = null;
         try
@@ -53,6 +56,8 @@ internal static class RestoreInPlace
                 entity, each => HasEnded(each) || each.Text("status.phase") == Awaiting, "status.message");
             if (HasEnded(restore))
                 throw new PluginException(restore.Text("status.message"));
+            if (newRevision is not null && (long?)restore.At("status.basis.newRevision") != newRevision)
+                throw new PluginException("the operator ignores --new-revision. Upgrade it and its CRDs first");
             run.Screen.Line(restore.Text("status.plan.summary"), Tone.Bad);
             await run.Change.ConfirmAsync();
             return restore.Text("status.plan.id");

@@ -114,6 +114,7 @@ public sealed class PluginTests
 
     [Theory]
     [InlineData("restore demo", "name one of --to, --before-deletion-of, --snapshot and --old-volumes")]
+    [InlineData("recover demo --new-revision 1e9", "needs a whole number")]
     [InlineData("restore demo --old-volumes --yes", "the number of a recovery")]
     [InlineData("restore demo --to 2026-01-31T12:00:00", "a time with a zone")]
     [InlineData("undo demo --prefix / --to latest", "name a time or a revision")]

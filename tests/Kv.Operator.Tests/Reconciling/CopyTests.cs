@@ -89,6 +89,24 @@ public sealed class CopyTests : IDisposable
         Assert.All(["demo-0", "demo-2"], old => Assert.Equal("true", _world.ClaimOf(old)!.GetLabel(Names.Retained)));
     }
 
+    [Fact]
+    public async Task A_copy_that_is_ahead_of_the_clock_gets_a_higher_revision_too()
+    {
+        const long Ahead = 100_000_000_000_000;
+        _world.Members.Revision = Ahead;
+        await _world.SettleAsync();
+        await _world.DeleteAsync();
+        Tool.CopyClaims("claim=default/", "claim=original/");
+
+        _world.Apply(new KvClusterSpec());
+        await _world.StepUntilAsync(() => Detaching().Any());
+
+        Assert.Equal(Ahead + SnapshotSource.DefaultBump, SimulatedRestores.RevisionAfter(Detaching().Single(), Ahead));
+
+        IEnumerable<V1Container> Detaching() => _world.Api.All<V1Pod>()
+            .SelectMany(pod => pod.Spec.InitContainers ?? []).Where(container => container.Name == "detach");
+    }
+
     [Theory]
     [Seeds(10)]
     public async Task A_copy_forms_one_new_cluster_whatever_calls_fail(int seed)

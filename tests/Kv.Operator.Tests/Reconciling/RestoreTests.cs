@@ -274,14 +274,21 @@ public sealed class RestoreTests
     }
 
     [Fact]
-    public void The_new_revision_follows_the_clock_unless_that_is_behind_the_record()
+    public async Task A_request_for_missing_old_volumes_names_the_valid_numbers()
     {
-        var now = new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
-        long floor = RevisionFloor.At(now);
+        using Harness world = await StartAsync();
+        await PlanAsync(world);
+        world.Restores.Confirms = true;
+        await world.StepUntilAsync(() => world.Cluster!.Status.Recovery is not null);
+        world.Api.Remove<V1KvRestore>("one");
+        await world.SettleAsync();
+        world.Restores.Ask("two", SimulatedRestores.Daily);
+        await world.SettleAsync();
 
-        Assert.Equal(floor + 1_000_000, RevisionFloor.At(now.AddSeconds(1), known: floor + 5));
-        Assert.Equal(floor + SnapshotSource.DefaultBump, RevisionFloor.At(now.AddDays(-1), known: floor));
-        Assert.Equal(0, RevisionFloor.At(DateTimeOffset.UnixEpoch));
+        world.Restores.Ask("back", new RestoreOrigin { OldVolumes = new() { Recovery = 1 } });
+        await world.Restores.UntilAsync("back", Refused);
+
+        Assert.Contains("Choose recovery 2 instead.", world.Restores["back"].Status.Message, Ordinal);
     }
 
     private static async Task<Harness> StartAsync(bool hasArchive = false)

@@ -23,7 +23,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     public SimulatedStarts Starts => field ??= new SimulatedStarts(api, this);
 
     /// <summary>The revision of the simulated cluster.</summary>
-    public long Revision { get; private set; } = 1;
+    public long Revision { get; set; } = 1;
 
     /// <summary>The last log entry that a member reports, if it is not the same as the others'.</summary>
     public Dictionary<string, (ulong Term, ulong Index)> LastEntries { get; } = [];
@@ -157,7 +157,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
         string space = Copies.Contains(ClaimOf(member)!.Uid()) ? "original" : "default";
         return MemberOn(member) is null ? """{"empty":true}""" : $$"""
             {"clusterId":"{{ClusterId:x}}","term":{{last.Term}},"index":{{last.Index}},"voters":{{VoterCount}},
-             "peerUrls":["http://{{member}}.demo-peers.{{space}}.svc.cluster.local:2380"]}
+             "revision":{{Revision}},"peerUrls":["http://{{member}}.demo-peers.{{space}}.svc.cluster.local:2380"]}
             """;
     }
 

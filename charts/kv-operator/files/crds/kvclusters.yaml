@@ -953,6 +953,12 @@ spec:
                         minLength: 1
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                      newRevision:
+                        description: "The revision with which the cluster begins. Clients that have seen a higher one must be restarted. If it is not above the backup's revision, bumpRevision applies instead."
+                        type: integer
+                        format: int64
+                        minimum: 2
+                        maximum: 9000000000000000
                       newest:
                         description: Restores the newest snapshot of a cluster in a destination. It needs no KvSnapshot object.
                         type: object
@@ -3108,6 +3114,10 @@ spec:
                 description: The spec.bootstrap.fromSnapshot that the cluster formed with. It stays if that field is removed.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              revisionLead:
+                description: How far the revision is ahead of the one that a restore without a quorum takes from the clock. Such a restore adds it. Usually unset.
+                type: integer
+                format: int64
               selector:
                 description: Label selector for the member pods. Autoscalers read it through the scale subresource.
                 type: string

@@ -126,9 +126,17 @@ spec:
                 x-kubernetes-validations:
                 - message: set exactly one of snapshot, archive, survivor and oldVolumes in spec.from
                   rule: "(has(self.snapshot) ? 1 : 0) + (has(self.archive) ? 1 : 0) + (has(self.survivor) ? 1 : 0) + (has(self.oldVolumes) ? 1 : 0) == 1"
+              newRevision:
+                description: The revision with which the restored cluster begins. It must be above that of the restored data. The plan warns if clients may have seen it. By default, it is above all that they have seen. Cannot be changed later.
+                type: integer
+                format: int64
+                minimum: 2
+                maximum: 9000000000000000
             x-kubernetes-validations:
             - message: "spec.cluster and spec.from of a KvRestore cannot be changed: create a new KvRestore instead"
               rule: "self.cluster == oldSelf.cluster && self.from == oldSelf.from"
+            - message: "spec.newRevision of a KvRestore cannot be changed: create a new KvRestore instead"
+              rule: "(has(self.newRevision) ? self.newRevision : 0) == (has(oldSelf.newRevision) ? oldSelf.newRevision : 0)"
           status:
             type: object
             default:
@@ -156,6 +164,10 @@ spec:
                     description: "Number that the recovery gets in the cluster's status."
                     type: integer
                     format: int32
+                  safeRevision:
+                    description: The revision that the operator would have chosen. Set only if spec.newRevision is lower.
+                    type: integer
+                    format: int64
               endedAt:
                 description: Time when the restore reached a final phase.
                 type: string

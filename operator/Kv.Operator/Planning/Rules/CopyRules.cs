@@ -66,6 +66,7 @@ internal static class CopyRules
             newest.MarkedFor,
             $"It is the most recent of {usable.Count} copied volumes. It becomes a new cluster with its own ID.")
         {
+            Revision = usable.Max(each => each.Contents.Revision),
             EndsAdoption = context.Desired.Adopts,
         };
     }

@@ -20,8 +20,9 @@ public static class RestoreChecks
             return "The plan was not confirmed and begun in time.";
         if (restore.QuorumLostSince is { } lost && (context.Quorum.Holds || record.QuorumLostSince != lost))
             return "The cluster has had a quorum again in the meantime.";
-        if (recovery.NewRevision > 0 && context.Observed.Answers.Any(each => each.Revision >= recovery.NewRevision))
-            return "The cluster's revision has passed the one with which the restored cluster would begin.";
+        long? room = recovery.NewRevision - context.Observed.Answers.Max(each => (long?)each.Revision);
+        if (recovery.NewRevision > 0 && room < RevisionFloor.StopMargin && !restore.MayGoBack)
+            return "The cluster's revision has caught up with the one with which the restored cluster would begin.";
         if (recovery.Source != RecoverySource.Survivor)
             return null;
         return ProblemOfSurvivor(context, recovery.Member) ??
