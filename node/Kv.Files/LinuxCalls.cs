@@ -31,6 +31,9 @@ internal static partial class LinuxCalls
     public const uint StatusLinks = 4; // STATX_NLINK
     public const uint StatusInode = 0x100; // STATX_INO
 
+    public const short Writable = 4; // POLLOUT
+
+    public const int NotPermitted = 1; // EPERM
     public const int NotFound = 2; // ENOENT
     public const int Interrupted = 4; // EINTR
     public const int InputOutput = 5; // EIO
@@ -39,6 +42,7 @@ internal static partial class LinuxCalls
     public const int InvalidArgument = 22; // EINVAL
     public const int NoSpace = 28; // ENOSPC
     public const int ReadOnlyFileSystem = 30; // EROFS
+    public const int NoSuchCall = 38; // ENOSYS
     public const int BadMessage = 74; // EBADMSG
     public const int NotSupported = 95; // EOPNOTSUPP
     public const int Unclean = 117; // EUCLEAN
@@ -63,6 +67,12 @@ internal static partial class LinuxCalls
 
     [LibraryImport(LibC, EntryPoint = "pwrite", SetLastError = true)]
     public static partial nint Write(SafeFileHandle file, in byte source, nuint count, long offset);
+
+    [LibraryImport(LibC, EntryPoint = "write", SetLastError = true)]
+    public static partial nint WriteNext(SafeFileHandle file, in byte source, nuint count);
+
+    [LibraryImport(LibC, EntryPoint = "poll", SetLastError = true)]
+    public static partial int Poll(ref PollEntry entries, nuint count, int milliseconds);
 
     [LibraryImport(LibC, EntryPoint = "ftruncate", SetLastError = true)]
     public static partial int SetLength(SafeFileHandle file, long length);
@@ -105,19 +115,30 @@ internal static partial class LinuxCalls
     /// </summary>
     public static bool IsBadSector(IOException fault) => fault.HResult is InputOutput or BadMessage or Unclean;
 
-    /// <summary>The start of <c>struct statx</c>. Unlike <c>struct stat</c>, it is the same on all processors.
+    /// <summary>Fields of <c>struct statx</c>. Unlike <c>struct stat</c>, it is the same on all processors.
     /// </summary>
-    [StructLayout(LayoutKind.Sequential, Size = 256)]
+    [StructLayout(LayoutKind.Explicit, Size = 256)]
     public struct FileStatus
     {
+        [FieldOffset(0)]
         public uint Mask;
-        public uint BlockBytes;
-        public ulong Attributes;
+
+        [FieldOffset(16)]
         public uint LinkCount;
-        public uint User;
-        public uint Group;
-        public uint Mode;
+
+        [FieldOffset(32)]
         public ulong Inode;
+
+        [FieldOffset(136)]
+        public ulong Device;
+    }
+
+    /// <summary><c>struct pollfd</c>.</summary>
+    [StructLayout(LayoutKind.Sequential, Size = 8)]
+    public struct PollEntry
+    {
+        public int File;
+        public short Events;
     }
 
     /// <summary><c>struct flock</c>. If only the kind is set, the lock covers the whole file.</summary>

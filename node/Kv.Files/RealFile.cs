@@ -15,18 +15,7 @@ internal sealed class RealFile(
 
     public long Length => RandomAccess.GetLength(handle);
 
-    public bool IsAtPath
-    {
-        get
-        {
-            const uint Inode = LinuxCalls.StatusInode;
-            if (LinuxCalls.GetStatus(handle, "", LinuxCalls.EmptyPath, Inode, out var opened) != 0)
-                return true; // the kernel cannot tell
-            return LinuxCalls.GetStatus(handle, System.IO.Path.GetFullPath(path), flags: 0, Inode, out var named) == 0
-                ? named.Inode == opened.Inode
-                : Marshal.GetLastPInvokeError() != LinuxCalls.NotFound;
-        }
-    }
+    public bool IsAtPath => Descriptors.IsAtPath(handle, path);
 
     public int Read(long offset, Span<byte> destination)
     {

@@ -27,13 +27,14 @@ internal sealed partial class AuditLog(AuditQueue queue, AuditedKeys reads, Auth
         try
         {
             ILogOutput output = path == UsageSettings.StandardOutput
-                ? new StreamOutput(Console.OpenStandardOutput())
+                ? new DescriptorOutput(descriptor: 1, path)
                 : new RotatingFile(path, settings.AuditRotation, TimeProvider.System);
             if (path != UsageSettings.StandardOutput && EndsWithinLine(path))
                 output.Write(new LogLine(LogLevel.Information, [(byte)'\n']));
             var queue = new AuditQueue(output, dropped, TimeProvider.System)
             {
                 Failed = fault => FailedToWrite(log, path, fault.Message),
+                Abandoned = count => Abandoned(log, path, count),
             };
             return new AuditLog(queue, new AuditedKeys(settings.AuditedReads), authorizer, TimeProvider.System);
         }
@@ -88,10 +89,15 @@ internal sealed partial class AuditLog(AuditQueue queue, AuditedKeys reads, Auth
     [LoggerMessage(Level = LogLevel.Error, Message = "cannot write the audit log; its lines are dropped")]
     private static partial void FailedToWrite(ILogger log, string path, string reason);
 
+    [LoggerMessage(Level = LogLevel.Error, Message = "stopped without writing the last lines of the audit log")]
+    private static partial void Abandoned(ILogger log, string path, long dropped);
+
     // A crash can leave an incomplete last line, to which the next line must not be appended.
     private static bool EndsWithinLine(string path)
     {
-        if (new FileInfo(path) is not { LinkTarget: null, Length: > 0 and var length })
+        FileSystemInfo target = File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)
+            ?? new FileInfo(path);
+        if (target is not FileInfo { Exists: true, Length: > 0 and var length })
             return false;
         using var file = File.OpenHandle(path, share: FileShare.ReadWrite);
         Span<byte> last = stackalloc byte[1];

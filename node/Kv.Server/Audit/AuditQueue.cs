@@ -25,6 +25,7 @@ internal sealed class AuditQueue : IDisposable
     private readonly Thread _thread;
     private ArrayBufferWriter<byte> _waiting = new();
     private long _overflowed; // lines dropped because _waiting was full
+    private long _unrecorded; // lines that the output neither has nor counts
     private bool _isStopping;
 
     // Only the thread uses these.
@@ -42,14 +43,18 @@ internal sealed class AuditQueue : IDisposable
     /// <summary>Called on the queue's thread when the output begins to fail.</summary>
     public Action<Exception>? Failed { get; init; }
 
+    /// <summary>Called on disposal with the number of lines that the output neither has nor counts.</summary>
+    public Action<long>? Abandoned { get; init; }
+
     /// <param name="line">Without its line feed.</param>
     public void Add(ReadOnlySpan<byte> line)
     {
         lock (_lock)
         {
+            Interlocked.Increment(ref _unrecorded);
             if (_waiting.WrittenCount == 0)
                 Monitor.Pulse(_lock);
-            if (_overflowed > 0 || _waiting.WrittenCount + line.Length >= WaitingBytesMax)
+            if (_isStopping || _overflowed > 0 || _waiting.WrittenCount + line.Length >= WaitingBytesMax)
             {
                 _overflowed++;
                 _dropped.Increment();
@@ -71,6 +76,10 @@ internal sealed class AuditQueue : IDisposable
         }
 
         _thread.Join(FlushTimeout);
+
+        // The metric ends with the process, so the last count goes to the member's log.
+        if (Interlocked.Exchange(ref _unrecorded, 0) is > 0 and var lost)
+            Abandoned?.Invoke(lost);
     }
 
     private void Run()
@@ -105,7 +114,11 @@ internal sealed class AuditQueue : IDisposable
             ReadOnlySpan<byte> piece = lines[..(least + lines[least..].IndexOf((byte)'\n') + 1)];
             lines = lines[piece.Length..];
             if (TryWriteGap() && TryWrite(piece.ToArray()))
+            {
+                Interlocked.Add(ref _unrecorded, -piece.Count((byte)'\n'));
                 continue;
+            }
+
             _missing += piece.Count((byte)'\n');
             _dropped.Add(piece.Count((byte)'\n'));
         }
@@ -120,6 +133,7 @@ internal sealed class AuditQueue : IDisposable
         string line = $$"""{"ts":"{{_time.GetUtcNow().UtcDateTime:O}}","dropped":{{_missing}}}""";
         if (!TryWrite(Encoding.UTF8.GetBytes(_hasFailed ? $"\n{line}\n" : $"{line}\n")))
             return false;
+        Interlocked.Add(ref _unrecorded, -_missing);
         (_missing, _hasFailed) = (0, false);
         return true;
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.IO.Compression;
+using Kv.Files;
 using Kv.Server.Configuration;
 
 namespace Kv.Server.Logging;
@@ -44,7 +45,7 @@ internal sealed class RotatingFile : ILogOutput
     public void Write(LogLine line)
     {
         // If the file was deleted or moved away, its readers would miss further lines.
-        if (_file is { CanSeek: true } open && !IsAtPath(open))
+        if (_file is { CanSeek: true } open && !Descriptors.IsAtPath(open.SafeFileHandle, _path))
         {
             open.Dispose();
             _file = null;
@@ -79,10 +80,6 @@ internal sealed class RotatingFile : ILogOutput
         BufferSize = 0,
         UnixCreateMode = permissions,
     });
-
-    // .NET has no inode numbers. Another file almost never has the same length.
-    private bool IsAtPath(FileStream file) =>
-        new FileInfo(_path) is { Exists: true } named && (named.LinkTarget is not null || named.Length == file.Length);
 
     private void MoveToBackup()
     {

@@ -1,5 +1,7 @@
+using System.IO.Pipes;
 using System.Text;
 using System.Text.Json.Nodes;
+using Kv.Files;
 using Kv.Server.Audit;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
@@ -66,6 +68,47 @@ public sealed class AuditQueueTests
         file.Write(new LogLine(LogLevel.Information, [2]));
 
         Assert.Equal([2], File.ReadAllBytes(path));
+    }
+
+    [Fact]
+    public void Lines_for_a_closed_pipe_are_counted_and_reported_at_the_end()
+    {
+        using var pipe = new AnonymousPipeServerStream(PipeDirection.Out);
+        pipe.DisposeLocalCopyOfClientHandle();
+        using var output = new DescriptorOutput(pipe.SafePipeHandle.DangerousGetHandle(), "pipe");
+        (var dropped, long lost) = (new Counter(), 0);
+        using (var queue = new AuditQueue(output, dropped, TimeProvider.System) { Abandoned = count => lost = count })
+            queue.Add(Line);
+
+        Assert.Equal((1, 1), (dropped.Value, lost));
+    }
+
+    [Theory]
+    [InlineData("audit")]
+    [InlineData("link")]
+    public void A_file_that_is_replaced_by_one_of_the_same_length_is_opened_again(string name)
+    {
+        using var folder = new TempDirectory();
+        File.CreateSymbolicLink(folder["link"], folder["audit"]);
+        using var file = new RotatingFile(folder[name], new LogRotation(), TimeProvider.System);
+
+        File.Move(folder["audit"], folder["old"]);
+        File.WriteAllBytes(folder["audit"], []);
+        file.Write(new LogLine(LogLevel.Information, [1]));
+
+        Assert.Equal([1], File.ReadAllBytes(folder["audit"]));
+    }
+
+    [Fact]
+    public void A_file_is_not_at_a_path_that_cannot_be_followed()
+    {
+        using var folder = new TempDirectory();
+        using FileStream file = File.Create(folder["audit"]);
+        Assert.True(Descriptors.IsAtPath(file.SafeFileHandle, folder["audit"]));
+
+        File.Delete(folder["audit"]);
+        File.CreateSymbolicLink(folder["audit"], folder["audit"]);
+        Assert.False(Descriptors.IsAtPath(file.SafeFileHandle, folder["audit"]));
     }
 
     private sealed class Output(Action beforeWrite) : ILogOutput
