@@ -15,6 +15,9 @@ public enum ConnectionLimit
 
     /// <summary>The client stopped reading from its socket.</summary>
     Stalled,
+
+    /// <summary>The client had paused streams whose memory other calls lacked. Only those streams were reset.</summary>
+    Paused,
 }
 
 /// <summary>Limits the number of connections on one kind of port, and holds their memory budget. A connection counts
@@ -59,7 +62,8 @@ public sealed class ConnectionQuota(int countMax = int.MaxValue, MemoryBudget? m
     public long Refused(ConnectionLimit limit) => Interlocked.Read(ref _refused[(int)limit]);
 
     /// <summary>Closes the connections of stalled clients that hold memory which other clients need. A lack of memory
-    /// closes a connection in no other case. Call it once a second, from one thread.</summary>
+    /// closes a connection in no other case. If a client has only paused some streams, those are reset instead. Call
+    /// it once a second, from one thread.</summary>
     public void CloseStalled()
     {
         foreach (ConnectionSlot slot in Slots())

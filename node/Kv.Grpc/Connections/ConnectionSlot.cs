@@ -56,7 +56,8 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
     /// </summary>
     public bool IsCrowded => IsOverdrawn && !IsModest;
 
-    /// <summary>Whether a request is incomplete, or a response waits for flow-control credit.</summary>
+    /// <summary>Whether a request is incomplete, or a response waits for flow-control credit. Streaming calls that the
+    /// client has paused one by one do not count.</summary>
     public bool WaitsForClient
     {
         get => _waitsForClient;
@@ -77,6 +78,9 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
 
     /// <summary>Asks the connection to update <see cref="WaitsForClient"/>. Must not block.</summary>
     public Action? OnChecked { get; set; }
+
+    /// <summary>Whether other calls, of any connection, lack memory that this connection holds.</summary>
+    public bool IsMemoryWanted => Memory.AreMessagesWanted || (!IsModest && Memory.Streams.IsWanted);
 
     private bool IsOverdrawn => quota.Memory.Streams.Bytes > quota.Memory.Streams.BytesMax / 4 * 5;
 
@@ -121,7 +125,7 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
 
         bool isSilent = !HasProgressed(ref _progress) && (_progress.Tcp.HasUnsent || WaitsForClient);
         _silentChecks = isSilent ? Math.Min(_silentChecks + 1, checksMax) : 0;
-        if (_silentChecks == checksMax && (Memory.AreMessagesWanted || (!IsModest && Memory.Streams.IsWanted)))
+        if (_silentChecks == checksMax && IsMemoryWanted)
             Evict(ConnectionLimit.Memory);
         else
             OnChecked?.Invoke();
@@ -134,6 +138,8 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
         quota.CountRefusal(limit, remote);
         (OnEvicted ?? abort)();
     }
+
+    public void CountPausedStreams() => quota.CountRefusal(ConnectionLimit.Paused, remote);
 
     public void Abort() => abort();
 

@@ -53,7 +53,7 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
         application.DisposeContext(call, fault);
         if (fault is BadHttpRequestException bad && !stream.HasStarted)
             stream.StatusCode = bad.StatusCode;
-        else if (fault is not null)
+        else if (!answering.IsCompletedSuccessfully) // a cancelled task has no exception
             call.Transport.Reset();
 
         stream.EndResponse();

@@ -319,7 +319,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         if (_isAskedForWaits)
         {
             _isAskedForWaits = false;
-            Slot.WaitsForClient = _session.WaitsForClient;
+            _session.CheckPauses();
         }
 
         if (_isCheckingStalls)

@@ -78,9 +78,6 @@ internal sealed unsafe class Http2Session : IDisposable
     /// <summary>Whether <see cref="Send"/> has left work that only a thread of the pool may do.</summary>
     public bool HasMoreToSend => _turns.IsAnyReady(_session);
 
-    public bool WaitsForClient =>
-        _streams.Exists(static stream => stream is { WaitsForRequest: true } or { HasUnsentResponse: true });
-
     /// <summary>Whether the session was disposed with so many streams that not all of them know it yet.</summary>
     public bool IsAbandoned { get; private set; }
 
@@ -192,6 +189,9 @@ internal sealed unsafe class Http2Session : IDisposable
 
     /// <inheritdoc cref="StallCheck.TryReset"/>
     public bool TryResetStalled() => _stalls.TryReset(_session, _streams);
+
+    /// <inheritdoc cref="StallCheck.CheckPauses"/>
+    public void CheckPauses() => _stalls.CheckPauses(_session, _streams);
 
     /// <summary>Aborts all streams and frees the session.</summary>
     public void Dispose()
@@ -366,7 +366,7 @@ internal sealed unsafe class Http2Session : IDisposable
 
     private void OnProgress(Http2Stream stream)
     {
-        stream.StalledChecks = 0;
+        stream.StalledChecks = stream.PausedChecks = 0;
         _connection.Slot.CountStep();
     }
 

@@ -191,6 +191,9 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     /// <summary>The number of stall checks since the client last sent or accepted a part of this stream.</summary>
     public int StalledChecks { get; set; }
 
+    /// <summary>The seconds for which the client has kept this stream's window closed.</summary>
+    public int PausedChecks { get; set; }
+
     /// <summary>Whether a unary call lacks a part of its request. A streaming call may be silent for days, and has no
     /// <see cref="HostContext"/>.</summary>
     public bool WaitsForRequest => !IsRequestWhole && HostContext is { Share.IsActive: true };
@@ -203,7 +206,7 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
     public void Begin(int id)
     {
         Id = id;
-        (StalledChecks, IsTimedOut, TurnBytes) = (0, false, 0);
+        (StalledChecks, PausedChecks, IsTimedOut, TurnBytes) = (0, 0, false, 0);
         _requestFeature.Method = null!;
         _requestFeature.Scheme = "http";
         Target = null;

@@ -24,6 +24,7 @@ internal static unsafe partial class Nghttp2
     // Error codes, RFC 9113 7.
     public const uint NoError = 0;
     public const uint ProtocolError = 1;
+    public const uint InternalError = 2;
     public const uint RefusedStream = 7;
     public const uint Cancel = 8;
     public const uint EnhanceYourCalm = 11;

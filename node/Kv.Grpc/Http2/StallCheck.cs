@@ -8,7 +8,35 @@ internal sealed class StallCheck(ConnectionSlot slot)
     /// progress, so a stream is reset only after one further check.</summary>
     public const int ChecksPerTimeout = 2;
 
+    // Each reset ends a handler with an exception, so thousands at once would delay other calls.
+    private const int ResetsPerCheckMax = 1024;
+
     private ClientProgress _progress;
+
+    /// <summary>Resets the streaming calls that have been paused for long, if other calls need their memory. Updates
+    /// <see cref="ConnectionSlot.WaitsForClient"/> from the other streams. Call it once a second.</summary>
+    public void CheckPauses(nint session, List<Http2Stream?> streams)
+    {
+        (bool isWanted, bool hasWindow) = (slot.IsMemoryWanted, Nghttp2.RemoteWindow(session) > 0);
+        (bool waits, int resets) = (false, 0);
+        foreach (Http2Stream? stream in streams)
+        {
+            if (stream is not ({ WaitsForRequest: true } or { HasUnsentResponse: true }))
+                continue;
+            bool isPaused = hasWindow && stream is { HostContext: null, IsTimedOut: false }
+                && Nghttp2.RemoteWindow(session, stream.Id) <= 0;
+            waits |= !isPaused;
+            if (isPaused && ++stream.PausedChecks >= ConnectionQuota.StallChecks && isWanted
+                && resets++ < ResetsPerCheckMax)
+            {
+                Reset(session, stream);
+            }
+        }
+
+        slot.WaitsForClient = waits;
+        if (resets > 0)
+            slot.CountPausedStreams();
+    }
 
     /// <returns>False if an earlier reset could not be sent, because the client does not read its socket.</returns>
     public bool TryReset(nint session, List<Http2Stream?> streams)
@@ -30,10 +58,16 @@ internal sealed class StallCheck(ConnectionSlot slot)
                 return false;
             if (stream.IsTimedOut || stream.StalledChecks <= ChecksPerTimeout || (stream.MayPause && !isWanted))
                 continue;
-            stream.IsTimedOut = true;
-            _ = Nghttp2.SubmitReset(session, 0, stream.Id, Nghttp2.Cancel);
+            Reset(session, stream);
         }
 
         return true;
+    }
+
+    // etcd's Go client resumes a watch after INTERNAL_ERROR, but gives it up after CANCEL.
+    private static void Reset(nint session, Http2Stream stream)
+    {
+        stream.IsTimedOut = true;
+        _ = Nghttp2.SubmitReset(session, 0, stream.Id, stream.MayPause ? Nghttp2.InternalError : Nghttp2.Cancel);
     }
 }

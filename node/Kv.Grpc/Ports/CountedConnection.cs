@@ -8,11 +8,18 @@ namespace Kv.Grpc;
 /// </summary>
 internal sealed class CountedConnection : WrappedConnection
 {
-    private readonly ConnectionSlot _slot;
+    private static readonly TimeSpan Linger = TimeSpan.FromSeconds(30);
 
-    public CountedConnection(ConnectionContext socket, ConnectionQuota quota)
+    private readonly ConnectionSlot _slot;
+    private readonly TimeProvider _time;
+    private ITimer? _closing;
+    private ClientProgress _progress;
+    private bool _isChecked;
+
+    public CountedConnection(ConnectionContext socket, ConnectionQuota quota, TimeProvider time)
         : base(socket, socket.Transport)
     {
+        _time = time;
         _slot = quota.Admit(socket.RemoteEndPoint, Features.Get<IConnectionSocketFeature>()?.Socket, socket.Abort);
         Features.Set(_slot);
     }
@@ -20,18 +27,32 @@ internal sealed class CountedConnection : WrappedConnection
     /// <summary>Called after the socket has been closed.</summary>
     public Action? OnClosed { get; set; }
 
+    /// <summary>Closing waits until the last bytes are sent. From now on, the socket is aborted if its client stops
+    /// reading them.</summary>
+    public void BeginClose() => _closing ??= _time.CreateTimer(_ => AbortIfStalled(), state: null, Linger, Linger);
+
     public override async ValueTask DisposeAsync()
     {
         try
         {
+            BeginClose();
             await base.DisposeAsync();
         }
         finally
         {
+            await (_closing?.DisposeAsync() ?? default);
             _slot.Release();
             Action? closed = OnClosed;
             OnClosed = null;
             closed?.Invoke();
         }
+    }
+
+    private void AbortIfStalled()
+    {
+        bool isFirstCheck = !_isChecked;
+        _isChecked = true;
+        if (!_slot.HasProgressed(ref _progress) && !isFirstCheck)
+            _slot.Evict(ConnectionLimit.Stalled);
     }
 }

@@ -103,7 +103,7 @@ internal sealed class MultiplexedPort(
         ConnectionQuota quota = settings.Quota ?? new ConnectionQuota();
         while (await listener.AcceptAsync() is { } connection)
         {
-            Task sorting = DetectProtocolAsync(new CountedConnection(connection, quota));
+            Task sorting = DetectProtocolAsync(new CountedConnection(connection, quota, time));
             if (sorting.IsCompleted)
                 continue;
             lock (_lock)
@@ -153,7 +153,7 @@ internal sealed class MultiplexedPort(
         + $"Content-Length: {text.Length}\r\n\r\n{text}");
 
     private async Task<ConnectionContext> SecureAsync(
-        ConnectionContext plain, IServerTls tls, CancellationToken cancellationToken)
+        CountedConnection plain, IServerTls tls, CancellationToken cancellationToken)
     {
         await Task.Yield(); // keep the expensive handshake out of the accept loop
         (bool areTls, bool areText) = await FirstBytes.AreTlsAsync(plain.Transport.Input, cancellationToken);

@@ -15,12 +15,13 @@ internal sealed class SecuredConnection : WrappedConnection, ITlsConnectionFeatu
     // The maximum payload of a TLS record.
     private const int BufferBytes = 16 * 1024;
 
+    private readonly Action _beginClose;
     private readonly SslStream _tls;
 
-    public SecuredConnection(ConnectionContext plain, SslStream tls)
+    public SecuredConnection(CountedConnection plain, SslStream tls)
         : base(plain, PipesOf(tls, plain.Transport.Output))
     {
-        _tls = tls;
+        (_tls, _beginClose) = (tls, plain.BeginClose);
         ClientCertificate = tls.RemoteCertificate as X509Certificate2;
         ApplicationProtocol = tls.NegotiatedApplicationProtocol.Protocol;
         Features.Set<ITlsConnectionFeature>(this);
@@ -44,6 +45,7 @@ internal sealed class SecuredConnection : WrappedConnection, ITlsConnectionFeatu
 
     public override async ValueTask DisposeAsync()
     {
+        _beginClose();
         await WriteCloseNotifyAsync();
         await _tls.DisposeAsync();
         await base.DisposeAsync();

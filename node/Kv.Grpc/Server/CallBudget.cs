@@ -12,6 +12,7 @@ public sealed class CallBudget(MemoryBudget memory, Status refusal)
 {
     private readonly long[] _refused = new long[Enum.GetValues<CallLimit>().Length];
     private Cells _cells;
+    private long _uploadBytes;
     private volatile bool _isMemoryFull;
 
     public MemoryBudget Memory => memory;
@@ -76,6 +77,19 @@ public sealed class CallBudget(MemoryBudget memory, Status refusal)
         CountRefusal(fitsConnection ? CallLimit.Bytes : CallLimit.ConnectionBytes);
         return false;
     }
+
+    /// <summary>Counts bytes that an <see cref="Upload"/> reserves until it is complete, however long that takes.
+    /// </summary>
+    internal bool TryAddUpload(long bytes)
+    {
+        long total = Interlocked.Add(ref _uploadBytes, bytes);
+        if (total == bytes || total <= Limits.BytesMax / 4 * 3)
+            return true;
+        RemoveUpload(bytes);
+        return false;
+    }
+
+    internal void RemoveUpload(long bytes) => Interlocked.Add(ref _uploadBytes, -bytes);
 
     // Padded so that the counter has its own cache line, regardless of the object's alignment.
     [StructLayout(LayoutKind.Explicit, Size = 128)]

@@ -8,9 +8,11 @@ internal sealed class CallReservation
 {
     private CallBudget? _budget;
     private ConnectionLoad? _connection;
-    private MemoryShare? _requests;
+    private MemoryAccount? _account;
+    private Upload? _upload;
     private GrpcMethod? _method;
     private bool _isCounted;
+    private bool _awaitsRequest;
     private long _held;
 
     /// <summary>Whether the call has been admitted and has not ended.</summary>
@@ -23,9 +25,9 @@ internal sealed class CallReservation
             return false;
         _budget = budget;
         _connection = transport.Load;
-        _requests = transport.Slot?.Memory.Requests; // the origin of an in-process call counts its request already
+        _account = transport.Slot?.Memory; // the origin of an in-process call counts its request already
         _method = method;
-        _isCounted = true;
+        (_isCounted, _awaitsRequest) = (true, false);
         if (method.HasBackpressure)
             _connection?.BeginCall();
         return true;
@@ -37,13 +39,50 @@ internal sealed class CallReservation
     {
         if (_budget is not { } budget)
             return true;
-        _requests ??= new MemoryShare(budget.Memory.Requests);
+        MemoryShare requests = (_account ??= new MemoryAccount(budget.Memory)).Requests;
         if (_method is { HasPriority: true })
-            _requests.Add(bytes);
-        else if (!budget.TryHold(bytes, _requests))
+            requests.Add(bytes);
+        else if (!budget.TryHold(bytes, requests))
             return false;
         Interlocked.Add(ref _held, bytes);
         return true;
+    }
+
+    /// <inheritdoc cref="Upload.TryReceive"/>
+    public bool TryReceive(long arrived, long length)
+    {
+        if (_budget is not { } budget)
+            return true;
+        Upload upload = _upload ??= new Upload(
+            budget, _account ??= new MemoryAccount(budget.Memory), hasPriority: _method is { HasPriority: true });
+        return upload.TryReceive(arrived, length);
+    }
+
+    /// <returns>The bytes that stay reserved, as if by <see cref="TryHold"/>.</returns>
+    public long EndUpload()
+    {
+        if (_upload is null || Interlocked.Exchange(ref _upload, null) is not { } upload)
+            return 0;
+        long bytes = upload.End();
+        Interlocked.Add(ref _held, bytes);
+        return bytes;
+    }
+
+    /// <summary>Stops counting the call against the limit on calls until <see cref="TryResume"/>. Otherwise one client
+    /// that sends only headers could use up that limit.</summary>
+    public void AwaitRequest()
+    {
+        if (_awaitsRequest || !_isCounted || _budget is null || _method!.HasPriority)
+            return;
+        _awaitsRequest = true;
+        _budget.Leave();
+    }
+
+    /// <summary>Returns false if the limit on calls was reached while the request arrived.</summary>
+    public bool TryResume()
+    {
+        _awaitsRequest = _awaitsRequest && !_budget!.TryEnter();
+        return !_awaitsRequest;
     }
 
     public void ReleaseBytes(long bytes)
@@ -51,7 +90,7 @@ internal sealed class CallReservation
         if (_budget is null)
             return;
         Interlocked.Add(ref _held, -bytes);
-        _requests!.Add(-bytes);
+        _account!.Requests.Add(-bytes);
     }
 
     /// <summary>Stops counting the call as one in flight. Otherwise one client that reads nothing could use up the
@@ -61,7 +100,7 @@ internal sealed class CallReservation
         if (!_isCounted)
             return;
         _isCounted = false;
-        if (!_method!.HasPriority)
+        if (!_method!.HasPriority && !_awaitsRequest)
             _budget?.Leave();
         if (_method.HasBackpressure)
             _connection?.EndCall();
@@ -72,8 +111,9 @@ internal sealed class CallReservation
     {
         if (_method is null)
             return;
-        _requests?.Add(-Interlocked.Exchange(ref _held, 0));
+        EndUpload();
+        _account?.Requests.Add(-Interlocked.Exchange(ref _held, 0));
         Leave();
-        (_method, _budget, _connection, _requests) = (null, null, null, null);
+        (_method, _budget, _connection, _account) = (null, null, null, null);
     }
 }

@@ -18,6 +18,7 @@ public sealed class PlainHttpCall
     private readonly CallBudget? _budget;
     private Dictionary<string, StringValues>? _query;
     private Reservation? _memory;
+    private Upload? _upload;
     private long _held;
 
     internal PlainHttpCall(CallTransport transport, CallBudget? budget)
@@ -104,6 +105,19 @@ public sealed class PlainHttpCall
         return true;
     }
 
+    /// <summary>Counts the bytes so far of an incomplete request, until <see cref="EndUpload"/>. Returns false if the
+    /// request must be rejected.</summary>
+    public bool TryReceive(long bytes) => _budget is null || bytes <= MemoryBudget.SmallBytes
+        || (_upload ??= new Upload(_budget, _transport.Memory, isAlone: !IsHttp2)).TryReceive(bytes, length: bytes);
+
+    /// <returns>The bytes that stay reserved, as if by <see cref="TryHold"/>.</returns>
+    public long EndUpload()
+    {
+        long bytes = Interlocked.Exchange(ref _upload, null)?.End() ?? 0;
+        Interlocked.Add(ref _held, bytes);
+        return bytes;
+    }
+
     public void ReleaseBytes(long bytes)
     {
         Interlocked.Add(ref _held, -bytes);
@@ -148,6 +162,7 @@ public sealed class PlainHttpCall
     /// <summary>Releases the request's remaining reservations.</summary>
     internal void End()
     {
+        EndUpload();
         ReleaseBytes(Volatile.Read(ref _held));
         _memory?.Release();
         _transport.Slot?.WaitsForClient = false;

@@ -46,9 +46,11 @@ internal sealed class RequestReader
     {
         while (true)
         {
-            ReadResult read = await ReadAsync(CancellationToken.None);
-            if (TryTakeOnly(read, out ReadOnlySequence<byte> message))
-                return message;
+            ValueTask<ReadResult> reading = ReadAsync(CancellationToken.None);
+            if (!reading.IsCompleted)
+                _share!.AwaitRequest();
+            if (TryTakeOnly(await reading, out ReadOnlySequence<byte> message))
+                return _share!.TryResume() ? message : throw new RpcException(_budget!.Refusal);
         }
     }
 
@@ -170,11 +172,8 @@ internal sealed class RequestReader
                     "cardinality violation: received no request message for a call that takes one"))
                 : Truncated();
         }
-        else
-        {
-            Announce(read.Buffer);
-        }
 
+        Announce(read.Buffer);
         KeepForMore(read);
         return false;
     }
@@ -183,6 +182,7 @@ internal sealed class RequestReader
     {
         _end = frame.Payload.End;
         _isHeld = true;
+        _counted += _share!.EndUpload();
         Count(frame.Payload.Length);
         Message = frame.Payload;
         if (frame.IsCompressed)
@@ -197,8 +197,11 @@ internal sealed class RequestReader
     // Reserves budget as soon as the length prefix has arrived, before the rest of the message is buffered.
     private void Announce(in ReadOnlySequence<byte> buffer)
     {
-        if (_counted == 0 && MessageFrame.TryReadLength(buffer, _limits, out uint length))
-            Count(length);
+        if (MessageFrame.TryReadLength(buffer, _limits, out uint length) && length > MemoryBudget.SmallBytes
+            && !_share!.TryReceive(buffer.Length - MessageFrame.PrefixBytes, length))
+        {
+            throw new RpcException(_budget!.Refusal);
+        }
     }
 
     // Does nothing if the bytes were already reserved when the prefix arrived.

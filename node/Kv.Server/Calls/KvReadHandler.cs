@@ -176,13 +176,19 @@ internal sealed class KvReadHandler(
         RangeReply answer = store.Range(request, headers.ForReply());
         long bytes = answer.EncodedBytes;
         var attempt = ReadAttempt.Of(answer, Recheck(caller, answer.Error), call, reply);
-        if (attempt.LackingBytes == 0)
+        if (attempt.LackingBytes != 0)
+            return attempt;
+        try
         {
             ReadTracing.End(span, attempt.Error, bytes);
             observer.OnRange(call, attempt.Error, bytes);
+            return attempt;
         }
-
-        return attempt;
+        catch
+        {
+            attempt.Unsent?.Dispose();
+            throw;
+        }
     }
 
     private ReadAttempt ReadTxn(ReadOnlySpan<byte> request, GrpcCall call, MessageWriter reply, Activity? span)
@@ -199,22 +205,30 @@ internal sealed class KvReadHandler(
             error = KvError.AnswerTooLarge;
         else if (!call.Memory.TryRaise(cost.ReadBytes))
             return new ReadAttempt(error, LackingBytes: cost.ReadBytes);
-        int ranges = 0;
-        if (error == KvError.None)
-            error = store.ReadTxn(request, headers.ForReply(), answer, out ranges);
-
-        // An empty transaction succeeds even for an anonymous caller.
-        error = error == KvError.None && caller.IsAnonymous
-            ? authorizer.CheckTxn(caller, request)
-            : Recheck(caller, error);
-        var attempt = ReadAttempt.Of(answer, error, call, reply);
-        if (attempt.LackingBytes == 0)
+        try
         {
-            ReadTracing.End(span, error);
-            observer.OnTxn(call, error, ranges);
-        }
+            int ranges = 0;
+            if (error == KvError.None)
+                error = store.ReadTxn(request, headers.ForReply(), answer, out ranges);
 
-        return attempt;
+            // An empty transaction succeeds even for an anonymous caller.
+            error = error == KvError.None && caller.IsAnonymous
+                ? authorizer.CheckTxn(caller, request)
+                : Recheck(caller, error);
+            var attempt = ReadAttempt.Of(answer, error, call, reply);
+            if (attempt.LackingBytes == 0)
+            {
+                ReadTracing.End(span, error);
+                observer.OnTxn(call, error, ranges);
+            }
+
+            return attempt;
+        }
+        catch
+        {
+            answer.Dispose(); // its rows pin pages of the database
+            throw;
+        }
     }
 
     private async Task StreamAsync(byte[] request, ServerCallContext context)

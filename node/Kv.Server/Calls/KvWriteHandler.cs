@@ -169,9 +169,7 @@ internal sealed class KvWriteHandler(
                 return new ValueTask<Status>(GrpcErrors.ToStatus(error));
 
             // The write has been applied, so its response is sent even if it needs more than was reserved.
-            ResponseBuffer response = proposal.Reply.Writer.Detach();
-            call.Memory.Settle(response.Shrink());
-            return StoreResponses.SendAsync(response, call);
+            return StoreResponses.SendAsync(proposal.Reply.Writer.Detach(), call, isReserved: false);
         }
         finally
         {

@@ -21,14 +21,24 @@ internal readonly record struct ReadAttempt(KvError Error, IStoreResponse? Unsen
 
     private bool IsAbandoned { get; init; }
 
-    /// <summary>Takes ownership of the response.</summary>
+    /// <summary>Takes ownership of the response, also if it throws.</summary>
     public static ReadAttempt Of(IStoreResponse response, KvError error, GrpcCall call, MessageWriter reply)
     {
-        if (error == KvError.None && StoreResponses.TryCopy(response, reply))
-            return default;
-        long bytes = error == KvError.None ? response.Shrink() : 0;
-        if (error == KvError.None && call.Memory.TryResize(bytes))
-            return new ReadAttempt(error, response);
+        long bytes;
+        try
+        {
+            if (error == KvError.None && StoreResponses.TryCopy(response, reply))
+                return default;
+            bytes = error == KvError.None ? response.Shrink() : 0;
+            if (error == KvError.None && call.Memory.TryResize(bytes))
+                return new ReadAttempt(error, response);
+        }
+        catch
+        {
+            response.Dispose();
+            throw;
+        }
+
         response.Dispose();
         return new ReadAttempt(error, LackingBytes: bytes) { HadPendingRows = bytes > PendingBytesMin };
     }

@@ -16,7 +16,7 @@ internal static class StoreResponses
     public const int TurnBytes = 64 * 1024;
 
     /// <summary>Copies the response to the reply and disposes it. If it must not be copied, returns false and leaves it
-    /// to the caller.</summary>
+    /// to the caller. So does an exception.</summary>
     public static bool TryCopy(IStoreResponse response, MessageWriter reply)
     {
         if (!reply.MayCopy(response.EncodedBytes))
@@ -26,11 +26,14 @@ internal static class StoreResponses
         return true;
     }
 
-    /// <summary>Sends and disposes a response whose memory the call has reserved.</summary>
-    public static async ValueTask<Status> SendAsync(IStoreResponse response, GrpcCall call)
+    /// <summary>Sends and disposes a response.</summary>
+    /// <param name="isReserved">If false, its memory is charged now, even if that overdraws the budget.</param>
+    public static async ValueTask<Status> SendAsync(IStoreResponse response, GrpcCall call, bool isReserved = true)
     {
         using (response)
         {
+            if (!isReserved)
+                call.Memory.Settle(response.Shrink());
             call.BeginMessage(response.EncodedBytes);
             bool isSent = await call.TryWriteAsync(response, response.EncodedBytes, isPinning: true);
             return isSent ? Status.DefaultSuccess : Status.DefaultCancelled;

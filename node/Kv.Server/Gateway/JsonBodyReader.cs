@@ -29,7 +29,7 @@ internal sealed class JsonBodyReader(
             if (read.IsCompleted && !scanner.IsDone)
                 scanner.End();
             http.OnReceived(isIncomplete: !scanner.IsDone && scanned > MemoryBudget.SmallBytes);
-            bool hasRoom = TryHold(scanner.IsDone ? 2 * scanned : scanned); // a complete value is copied
+            bool hasRoom = scanner.IsDone ? TryHold(2 * scanned) : http.TryReceive(scanned); // Take makes a copy
             if (scanner.IsDone && hasRoom)
                 return Take(read.Buffer.Slice(0, scanned));
 
@@ -71,6 +71,7 @@ internal sealed class JsonBodyReader(
     // A small body is covered by the fixed amount that every call reserves.
     private bool TryHold(long bytes)
     {
+        _held += http.EndUpload();
         if (bytes <= Math.Max(_held, MemoryBudget.SmallBytes))
             return true;
         if (!http.TryHold(bytes - _held))

@@ -10,6 +10,7 @@ public sealed class ConnectionMetrics
     [
         ("connections", ConnectionLimit.Connections),
         ("memory", ConnectionLimit.Memory),
+        ("paused", ConnectionLimit.Paused),
         ("stalled", ConnectionLimit.Stalled),
     ];
 
@@ -31,7 +32,8 @@ public sealed class ConnectionMetrics
             part => part.WaitingCount);
         registry.Add(new CallbackFamily(
             "kv_node_connections_refused_total", MetricKind.Counter,
-            "Connections closed, and calls on spare connections rejected, by reason.", Refused));
+            "Connections closed, resets of paused streams, and calls on spare connections rejected, by reason.",
+            Refused));
 
         void Parts(string name, string help, Func<BudgetPart, double> read) => registry.Add(new CallbackFamily(
             name, MetricKind.Gauge, help, () => OfParts(read)));

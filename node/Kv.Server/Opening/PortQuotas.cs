@@ -85,11 +85,15 @@ internal sealed partial class PortQuotas
 
     [LoggerMessage(
         LogLevel.Warning,
-        "closed a connection whose client stopped reading or sending, because other clients waited for its memory")]
+        "closed a connection whose client stopped reading or sending, because other calls waited for its memory")]
     private static partial void HeldMemory(ILogger log, string port, string? remoteAddr, int stalledSeconds);
 
     [LoggerMessage(LogLevel.Warning, "closed a connection whose client stopped reading")]
     private static partial void Stalled(ILogger log, string port, string? remoteAddr);
+
+    [LoggerMessage(
+        LogLevel.Warning, "reset streams that their client had paused, because other calls waited for their memory")]
+    private static partial void Paused(ILogger log, string port, string? remoteAddr, int stalledSeconds);
 
     private ConnectionQuota Create(string port, int countMax, ConnectionQuota? spare)
     {
@@ -112,6 +116,8 @@ internal sealed partial class PortQuotas
                 TooMany(_log, port, address, quota!.CountMax);
             else if (limit == ConnectionLimit.Memory)
                 HeldMemory(_log, port, address, ConnectionQuota.StallChecks);
+            else if (limit == ConnectionLimit.Paused)
+                Paused(_log, port, address, ConnectionQuota.StallChecks);
             else
                 Stalled(_log, port, address);
         }

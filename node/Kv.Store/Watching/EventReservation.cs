@@ -26,7 +26,7 @@ internal sealed class EventReservation(MemoryShare share, PendingTotal total)
 
         // A revision cannot be split, so it must not wait for more room than the part can ever have.
         needed = Math.Min(needed + Steps(_smallCost + small) - Steps(_smallCost), share.Part.LargeBytes);
-        if ((needed > 0 || small < cost) && !share.HasRoom(needed))
+        if ((needed > 0 || small < cost) && !share.HasRoom(needed, isStreamEmpty: _smallCost == 0))
             return false;
 
         AddSmall(small);

@@ -3,12 +3,15 @@ namespace Kv.Memory;
 /// <summary>One part of a <see cref="MemoryBudget"/>, with the queue of callers that wait for its memory. Thread-safe.
 /// <para>Any connection may reserve memory until the fraction <c>openShare</c> of the part is in use. Beyond that, a
 /// connection gets more only while it holds at most an eighth of the free memory. Clients that request large responses
-/// and do not read them are therefore stopped early, and leave room for the others.</para></summary>
+/// and do not read them are therefore stopped early, and leave room for the others. A stream that holds nothing
+/// may use three quarters of the part in any case, so that it does not wait for its connection's paused streams.
+/// </para></summary>
 public sealed class BudgetPart
 {
     private const int FairPart = 8;
     private const int LargePart = 4;
     private const int OversizeTimes = 2;
+    private const double EmptyStreamShare = 0.75;
 
     // The queue is polled while it is not empty, so that releasing memory is a single subtraction.
     private static readonly TimeSpan ServeInterval = TimeSpan.FromMilliseconds(5);
@@ -67,10 +70,10 @@ public sealed class BudgetPart
     public void OnRefused() => Volatile.Write(ref _refusedAt, _time.GetTimestamp());
 
     // An empty part accepts a reservation of any size, because an oversized one could otherwise never succeed.
-    internal bool Fits(long heldBytes, long bytes)
+    internal bool Fits(long heldBytes, long bytes, bool isStreamEmpty)
     {
         (long used, long max) = (Bytes, BytesMax);
-        return used <= 0 || used + bytes <= max * _openShare
+        return used <= 0 || used + bytes <= max * (isStreamEmpty ? EmptyStreamShare : _openShare)
             || (bytes <= max - used && heldBytes <= (max - used) / FairPart);
     }
 
@@ -107,7 +110,7 @@ public sealed class BudgetPart
             _waiters.RemoveAll(waiter =>
             {
                 bool isCancelled = waiter.CancellationToken.IsCancellationRequested;
-                if (!isCancelled && !waiter.Share.HasRoom(waiter.Bytes))
+                if (!isCancelled && !waiter.Share.HasRoom(waiter.Bytes, isStreamEmpty: !waiter.Reserves))
                     return false;
                 if (!isCancelled && waiter.Reserves)
                     waiter.Share.Add(waiter.Bytes);

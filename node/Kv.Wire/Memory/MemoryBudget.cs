@@ -20,7 +20,7 @@ namespace Kv.Memory;
 /// is proposed (<c>WriteAdmission</c>), and may overdraw the budget afterwards. A large response only refers to the
 /// store's rows, and the connection copies them as the client reads (<see cref="IByteSource"/>). The reservation is
 /// released when the call ends, and a cancelled call leaves the queue. If a client stalls while it holds memory that
-/// others need, <c>ConnectionQuota</c> closes its connection, so that it cannot block them forever.
+/// others need, <c>ConnectionQuota</c> resets its paused streams or closes its connection.
 /// <c>MemoryMonitor</c> shrinks the client port's parts as the stored data grows. The budget consists only of counters
 /// in memory, and starts empty after a restart.</remarks>
 public sealed class MemoryBudget
@@ -42,7 +42,7 @@ public sealed class MemoryBudget
 
     public MemoryBudget(long heapBytes = Unlimited, TimeProvider? time = null)
     {
-        time ??= TimeProvider.System;
+        Time = time ??= TimeProvider.System;
         Streams = new BudgetPart("streams", openShare: 0.75, time);
         Requests = new BudgetPart("requests", openShare: 1, time) { BytesMax = Unlimited };
         Responses = new BudgetPart("responses", openShare: 0.5, time, hasOversize: true);
@@ -70,6 +70,8 @@ public sealed class MemoryBudget
     public BudgetPart Copies { get; }
 
     public IReadOnlyList<BudgetPart> Parts { get; }
+
+    public TimeProvider Time { get; }
 
     public long HeapBytes => Volatile.Read(ref _heapBytes);
 

@@ -14,7 +14,7 @@ public sealed class MemoryShare(BudgetPart part)
 
     internal MemoryShare? Oversize { get; } = part.Oversize is { } oversize ? new MemoryShare(oversize) : null;
 
-    public bool HasRoom(long bytes) => part.Fits(Bytes, bytes);
+    public bool HasRoom(long bytes, bool isStreamEmpty = false) => part.Fits(Bytes, bytes, isStreamEmpty);
 
     public bool TryReserve(long bytes) => part.TryReserve(this, bytes);
 
@@ -29,7 +29,8 @@ public sealed class MemoryShare(BudgetPart part)
         return done.Task;
     }
 
-    /// <summary>Calls back when there is room, without reserving it. The callback must not block.</summary>
+    /// <summary>Calls back when there is room for a stream that holds nothing, without reserving it. The callback must
+    /// not block.</summary>
     public void WhenRoom(long bytes, Action onRoom, CancellationToken cancellationToken) =>
         part.Enqueue(new(this, bytes, Reserves: false, _ => onRoom(), cancellationToken));
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
@@ -30,7 +31,7 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(20);
 
     private readonly Random _random = new(seed);
-    private readonly Queue<List<Socket>> _stalled = new();
+    private readonly Queue<List<IDisposable>> _stalled = new();
     private readonly byte[] _discarded = new byte[64 * 1024];
 
     private enum Manner
@@ -58,7 +59,7 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
                 continue;
             }
 
-            List<Socket> sockets = [];
+            List<IDisposable> sockets = [];
             _stalled.Enqueue(sockets);
             try
             {
@@ -77,17 +78,23 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
 
     public void Dispose()
     {
-        foreach (Socket socket in _stalled.SelectMany(sockets => sockets))
+        foreach (IDisposable socket in _stalled.SelectMany(sockets => sockets))
             socket.Dispose();
     }
 
-    private static async Task<Socket> ConnectAsync(
-        string address, List<Socket> sockets, CancellationToken cancellationToken)
+    private static async Task<Stream> ConnectAsync(
+        string address, bool hasTls, List<IDisposable> sockets, CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
         sockets.Add(socket);
         await socket.ConnectAsync(IPEndPoint.Parse(address), cancellationToken);
-        return socket;
+        if (!hasTls)
+            return new NetworkStream(socket);
+        var tls = new SslStream(new NetworkStream(socket));
+        sockets.Add(tls);
+        await tls.AuthenticateAsClientAsync(
+            new() { RemoteCertificateValidationCallback = (_, shown, _, _) => shown is not null }, cancellationToken);
+        return tls;
     }
 
     private static void WriteCall(MemoryStream first, MemoryStream later, int stream, ExtremeCall call, Manner manner)
@@ -122,36 +129,40 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
         return Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat(request, body.Length > 1000 ? 1 : 100)));
     }
 
-    private async Task BurstAsync(ExtremeRequests requests, List<Socket> sockets)
+    private bool HasTls(string address) => members.Any(member => member.Settings.TlsAddress == address);
+
+    private async Task BurstAsync(ExtremeRequests requests, List<IDisposable> sockets)
     {
         NodeProcess member = members[_random.Next(members.Count)];
+        string clients = member.Settings.TlsAddress ?? member.Endpoint;
         int kind = _random.Next(20);
         if (kind == 0)
         {
-            string address = requests.Pick(member.Endpoint, member.Settings.PeerAddress);
+            string address = requests.Pick(clients, member.Settings.PeerAddress);
             await SendToManyAsync(address, 1100, requests.Pick([], RawHttp2.Opening()), sockets);
         }
         else if (kind == 1)
         {
-            await SendToManyAsync(member.Endpoint, requests.Pick(1, 100), JsonRequests(requests), sockets);
+            await SendToManyAsync(clients, requests.Pick(1, 100), JsonRequests(requests), sockets);
         }
         else
         {
-            await SendCallsAsync(member.Endpoint, requests, sockets);
+            await SendCallsAsync(clients, requests, sockets);
         }
     }
 
-    private async Task SendToManyAsync(string address, int count, byte[] bytes, List<Socket> sockets)
+    private async Task SendToManyAsync(string address, int count, byte[] bytes, List<IDisposable> sockets)
     {
         // One crowd at a time keeps the test within its own limit on descriptors.
-        foreach (List<Socket> crowd in _stalled.Where(each => each.Count > 1))
+        foreach (List<IDisposable> crowd in _stalled.Where(each => each.Count > 2))
             crowd.ForEach(socket => socket.Dispose());
         using var limit = new CancellationTokenSource(BurstMax);
+        bool hasTls = HasTls(address) && bytes.Length > 0; // a silent crowd does not begin its handshakes
         for (int connection = 0; connection < count; connection++)
-            await (await ConnectAsync(address, sockets, limit.Token)).SendAsync(bytes, limit.Token);
+            await (await ConnectAsync(address, hasTls, sockets, limit.Token)).WriteAsync(bytes, limit.Token);
     }
 
-    private async Task SendCallsAsync(string address, ExtremeRequests requests, List<Socket> sockets)
+    private async Task SendCallsAsync(string address, ExtremeRequests requests, List<IDisposable> sockets)
     {
         Manner manner = requests.Pick([Manner.Reads, .. Enum.GetValues<Manner>()]);
         Func<ExtremeCall> next = requests.NextKind();
@@ -164,23 +175,22 @@ public sealed class HostileClient(int seed, IReadOnlyList<NodeProcess> members, 
             WriteCall(first, later, (2 * calls) + 1, next(), manner);
 
         using var limit = new CancellationTokenSource(BurstMax);
-        Socket socket = await ConnectAsync(address, sockets, limit.Token);
-        await socket.SendAsync(first.GetBuffer().AsMemory(0, (int)first.Length), limit.Token);
+        Stream link = await ConnectAsync(address, HasTls(address), sockets, limit.Token);
+        await link.WriteAsync(first.GetBuffer().AsMemory(0, (int)first.Length), limit.Token);
         if (later.Length > 0)
-            await UntilWindowAsync(socket, stream: (2 * calls) - 1, limit.Token);
-        await socket.SendAsync(later.GetBuffer().AsMemory(0, (int)later.Length), limit.Token);
+            await UntilWindowAsync(link, stream: (2 * calls) - 1, limit.Token);
+        await link.WriteAsync(later.GetBuffer().AsMemory(0, (int)later.Length), limit.Token);
         if (manner == Manner.Vanishes)
-            socket.Dispose();
-        while (manner == Manner.Reads && await socket.ReceiveAsync(_discarded, limit.Token) > 0)
+            sockets.ForEach(socket => socket.Dispose());
+        while (manner == Manner.Reads && await link.ReadAsync(_discarded, limit.Token) > 0)
         {
             // Read until the burst's time is over.
         }
     }
 
     // Also returns if the member answers the stream instead.
-    private async Task UntilWindowAsync(Socket socket, int stream, CancellationToken cancellationToken)
+    private async Task UntilWindowAsync(Stream frames, int stream, CancellationToken cancellationToken)
     {
-        await using var frames = new NetworkStream(socket);
         byte[] head = new byte[RawHttp2.FrameHeaderBytes];
         do
         {

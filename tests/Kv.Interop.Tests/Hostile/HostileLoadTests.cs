@@ -23,12 +23,20 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
 
     [Theory]
     [Seeds(1)]
-    public async Task Members_survive_hostile_clients_and_well_behaved_ones_get_every_answer(int seed)
+    public Task Members_survive_hostile_clients_and_well_behaved_ones_get_every_answer(int seed) =>
+        RunAsync(seed, hasTls: false);
+
+    [Theory]
+    [Seeds(1)]
+    public Task Members_survive_the_same_load_over_TLS(int seed) => RunAsync(seed, hasTls: true);
+
+    private async Task RunAsync(int seed, bool hasTls)
     {
         using MemberContainer first = new(ContainerBytes), second = new(ContainerBytes), third = new(ContainerBytes);
         Dictionary<string, MemberContainer> containers = new() { ["m1"] = first, ["m2"] = second, ["m3"] = third };
         await using TestCluster cluster = await TestCluster.StartAsync(
-            [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours], each => containers[each.Name].Hold(Limit(each)));
+            [NodeProgram.Ours, NodeProgram.Ours, NodeProgram.Ours],
+            each => containers[each.Name].Hold(Limit(each, hasTls)));
         NodeProcess[] members = [.. cluster.Nodes.Values];
         Task<string?>[] alarms = [.. members.Select(FirstAlarmAsync)];
         using var clients = new WellBehavedClients(output);
@@ -63,8 +71,9 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
             Assert.Single((await again.AskAsync<RangeResponse>(name, "KV/Range", kept)).Kvs);
     }
 
-    private static NodeSettings Limit(NodeSettings settings) => settings with
+    private static NodeSettings Limit(NodeSettings settings, bool hasTls) => settings with
     {
+        TlsAddress = hasTls ? Loopback.NextAddress() : null,
         Limits = ["--nofile=1024"],
         Extra = [$"--max-txn-ops={ExtremeRequests.TxnOperationsMax}", "--auto-compaction-retention=1m"],
     };

@@ -11,6 +11,9 @@ public sealed record NodeSettings(string DataDirectory)
 
     public string PeerAddress { get; init; } = Loopback.NextAddress();
 
+    /// <summary>A second client port with TLS and a self-signed certificate, which load generators prefer.</summary>
+    public string? TlsAddress { get; init; }
+
     public string ClientScheme { get; init; } = "http";
 
     public string PeerScheme { get; init; } = "http";
@@ -46,17 +49,19 @@ public sealed record NodeSettings(string DataDirectory)
     {
         get
         {
+            string secured = TlsAddress is null ? "" : $",https://{TlsAddress}";
             return
             [
                 "--name", Name,
                 "--data-dir", DataDirectory,
                 "--initial-cluster-token", Token,
-                "--listen-client-urls", $"{ClientScheme}://{ClientAddress}",
+                "--listen-client-urls", $"{ClientScheme}://{ClientAddress}{secured}",
                 "--advertise-client-urls", $"{ClientScheme}://{AdvertisedClientAddress ?? ClientAddress}",
                 "--listen-peer-urls", $"{PeerScheme}://{PeerAddress}",
                 "--initial-advertise-peer-urls", PeerUrl,
                 "--initial-cluster", InitialCluster ?? $"{Name}={PeerUrl}",
                 "--initial-cluster-state", IsJoining ? "existing" : "new",
+                .. TlsAddress is null ? [] : (string[])["--auto-tls"],
                 .. Extra,
             ];
         }

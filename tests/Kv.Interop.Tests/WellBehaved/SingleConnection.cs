@@ -25,10 +25,12 @@ public sealed class SingleConnection : IDisposable
         var handler = new SocketsHttpHandler
         {
             UseProxy = false,
+            SslOptions = { RemoteCertificateValidationCallback = (_, shown, _, _) => shown is not null },
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
             ConnectCallback = (_, cancellationToken) => DialAsync(cancellationToken),
         };
-        _client = new HttpClient(handler) { BaseAddress = member.Url, Timeout = Timeout.InfiniteTimeSpan };
+        Uri url = member.Settings.TlsAddress is { } secured ? new Uri($"https://{secured}") : member.Url;
+        _client = new HttpClient(handler) { BaseAddress = url, Timeout = Timeout.InfiniteTimeSpan };
     }
 
     public NodeProcess Member { get; }
@@ -68,7 +70,7 @@ public sealed class SingleConnection : IDisposable
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(IPEndPoint.Parse(Member.Endpoint), cancellationToken);
+            await socket.ConnectAsync(IPEndPoint.Parse(_client.BaseAddress!.Authority), cancellationToken);
             return _link(socket);
         }
         catch

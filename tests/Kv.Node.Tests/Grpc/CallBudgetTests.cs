@@ -79,6 +79,49 @@ public sealed class CallBudgetTests
     }
 
     [Fact]
+    public async Task Slow_uploads_leave_bytes_and_calls_for_a_fast_client()
+    {
+        const int Uploads = 8;
+        var budget = new CallBudget(new MemoryBudget(time: new ManualTime()), Full)
+        {
+            Limits = new CallLimits(Uploads, Uploads * LargeBytes, MemoryBudget.Unlimited),
+        };
+        await using NotesServer server = await StartAsync(budget);
+        using Socket slow = Open(server);
+        for (int stream = 1; stream < 2 * Uploads; stream += 2)
+            slow.Send([.. RawHttp2.Call(stream, EchoPath), .. Beginning(stream, LargeBytes)]);
+        await Eventually.HoldsAsync(
+            () => server.Method("Echo").Counts.Started == Uploads && budget is { Calls: 0, Bytes: 6 * LargeBytes },
+            "the uploads wait for their client");
+
+        using ClientChannel channel = server.Channel();
+        await new Notes.NotesClient(channel).EchoAsync(Large());
+
+        slow.Dispose();
+        await MustBeEmptyAsync(budget);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Further_slow_uploads_borrow_a_limited_amount(bool isLengthKnown)
+    {
+        var time = new ManualTime();
+        var budget = new CallBudget(new MemoryBudget(heapBytes: 2400, time), Full) { Limits = new(1, 400, 400) };
+        var account = new MemoryAccount(budget.Memory);
+        Upload[] uploads = [.. Enumerable.Range(0, 6).Select(_ => new Upload(budget, account))];
+        Assert.All(uploads[..3], each => Assert.True(each.TryReceive(100, 100)));
+        Assert.All(uploads[3..], each => Assert.True(each.TryReceive(10, isLengthKnown ? 80 : 10)));
+
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal([true, true, false], uploads[3..].Select(each => each.TryReceive(80, 80)).ToArray());
+        Assert.Equal((310, 160), (budget.Bytes, account.Streams.Bytes));
+
+        account.Requests.Add(-uploads.Sum(each => each.End()));
+        Assert.Equal((0, true), (budget.Memory.Bytes, budget.TryAddUpload(300)));
+    }
+
+    [Fact]
     public async Task One_connection_cannot_use_the_whole_budget()
     {
         CallBudget budget = Budget(bytes: 10 * LargeBytes, connectionBytes: LargeBytes);

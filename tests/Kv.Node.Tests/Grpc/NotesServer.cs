@@ -47,10 +47,12 @@ public sealed class NotesServer : Notes.NotesBase, IAsyncDisposable
     /// <summary>The number of messages that "flood" has written.</summary>
     public long Flooded { get; private set; }
 
-    public static async Task<NotesServer> StartAsync(GrpcServerOptions? options = null, IServerTls? tls = null)
+    public static async Task<NotesServer> StartAsync(
+        GrpcServerOptions? options = null, IServerTls? tls = null, ConnectionQuota? quota = null)
     {
         var server = new NotesServer(options ?? new GrpcServerOptions()) { _isSecured = tls is not null };
-        await server.Server.StartAsync([new GrpcEndPoint(new IPEndPoint(IPAddress.Loopback, 0), tls)]);
+        await server.Server.StartAsync(
+            [new GrpcEndPoint(new IPEndPoint(IPAddress.Loopback, 0), tls) { Quota = quota }]);
         return server;
     }
 

@@ -41,7 +41,8 @@ internal sealed class SecuredServer : IAsyncDisposable
     public static async Task<SecuredServer> StartAsync(
         IEnumerable<string>? flags = null,
         Action<SecuredServer>? prepare = null,
-        GrpcServerOptions? options = null)
+        GrpcServerOptions? options = null,
+        ConnectionQuota? quota = null)
     {
         var server = new SecuredServer();
         server.Authority.Issue("server", ForLoopback).WriteTo(server["server.crt"], server["server.key"]);
@@ -49,7 +50,7 @@ internal sealed class SecuredServer : IAsyncDisposable
         prepare?.Invoke(server);
         server.Tls = NodeTls.Load(server.Configure(flags ?? []), server.Time, server.Log);
         options = (options ?? new GrpcServerOptions()) with { Time = server.Time };
-        server.Notes = await NotesServer.StartAsync(options, server.Tls.Clients ?? server.Tls.Peers);
+        server.Notes = await NotesServer.StartAsync(options, server.Tls.Clients ?? server.Tls.Peers, quota);
         return server;
     }
 

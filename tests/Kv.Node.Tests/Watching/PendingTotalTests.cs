@@ -77,6 +77,23 @@ public sealed class PendingTotalTests
     }
 
     [Fact]
+    public void A_stream_does_not_wait_for_the_paused_streams_of_its_connection()
+    {
+        WatchHub hub = Open(out BudgetPart events);
+        var connection = new MemoryAccount(hub.Limits.Memory);
+        hub.OpenStream(() => { }, connection).Create(new WatchCreate(WatchRange.Of("busy"u8, default)));
+        hub.OpenStream(() => { }, connection).Create(OfKey);
+        foreach (string key in Enumerable.Repeat("busy", 20).Append("k"))
+        {
+            _lane.RunAll();
+            _store.Put(key, new string('v', 100_000));
+        }
+
+        _lane.RunAll();
+        Assert.Equal((1, false), (hub.Counters.SlowWatchers, events.IsScarce));
+    }
+
+    [Fact]
     public void A_closed_stream_is_charged_until_the_hub_has_dropped_its_requests()
     {
         var lane = new QueueLane();
