@@ -63,9 +63,10 @@ internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, 
 
     private static RpcException Refusal(StatusCode code, string why) => new(new Status(code, why));
 
-    private static PrefixRow RowOf(ReadOnlySpan<byte> prefix, in KeyUsage used) => new()
+    private static PrefixRow RowOf(ReadOnlySpan<byte> prefix, in KeyUsage used, string mask = "") => new()
     {
         Prefix = MemberUsage.NameOf(prefix),
+        MaskedPrefix = mask,
         Keys = used.Keys,
         Bytes = used.Bytes,
         OldRevisions = used.OldRevisions,
@@ -77,7 +78,7 @@ internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, 
         Prefixes =
         {
             (rule.Depth > 0 ? store.Usage.Divide(root, rule, rowsMax) : [])
-                .Select(each => RowOf(each.Prefix.Span, each.Usage)),
+                .Select(each => RowOf(each.Prefix.Span, each.Usage, usage.MaskOf(each.Prefix.Span, rule))),
         },
         Quotas =
         {

@@ -10,6 +10,9 @@ public sealed record UsageSettings
     /// <summary>The number of key levels by which usage is reported. 0 turns usage by prefix off.</summary>
     public int PrefixDepth { get; init; } = 2;
 
+    /// <summary>Whether callers and prefixes are named without a login, although the member requires one.</summary>
+    public bool AreNamesPublic { get; init; }
+
     /// <summary>The path from --prefix-quotas-file. If it is null, the operator may set the quotas.</summary>
     public string? QuotaFile { get; init; }
 
@@ -33,6 +36,7 @@ public sealed record UsageSettings
         return new UsageSettings
         {
             PrefixDepth = settings.Count("usage-prefix-depth"),
+            AreNamesPublic = settings.Switch("usage-public-names"),
             QuotaFile = settings.Text("prefix-quotas-file") is { Length: > 0 } file ? file : null,
             AuditOutput = settings.Text("audit-log-output") is { Length: > 0 } output ? output : null,
             AuditedReads = settings.List("audit-log-read-prefixes"),

@@ -17,7 +17,7 @@ internal abstract record YamlValue(long Line)
     public sealed record Mapping(long Line, IReadOnlyList<(Text Key, YamlValue Value)> Pairs) : YamlValue(Line);
 }
 
-/// <summary>Builds the first document of a YAML text. YamlDotNet's own document model does not fit: it rejects the
+/// <summary>Builds the documents of a YAML text. YamlDotNet's own document model does not fit: it rejects the
 /// duplicate keys that etcd accepts, ignores merge keys, and does not limit what aliases expand to.</summary>
 internal sealed class YamlValueReader
 {
@@ -38,13 +38,14 @@ internal sealed class YamlValueReader
         _parser = new Parser(_scanner);
     }
 
-    /// <summary>Returns null if the text has no document.</summary>
+    /// <summary>Reads the next document. Returns null if there is none.</summary>
     /// <exception cref="YamlException">The text is invalid or exceeds a limit.</exception>
     public YamlValue? Read()
     {
         try
         {
-            _parser.Consume<StreamStart>();
+            if (!_parser.TryConsume<StreamStart>(out _))
+                _parser.Consume<DocumentEnd>();
             return _parser.TryConsume<DocumentStart>(out _) ? ReadValue(depth: 0) : null;
         }
         catch (SyntaxErrorException fault) when (fault.End == Mark.Empty)

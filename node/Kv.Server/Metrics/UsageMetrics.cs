@@ -23,10 +23,10 @@ internal sealed class UsageMetrics
             () => _prefixes, LabelsOf, each => each.Writes);
 
         IEnumerable<Quota> Quotas() => Sources?.Quotas() ?? [];
-        Add("kv_node_quota_bytes", "Size of the present keys and values under a quota.",
+        Add("kv_node_quota_bytes", "Size of the present keys and values under a quota, plus 100 bytes per key.",
             Quotas, LabelsOf, each => each.Usage.Bytes);
         Add("kv_node_quota_bytes_max", "The quota's size.", Quotas, LabelsOf, each => each.BytesMax);
-        Add("kv_node_quota_history_bytes", "Size of the history under a quota.",
+        Add("kv_node_quota_history_bytes", "Size of the history under a quota, plus 100 bytes per revision.",
             Quotas, LabelsOf, each => each.Usage.HistoryBytes);
         Add("kv_node_quota_history_bytes_max", "The quota's historySize.",
             Quotas, LabelsOf, each => each.HistoryBytesMax);

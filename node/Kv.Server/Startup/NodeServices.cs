@@ -68,7 +68,8 @@ internal sealed class NodeServices : IDisposable
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, diagnostics);
         StoreMaintenance = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, diagnostics);
-        Usage = new MemberUsage(store.Kv, configuration, TimeProvider.System, diagnostics.Log);
+        Usage = new MemberUsage(
+            store.Kv, configuration, () => store.Auth.IsEnabled, TimeProvider.System, diagnostics.Log);
         Usage.ReportTo(diagnostics.Metrics.Usage);
         Quota = CreateQuota();
         _authorizer = new Authorizer(store.Auth, store, logins.Tokens, configuration.Tls.Client.RequiresCertificates);

@@ -8,17 +8,34 @@ namespace Kv.Server.Usage;
 internal sealed class CallerUsage
 {
     public const int CallersMax = 200;
+    public const string Hidden = "(hidden)";
 
     private const int NameLengthMax = 128;
 
     private readonly ConcurrentDictionary<(string Kind, string Name), Row> _rows = new();
     private readonly Row _others = new("other", "");
+
+    // The counts of removed rows by kind, without which the totals would fall.
+    private readonly Dictionary<string, Row> _forgotten = [];
     private readonly Lock _lock = new();
     private volatile bool _isFull;
 
     public IEnumerable<Row> Rows =>
         _rows.Values.Append(_others).Where(each => each.Activity > 0)
             .OrderBy(each => each.Kind, StringComparer.Ordinal).ThenBy(each => each.Name, StringComparer.Ordinal);
+
+    /// <summary>One row without a name for each kind of caller.</summary>
+    public IEnumerable<Row> Totals()
+    {
+        Dictionary<string, Row> totals = [];
+        lock (_lock)
+        {
+            foreach (Row row in Rows.Concat(_forgotten.Values))
+                row.AddTo(totals);
+        }
+
+        return totals.Values;
+    }
 
     public Row Of(GrpcCall call) => call.UserName is { Length: > 0 } user ? Of("user", user)
         : call.Client is { Certificate: { } name } ? Of("certificate", name)
@@ -45,8 +62,8 @@ internal sealed class CallerUsage
         {
             foreach (Row row in _rows.Values)
             {
-                if (_isFull && row.Activity == row.ActivitySeen)
-                    _rows.TryRemove((row.Kind, row.Name), out _);
+                if (_isFull && row.Activity == row.ActivitySeen && _rows.TryRemove((row.Kind, row.Name), out _))
+                    row.AddTo(_forgotten);
                 row.ActivitySeen = row.Activity;
             }
 
@@ -74,5 +91,12 @@ internal sealed class CallerUsage
         public void CountRequest() => Interlocked.Increment(ref _requests);
 
         public void CountResponse(long bytes) => Interlocked.Add(ref _responseBytes, bytes);
+
+        public void AddTo(Dictionary<string, Row> totals)
+        {
+            Row total = totals[kind] = totals.GetValueOrDefault(kind) ?? new Row(kind, Hidden);
+            total._requests += Requests;
+            total._responseBytes += ResponseBytes;
+        }
     }
 }

@@ -8,6 +8,10 @@ namespace Kv.Server.Usage;
 /// renew their leases meanwhile.</summary>
 internal sealed record PrefixQuota(string Prefix, long Bytes, long HistoryBytes, bool OnlyWarns)
 {
+    // What the database needs for a revision besides its key and value: the row's own key, its entry in the page, the
+    // revisions, version and lease, and its share of the page's unused end.
+    private const int RevisionOverheadBytes = 100;
+
     // How much an update may grow a value: enough for Kubernetes to add a deletionTimestamp and conditions.
     private const int GrowthMax = 4096;
 
@@ -20,14 +24,21 @@ internal sealed record PrefixQuota(string Prefix, long Bytes, long HistoryBytes,
 
     public byte[] End { get; } = PrefixRule.EndOf(Encoding.UTF8.GetBytes(Prefix));
 
+    /// <summary>Adds each revision's overhead to the sizes. Quotas are compared with this cost.</summary>
+    public static KeyUsage CostOf(in KeyUsage usage) => usage with
+    {
+        Bytes = usage.Bytes + (usage.Keys * RevisionOverheadBytes),
+        HistoryBytes = usage.HistoryBytes + (usage.OldRevisions * RevisionOverheadBytes),
+    };
+
     public bool IsExceededBy(in KeyUsage usage) => usage.Bytes >= Bytes || usage.HistoryBytes >= HistoryBytes;
 
     /// <summary>Whether a put is allowed although its prefix is above the quota.</summary>
-    /// <param name="key">The usage of the key now.</param>
+    /// <param name="key">The usage of the key now, without overhead.</param>
     /// <param name="bytes">The size of the key and its new value.</param>
     public bool StillAllows(in KeyUsage usage, in KeyUsage key, long bytes) =>
         key.Keys > 0
         && bytes <= key.Bytes + GrowthMax
-        && key.HistoryBytes < Math.Max(KeyHistoryBytesMax, KeyHistoryFactor * key.Bytes)
+        && CostOf(key).HistoryBytes < Math.Max(KeyHistoryBytesMax, KeyHistoryFactor * key.Bytes)
         && usage.StoredBytes < 2 * (Bytes + HistoryBytes);
 }

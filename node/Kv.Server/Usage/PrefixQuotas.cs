@@ -19,9 +19,9 @@ internal sealed class PrefixQuotas
     public PrefixQuotas(UsageReader usage, TimeProvider time, ILogger log) =>
         (_usage, _time, _log, _allows) = (usage, time, log, Allows);
 
-    /// <summary>Each quota with the usage of its prefix, and the number of writes that it did not allow.</summary>
+    /// <summary>Each quota with the cost of its prefix, and the number of writes that it did not allow.</summary>
     public IEnumerable<(PrefixQuota Quota, KeyUsage Usage, long Refused)> Read() => _states.Select(each =>
-        (each.Quota, _usage.Of(each.Quota.Start, each.Quota.End), Interlocked.Read(ref each.Refused)));
+        (each.Quota, CostOf(each.Quota), Interlocked.Read(ref each.Refused)));
 
     /// <param name="quotas">Sorted, and not nested.</param>
     public void Replace(IEnumerable<PrefixQuota> quotas)
@@ -36,11 +36,16 @@ internal sealed class PrefixQuotas
     /// <summary>Either branch may run, so the puts of both must be allowed.</summary>
     public bool AllowsTxn(ReadOnlySpan<byte> request) => _states.Length == 0 || PutChecks.All(request, _allows);
 
+    /// <summary>The length of the quota's prefix that the key begins with, or 0 if the key has no quota.</summary>
+    public int PrefixLengthOf(ReadOnlySpan<byte> key) => Find(key)?.Quota.Start.Length ?? 0;
+
+    private KeyUsage CostOf(PrefixQuota quota) => PrefixQuota.CostOf(_usage.Of(quota.Start, quota.End));
+
     private bool Allows(in PutRequestView put)
     {
         if (Find(put.Key) is not { Quota: var quota } state)
             return true;
-        KeyUsage usage = _usage.Of(quota.Start, quota.End);
+        KeyUsage usage = CostOf(quota);
         if (!quota.IsExceededBy(usage)
             || quota.StillAllows(usage, _usage.OfKey(put.Key), put.Key.Length + put.Value.Length))
         {

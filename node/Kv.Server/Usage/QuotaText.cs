@@ -23,12 +23,7 @@ internal static partial class QuotaText
     {
         if (text.Length > LengthMax)
             throw new FormatException($"the quotas have more than {LengthMax} characters");
-        IReadOnlyList<YamlValue> items = ReadYaml(text) switch
-        {
-            null or { IsNull: true } => [],
-            YamlValue.Sequence { Items.Count: <= QuotasMax } list => list.Items,
-            var other => throw Fault(other, $"expected a list of at most {QuotasMax} quotas"),
-        };
+        List<YamlValue> items = ReadItems(text);
         (PrefixQuota Quota, YamlValue At)[] sorted =
             [.. items.Select(each => (Read(each), each)).OrderBy(each => each.Item1.Prefix, StringComparer.Ordinal)];
         foreach (var (outer, (inner, at)) in sorted.Select(each => each.Quota).Zip(sorted.Skip(1)))
@@ -42,11 +37,21 @@ internal static partial class QuotaText
         return [.. sorted.Select(each => each.Quota)];
     }
 
-    private static YamlValue? ReadYaml(string text)
+    // Files that were joined have several documents.
+    private static List<YamlValue> ReadItems(string text)
     {
         try
         {
-            return new YamlValueReader(text).Read();
+            List<YamlValue> items = [];
+            for (var reader = new YamlValueReader(text); reader.Read() is { } document;)
+            {
+                if (document is YamlValue.Sequence list && items.Count + list.Items.Count <= QuotasMax)
+                    items.AddRange(list.Items);
+                else if (!document.IsNull)
+                    throw Fault(document, $"expected a list of at most {QuotasMax} quotas");
+            }
+
+            return items;
         }
         catch (YamlException fault)
         {
@@ -91,10 +96,11 @@ internal static partial class QuotaText
     private static long ReadSize(YamlValue.Text text)
     {
         if (Size().Match(text.Value) is not { Success: true, Groups: [_, var number, var unit, var binary] })
-            throw Fault(text, $"'{text.Value}' must be a whole number with a unit, such as 500Mi or 2G");
+            throw Fault(text, $"'{text.Value}' must be a positive number with a unit, such as 500Mi or 1.5G");
         int power = " KMGT".IndexOf(unit.Value, StringComparison.OrdinalIgnoreCase);
-        double factor = Math.Pow(binary.Length > 0 ? 1024 : 1000, power);
-        return (long)Math.Min(BytesMax, long.Parse(number.ValueSpan, CultureInfo.InvariantCulture) * factor);
+        decimal factor = (decimal)Math.Pow(binary.Length > 0 ? 1024 : 1000, power);
+        decimal bytes = decimal.Parse(number.ValueSpan, CultureInfo.InvariantCulture) * factor;
+        return (long)Math.Min(BytesMax, Math.Ceiling(bytes));
     }
 
     private static FormatException Fault(YamlValue at, string what) => new($"line {at.Line}: {what}");
@@ -102,6 +108,6 @@ internal static partial class QuotaText
     [GeneratedRegex(@"^[!-)+-~]{0,199}[/:._-]\z")]
     private static partial Regex Prefix();
 
-    [GeneratedRegex(@"^([1-9][0-9]{0,8})(k(?!i)|K(?=i)|[MGT])(i?)\z")]
+    [GeneratedRegex(@"^(?=.*[1-9])((?:0|[1-9][0-9]{0,8})(?:\.[0-9]{1,9})?)(k(?!i)|K(?=i)|[MGT])(i?)\z")]
     private static partial Regex Size();
 }

@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace Kv.Store;
 
 /// <summary>Splits a key into the prefixes under which its usage may be reported. A leading separator does not count as
@@ -13,6 +15,9 @@ public readonly record struct PrefixRule(int Depth, byte Separator = (byte)'/')
     public const int PrefixBytesMax = 200;
 
     private const int AddedLevelsMax = 2;
+
+    private static readonly SearchValues<byte> GroupBytes =
+        SearchValues.Create("-.0123456789abcdefghijklmnopqrstuvwxyz"u8);
 
     /// <param name="lengths">Gets the lengths of the prefixes, shortest first.</param>
     /// <param name="isComplete">False if the key has too few levels, so that other keys may have deeper ones.</param>
@@ -46,5 +51,5 @@ public readonly record struct PrefixRule(int Depth, byte Separator = (byte)'/')
     }
 
     private static bool LeadsToTypes(ReadOnlySpan<byte> name) =>
-        name.Contains((byte)'.') || name.SequenceEqual("registry"u8);
+        (name.Contains((byte)'.') && !name.ContainsAnyExcept(GroupBytes)) || name.SequenceEqual("registry"u8);
 }

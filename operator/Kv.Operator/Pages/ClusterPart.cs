@@ -46,7 +46,7 @@ internal sealed class ClusterPart(
             ["Prefix", "Keys", "Size", "History"],
             prefixes.Select(each => new[]
             {
-                DisplayFormat.Code(each.Prefix),
+                DisplayFormat.Code(each.MaskedPrefix is "" ? each.Prefix : each.MaskedPrefix),
                 Markup.Of($"{each.Keys}"),
                 Markup.Of($"{DisplayFormat.Bytes(each.Bytes)}"),
                 Markup.Of($"{DisplayFormat.Bytes(each.HistoryBytes)}"),

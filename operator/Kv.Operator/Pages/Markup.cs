@@ -25,7 +25,7 @@ public sealed class Markup
     /// <summary>Does not escape its input. Use it only for the program's embedded resources.</summary>
     internal static Markup OfConstant(string before, string constant, string after) => new(before + constant + after);
 
-    /// <summary>The interpolated string handler that escapes values.</summary>
+    /// <summary>The interpolated string handler that escapes values, and hides private names in them.</summary>
     [InterpolatedStringHandler]
     public readonly struct Builder(int literalLength, int holes)
     {
@@ -49,7 +49,7 @@ public sealed class Markup
             if (text is null)
                 return;
             string shown = text.Length > TextMax ? $"{text.AsSpan(0, TextMax)}…" : text;
-            _text.Append(WebUtility.HtmlEncode(shown));
+            _text.Append(WebUtility.HtmlEncode(PrivateNames.Hide(shown)));
         }
     }
 }

@@ -89,6 +89,7 @@ internal static class TopCommand
                     !each.IsExceeded ? "ok" : each.OnlyWarns ? "exceeded, only warns" : "exceeded, refuses new keys",
                 },
                 each.IsExceeded ? Tone.Bad : Tone.Plain)));
+        run.Screen.Line("A quota also counts what the database needs for each revision.");
 
         static double ShareOf(QuotaRow row) => (double)row.Usage.Bytes / row.BytesMax;
     }

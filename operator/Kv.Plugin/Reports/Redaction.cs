@@ -21,9 +21,10 @@ internal sealed partial class Redaction(string image)
 
     public string OfObjects(JsonNode objects) => Clean(objects, "")!.ToJsonString(Indented);
 
-    /// <summary>Leaves out the series whose labels are parts of keys.</summary>
-    public static string OfMetrics(string page) => string.Join(
-        '\n', page.Split('\n').Where(line => !line.StartsWith("kv_node_prefix_", StringComparison.Ordinal)));
+    /// <summary>Leaves out the series whose labels are parts of keys, users or client addresses.</summary>
+    public static string OfMetrics(string page) => string.Join('\n', page.Split('\n').Where(line =>
+        !line.StartsWith("kv_node_prefix_", StringComparison.Ordinal)
+        && !line.StartsWith("kv_node_caller_", StringComparison.Ordinal)));
 
     /// <summary>A member's log keeps only its numbers and the texts of known fields.</summary>
     public static string OfLog(string log) => string.Join('\n', log.Split('\n').Select(OfLogLine));

@@ -31,7 +31,7 @@ public sealed class QuotaTests
         await cluster.MustAgreeAsync();
         Uri first = cluster.Nodes["m1"].Url;
         Assert.Equal(3, await Metrics.ReadAsync(first, "kv_node_prefix_keys{prefix=\"/a/\"}"));
-        Assert.Equal(3012, await Metrics.ReadAsync(first, "kv_node_quota_bytes{mode=\"Enforce\",prefix=\"/a/\"}"));
+        Assert.Equal(3312, await Metrics.ReadAsync(first, "kv_node_quota_bytes{mode=\"Enforce\",prefix=\"/a/\"}"));
     }
 
     [Fact]

@@ -54,6 +54,28 @@ public sealed class PrefixQuotaTests : IDisposable
         Assert.Equal(6, Enumerable.Range(0, 100).Count(_ => TryPut("/a/1", 996)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Small_keys_take_no_more_of_the_database_than_their_quota(bool areDeleted)
+    {
+        _quotas.Replace(QuotaText.Parse("[{ prefix: /a/, size: 200k, historySize: 200k }]"));
+        for (int number = 0; TryPut($"/a/{number}", 0); number++)
+        {
+            if (areDeleted)
+                _harness.Apply(Some.Delete($"/a/{number}"));
+        }
+
+        _harness.Settle();
+        Assert.InRange(_harness.Backend.InUseBytes, 80_000, 200_000);
+    }
+
+    [Fact]
+    public void All_documents_are_read_and_a_size_may_have_a_fraction() => Assert.Equal(
+        [3L << 29, 100],
+        QuotaText.Parse("---\n- { prefix: /a/, size: 1.5Gi }\n...\n---\n---\n- { prefix: /b/, size: 0.1k }\n---\n")
+            .Select(each => each.Bytes));
+
     [Fact]
     public void A_quota_that_only_warns_counts_and_allows()
     {
@@ -69,8 +91,11 @@ public sealed class PrefixQuotaTests : IDisposable
     [InlineData("[{ prefix: /a, size: 1Gi }]", "the prefix '/a' must end with one of")]
     [InlineData("[{ prefix: /*/, size: 1Gi }]", "without spaces or wildcards")]
     [InlineData("[{ prefix: '', size: 1Gi }]", "the prefix '' must end")]
-    [InlineData("[{ prefix: /a/, size: 100 }]", "'100' must be a whole number with a unit")]
-    [InlineData("[{ prefix: /a/, size: 1m }]", "'1m' must be a whole number with a unit")]
+    [InlineData("[{ prefix: /a/, size: 100 }]", "'100' must be a positive number with a unit")]
+    [InlineData("[{ prefix: /a/, size: 1m }]", "'1m' must be a positive number with a unit")]
+    [InlineData("[{ prefix: /a/, size: 0.0Gi }]", "'0.0Gi' must be a positive")]
+    [InlineData("[{ prefix: /a/, size: 1k }]\n[{ prefix: /b/, size: 1k }]", "line 2")]
+    [InlineData("- { prefix: /a/, size: 1k }\n---\n- { prefix: /a/, size: 2k }", "3: the prefix /a/ has two")]
     [InlineData("[{ prefix: /a/ }]", "size is missing")]
     [InlineData("[{ prefix: /a/, size: 1Gi, mode: warn }]", "mode must be Enforce or Warn")]
     [InlineData("[{ prefix: /a/, sise: 1Gi }]", "unknown field 'sise'")]
@@ -131,6 +156,7 @@ public sealed class PrefixQuotaTests : IDisposable
         callers.Of("user", "new").CountRequest();
 
         Assert.Equal(["0", "", "new"], callers.Rows.Select(each => each.Name));
+        Assert.Equal(CallerUsage.CallersMax + 1, callers.Totals().Single(each => each.Kind == "address").Requests);
     }
 
     public void Dispose() => _harness.Dispose();
