@@ -1,16 +1,21 @@
+using Kv.Client;
 using Kv.Files;
+using Kv.Primitives;
 using Kv.Tools.Commands;
 
 namespace Kv.Backup.Cli;
 
 /// <summary>kv-node's snapshot commands, plus the clouds, the formats and the archive that the server leaves out.
-/// <see cref="Kv.Primitives.BackupProgram"/> describes how kv-node hands a command to this program.</summary>
+/// <see cref="BackupProgram"/> describes how kv-node hands a command to this program.</summary>
 internal static class Program
 {
-    private static int Main(string[] arguments) =>
-        new NodeCommands(new RealDisk(), Console.Out, Console.Error)
+    private static int Main(string[] arguments)
+    {
+        ProxyVariables.Install();
+        return new NodeCommands(new RealDisk(), Console.Out, Console.Error)
         {
             BackupFormats = new BackupFormats(),
             ArchiveCommands = ArchiveCommands.All,
-        }.Run(arguments);
+        }.Run(ProcessInput.Arguments(arguments));
+    }
 }

@@ -12,8 +12,7 @@ public static class HistoryHash
     /// <param name="revision">The revision to hash, or 0 for the latest.</param>
     public static KeyValueHash Compute(IDisk disk, string path, long revision)
     {
-        if (!disk.FileExists(path))
-            throw new CommandFailedException($"stat {path}: no such file or directory");
+        UserFile.RequireDatabase(disk, "stat", path);
 
         var lane = new NullLane();
         var options = new BackendOptions { CommitLane = lane, Pages = new PageFileOptions { ReadOnly = true } };

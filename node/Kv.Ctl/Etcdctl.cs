@@ -13,7 +13,7 @@ public static class Etcdctl
     public static async Task<int> RunAsync(string[] arguments, ICertificateReader certificates, OfflineCommands offline)
     {
         using var terminal = new ProcessTerminal(certificates, offline);
-        return await RunAsync(ProcessTerminal.RestoreBytes(arguments), terminal);
+        return await RunAsync(arguments, terminal);
     }
 
     /// <summary>Runs a command line inside another program, on any operating system.</summary>

@@ -8,31 +8,22 @@ namespace Kv.Files;
 /// slow disks.</param>
 public sealed class RealDisk(bool skipsSyncs = false) : IDisk
 {
-    private const int FileMode = 0x180; // 0600
     private const int DirectoryMode = 0x1C0; // 0700
 
     private readonly LargeFileDeleter _shredder = new();
 
     public DiskActivity Activity { get; } = new();
 
-    public bool FileExists(string path) => File.Exists(path);
+    public bool FileExists(string path) => UserFile.Exists(path);
 
-    public bool DirectoryExists(string path) => Directory.Exists(path);
+    public bool DirectoryExists(string path) => UserFile.TypeOf(path) == PathCalls.DirectoryType;
 
     public IReadOnlyList<string> List(string directory)
     {
         using DiskCalls tracked = Track("list", directory);
-        try
-        {
-            string[] names = [.. Directory.EnumerateFileSystemEntries(directory).Select(path =>
-                Path.GetFileName(path))];
-            Array.Sort(names, StringComparer.Ordinal);
-            return names;
-        }
-        catch (UnauthorizedAccessException e)
-        {
-            throw new IOException(e.Message, e);
-        }
+        List<string> names = PathCalls.List(directory);
+        names.Sort(StringComparer.Ordinal);
+        return names;
     }
 
     public IFile Open(string path, FileAccessMode mode)
@@ -44,7 +35,7 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
             _ => LinuxCalls.OpenReadWrite | LinuxCalls.OpenCreate | LinuxCalls.OpenTruncate,
         };
         using DiskCalls tracked = Track("open", path);
-        SafeFileHandle handle = OpenHandle(path, flags);
+        SafeFileHandle handle = UserFile.OpenHandle(path, flags);
         bool isWritable = mode != FileAccessMode.Read;
         return new RealFile(path, handle, isWritable, skipsSyncs, isWritable ? Activity.Track(path) : null);
     }
@@ -53,33 +44,34 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
     {
         FollowUps.RequireMayBlock();
         string? parent = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(path));
-        if (!string.IsNullOrEmpty(parent) && !Directory.Exists(parent))
+        if (!string.IsNullOrEmpty(parent) && !DirectoryExists(parent))
             CreateDirectory(parent);
-        if (LinuxCalls.MakeDirectory(path, DirectoryMode) == 0)
+        if (PathCalls.MakeDirectory(path, DirectoryMode) == 0)
             return;
 
         int error = Marshal.GetLastPInvokeError();
-        if (!Directory.Exists(path))
-            throw LinuxCalls.Failure("create directory", path, error);
+        if (!DirectoryExists(path))
+            throw PathCalls.Failure("create directory", path, error);
     }
 
     public void Rename(string from, string to)
     {
         using DiskCalls tracked = Track("rename", from);
-        if (LinuxCalls.Rename(from, to) != 0)
-            throw LinuxCalls.Failure("rename", $"{from} to {to}");
+        if (PathCalls.Rename(from, to) != 0)
+            throw PathCalls.Failure("rename", $"{from} to {to}");
     }
 
     public void DeleteFile(string path)
     {
         using DiskCalls tracked = Track("delete", path);
-        if (LinuxCalls.Unlink(path) != 0)
-            throw LinuxCalls.Failure("delete", path);
+        if (PathCalls.Unlink(path) != 0)
+            throw PathCalls.Failure("delete", path);
     }
 
     public void DeleteLargeFile(string path)
     {
-        var content = new FileStream(OpenHandle(path, LinuxCalls.OpenReadWrite), FileAccess.Write, bufferSize: 0);
+        var content =
+            new FileStream(UserFile.OpenHandle(path, LinuxCalls.OpenReadWrite), FileAccess.Write, bufferSize: 0);
         try
         {
             DeleteFile(path);
@@ -96,14 +88,19 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
     public void DeleteDirectory(string path)
     {
         FollowUps.RequireMayBlock();
-        try
+
+        // A link is deleted, never followed. With a slash at its end, the kernel would follow it.
+        path = path.TrimEnd('/');
+        if (UserFile.TypeOf(path, PathCalls.NoFollow) != PathCalls.DirectoryType)
         {
-            Directory.Delete(path, recursive: true);
+            DeleteFile(path);
+            return;
         }
-        catch (UnauthorizedAccessException e)
-        {
-            throw new IOException(e.Message, e);
-        }
+
+        foreach (string name in List(path))
+            DeleteDirectory(Path.Combine(path, name));
+        if (PathCalls.RemoveDirectory(path) != 0)
+            throw PathCalls.Failure("delete", path);
     }
 
     public void SyncDirectory(string path)
@@ -111,9 +108,9 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
         if (skipsSyncs)
             return;
         using DiskCalls tracked = Track(DiskCalls.Sync, path);
-        using SafeFileHandle directory = OpenHandle(path, LinuxCalls.OpenReadOnly);
+        using SafeFileHandle directory = UserFile.OpenHandle(path is "" ? "." : path, LinuxCalls.OpenReadOnly);
         if (LinuxCalls.Sync(directory) != 0)
-            throw LinuxCalls.Failure("sync directory", path);
+            throw PathCalls.Failure("sync directory", path);
     }
 
     public void SyncAncestor(string path)
@@ -137,23 +134,5 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
         DiskCalls calls = Activity.Track(path);
         _ = calls.Begin(name);
         return calls;
-    }
-
-    // File.OpenHandle is unsuitable: it takes its own locks, uses mode 0666 and throws exceptions other than
-    // IOException.
-    private static SafeFileHandle OpenHandle(string path, int flags)
-    {
-        while (true)
-        {
-            int descriptor = LinuxCalls.Open(path, flags | LinuxCalls.OpenCloseOnExec, FileMode);
-            if (descriptor >= 0)
-                return new SafeFileHandle(descriptor, ownsHandle: true);
-
-            int error = Marshal.GetLastPInvokeError();
-            if (error == LinuxCalls.NotFound)
-                throw new FileNotFoundException($"open {path}: no such file or directory", path);
-            if (error != LinuxCalls.Interrupted)
-                throw LinuxCalls.Failure("open", path, error);
-        }
     }
 }

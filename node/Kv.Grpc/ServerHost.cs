@@ -83,8 +83,11 @@ internal static class ServerHost
             services.GetServices<IConnectionListenerFactory>().OfType<SocketTransportFactory>().Single();
         endPoint = endPoint with { Quota = endPoint.Quota ?? new ConnectionQuota(memory: options.Budget?.Memory) };
         var port = new MultiplexedPort(sockets, endPoint, options.FirstBytesTimeout, options.Time);
-        services.GetRequiredService<IOptions<KestrelServerOptions>>().Value
-            .Listen(new Http1EndPoint(port), listen => listen.Protocols = HttpProtocols.Http1);
+        services.GetRequiredService<IOptions<KestrelServerOptions>>().Value.Listen(new Http1EndPoint(port), listen =>
+        {
+            listen.Protocols = HttpProtocols.Http1;
+            listen.Use(next => connection => RequestHeadReader.ServeAsync(connection, next));
+        });
         return port;
     }
 
@@ -118,6 +121,7 @@ internal static class ServerHost
     private static void Configure(KestrelServerOptions settings)
     {
         settings.AddServerHeader = false;
+        settings.AllowHostHeaderOverride = true; // as in Go, the host of an absolute target applies
 
         // Go passes headers that are not valid UTF-8 on to the handler. Latin-1 does the same here, because it accepts
         // every byte.

@@ -25,7 +25,7 @@ public static partial class BackupProgram
         string path = File.Exists(published) ? published : Path.Combine(AppContext.BaseDirectory, Name);
         if (!File.Exists(path))
             throw new CommandFailedException($"{Name} is needed for {purpose}, but {published} does not exist");
-        nint[] words = [.. arguments.Prepend(path).Select(Marshal.StringToCoTaskMemUTF8), 0];
+        nint[] words = [.. arguments.Prepend(path).Select(RawText.ToNative), 0];
         _ = Execute(path, in words[0]);
         throw new CommandFailedException($"could not start {path}: {Marshal.GetLastPInvokeErrorMessage()}");
     }

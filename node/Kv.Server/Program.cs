@@ -1,3 +1,4 @@
+using Kv.Client;
 using Kv.Ctl;
 using Kv.Primitives;
 using Kv.Server.Crypto;
@@ -14,7 +15,8 @@ internal static class Program
 {
     private static async Task<int> Main(string[] commandLine)
     {
-        (string program, string[] arguments) = InvokedName.Resolve(commandLine);
+        ProxyVariables.Install();
+        (string program, string[] arguments) = InvokedName.Resolve(ProcessInput.Arguments(commandLine));
         if (program == InvokedName.Etcdctl)
             return await Etcdctl.RunAsync(arguments, new CertificateReader(), NodeCommands.Run);
         if (program == InvokedName.Etcdutl || NodeCommands.IsCommand(arguments))

@@ -1,5 +1,6 @@
 using System.Xml;
 using Amazon.Runtime;
+using Kv.Files;
 using Kv.Primitives;
 
 namespace Kv.Backup;
@@ -72,7 +73,7 @@ internal static class S3Credentials
                 ["Version"] = "2011-06-15",
                 ["RoleArn"] = role,
                 ["RoleSessionName"] = Variable("AWS_ROLE_SESSION_NAME") ?? "kv-snapshot",
-                ["WebIdentityToken"] = (await File.ReadAllTextAsync(tokenFile)).Trim(), // The kubelet rotates it.
+                ["WebIdentityToken"] = UserFile.ReadText(tokenFile).Trim(), // The kubelet rotates it.
             });
             using HttpResponseMessage response = await http.PostAsync(sts, form);
             string body = await response.Content.ReadAsStringAsync();

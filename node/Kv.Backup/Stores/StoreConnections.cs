@@ -4,6 +4,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Kv.Client.Tls;
+using Kv.Files;
 using Kv.Primitives;
 
 namespace Kv.Backup;
@@ -31,7 +32,7 @@ public sealed class StoreConnections
         else if (fileVariable is not null && settings.Endpoint?.StartsWith("http:", StringComparison.Ordinal) != true
             && settings.Variable(fileVariable) is { } path)
         {
-            _authorities = Parse(File.Exists(path) ? File.ReadAllText(path) : "")
+            _authorities = Parse(UserFile.Exists(path) ? UserFile.ReadText(path) : "")
                 ?? throw new CommandFailedException(
                     $"{fileVariable} must name a file with PEM certificates, not {path}");
         }

@@ -15,7 +15,10 @@ internal static class HelpCommands
         Printing("options", "List the flags that all commands accept", _ =>
             "All commands accept these flags. Each has a variable, such as ETCDCTL_DIAL_TIMEOUT for --dial-timeout.\n\n"
             + HelpText.Of(GlobalFlags.All)),
-        Printing("completion <bash|zsh|fish|powershell>", "Print a shell completion script", Script),
+        Printing("completion <bash|zsh|fish|powershell>", "Print a shell completion script", Script) with
+        {
+            Flags = [new("no-descriptions", FlagKind.Switch, "accepted for compatibility; no effect")],
+        },
         Printing("help [command]", "Show the help of a command", words =>
             HelpText.Of(CommandPath.Find(CommandTree.CreateRoot(), words))),
     ];

@@ -11,6 +11,10 @@ namespace Kv.Ctl.Commands;
 
 internal static class MaintenanceCommands
 {
+    // etcdctl had this flag up to 3.5.
+    private static readonly Flag DataDirectory =
+        new("data-dir", FlagKind.Text, "defragment this directory of a stopped member instead");
+
     public static IReadOnlyList<Command> All =>
     [
         new("alarm", "Manage alarms")
@@ -19,7 +23,7 @@ internal static class MaintenanceCommands
         },
         new("defrag", "Shrink the database file of each endpoint", DefragmentAsync)
         {
-            Flags = [EndpointCommands.WholeCluster],
+            Flags = [EndpointCommands.WholeCluster, DataDirectory],
         },
         new("move-leader <memberID>", "Make another member the leader", MoveLeaderAsync),
         new("downgrade", "Prepare the cluster for the previous minor version")
@@ -61,6 +65,12 @@ internal static class MaintenanceCommands
 
     private static async Task DefragmentAsync(CommandContext context)
     {
+        if (context.Arguments.Text(DataDirectory) is [_, ..] directory)
+        {
+            await SnapshotFileCommands.PassOn(context, ["defrag", $"--data-dir={directory}"]);
+            return;
+        }
+
         bool hasFailed = false;
         foreach (string endpoint in await EndpointCommands.SelectAsync(context))
         {

@@ -33,24 +33,21 @@ internal static class SnapshotCommand
         // A large snapshot takes longer than the default timeout, so only an explicit timeout applies.
         TimeSpan? limit = context.Arguments.Has(GlobalFlags.CommandTimeout) ? context.Client.CommandTimeout : null;
         context.Terminal.TrapSignals();
-        using FileStream file = Create(path + ".part");
+        using DraftFile file = Create(path + ".part");
         string version;
         try
         {
             version = await context.Client.RunAsync(
-                (member, call) => DownloadAsync(member, call, file),
+                (member, call) => DownloadAsync(member, call, file.Content),
                 new(IsRepeatable: false, limit),
                 context.Terminal.Interrupted);
-            Verify(file);
-            file.Flush(flushToDisk: true);
-            File.Move(file.Name, path, overwrite: true);
-            if (OperatingSystem.IsLinux())
-                new RealDisk().SyncDirectory(Path.GetDirectoryName(file.Name)!);
+            Verify(file.Content);
+            file.Commit(path);
         }
         catch (Exception failure) when (
             failure is CommandException or IOException or UnauthorizedAccessException or OperationCanceledException)
         {
-            File.Delete(file.Name);
+            file.Delete();
             throw Failed(failure is OperationCanceledException ? "context canceled" : failure.Message);
         }
 
@@ -59,35 +56,15 @@ internal static class SnapshotCommand
             context.Terminal.WriteLine($"Server version {version}");
     }
 
-    private static FileStream Create(string path)
+    private static DraftFile Create(string path)
     {
         try
         {
-            // A leftover may be a link or readable by others, so it is replaced. Opening it first fails if another
-            // download still holds its lock.
-            if (File.Exists(path))
-                File.Open(path, FileMode.Open, FileAccess.Read, FileShare.None).Dispose();
-            File.Delete(path);
-            var options = new FileStreamOptions
-            {
-                Mode = FileMode.CreateNew,
-                Access = FileAccess.ReadWrite,
-                Share = FileShare.None,
-                BufferSize = 0,
-            };
-            if (!OperatingSystem.IsWindows())
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            return new FileStream(path, options);
+            return new DraftFile(path);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            string reason = failure switch
-            {
-                DirectoryNotFoundException => "no such file or directory",
-                UnauthorizedAccessException => "permission denied",
-                _ => failure.Message,
-            };
-            throw Failed($"could not open {path} (open {path}: {reason})");
+            throw Failed($"could not open {path} ({failure.Message})");
         }
     }
 

@@ -40,6 +40,12 @@ internal static class SnapshotFileCommands
         [
             "snapshot", name, .. flags.Where(given.Has).Select(flag => $"--{flag.Name}={given.Text(flag)}"), "--", file,
         ];
+        return PassOn(context, arguments);
+    }
+
+    /// <summary>Runs a command line of etcdutl.</summary>
+    public static Task PassOn(CommandContext context, string[] arguments)
+    {
         using var output = new StringWriter();
         using var error = new StringWriter();
         var code = (ExitCode)context.Terminal.Offline(arguments, output, error);

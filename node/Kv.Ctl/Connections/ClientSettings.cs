@@ -3,6 +3,7 @@ using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
 using Kv.Ctl.Terminals;
 using Kv.Grpc.Discovery;
+using Kv.Primitives;
 
 namespace Kv.Ctl.Connections;
 
@@ -19,8 +20,7 @@ internal sealed record ClientSettings(
         bool allowsPlainText = flags.IsOn(GlobalFlags.InsecureDiscovery);
         string[] endpoints = domain.Length > 0
             ? Discover(domain, flags.Text(GlobalFlags.ServiceName), allowsPlainText)
-            : flags.Text(GlobalFlags.Endpoints)
-                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+            : FlagItems.Split(flags.Text(GlobalFlags.Endpoints));
         if (endpoints.Length == 0)
             throw new CommandException(ExitCode.BadConnection, "etcdclient: no available endpoints");
 

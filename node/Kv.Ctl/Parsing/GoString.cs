@@ -1,53 +1,23 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using System.Text.Unicode;
 using Google.Protobuf;
+using Kv.Primitives;
 
 namespace Kv.Ctl.Parsing;
 
-/// <summary>Strings that can hold any bytes, as Go's can. A byte that is not valid UTF-8 is kept as the unpaired
-/// surrogate U+DC00 plus its value, so binary keys and values pass through arguments and output unchanged.</summary>
+/// <summary>Converts and quotes <see cref="RawText"/> as Go does with its strings.</summary>
 internal static class GoString
 {
-    private const char FirstRawByte = '\uDC00';
     private const string Escaped = "\a\b\f\n\r\t\v\\\"";
     private const string EscapeLetters = "abfnrtv\\\"";
 
-    public static string ToText(this ByteString bytes) => Decode(bytes.Span);
+    public static string ToText(this ByteString bytes) => RawText.Decode(bytes.Span);
 
-    public static ByteString ToBytes(this string text) => UnsafeByteOperations.UnsafeWrap(Encode(text));
-
-    public static string Decode(ReadOnlySpan<byte> bytes)
-    {
-        char[] text = new char[bytes.Length];
-        for (int length = 0; ;)
-        {
-            Utf8.ToUtf16(bytes, text.AsSpan(length), out int read, out int written, replaceInvalidSequences: false);
-            length += written;
-            if (read == bytes.Length)
-                return new string(text, 0, length);
-            text[length++] = (char)(FirstRawByte + bytes[read]);
-            bytes = bytes[(read + 1)..];
-        }
-    }
-
-    public static ReadOnlyMemory<byte> Encode(ReadOnlySpan<char> text)
-    {
-        byte[] bytes = new byte[Encoding.UTF8.GetByteCount(text)];
-        for (int length = 0; ;)
-        {
-            Utf8.FromUtf16(text, bytes.AsSpan(length), out int read, out int written, replaceInvalidSequences: false);
-            length += written;
-            if (read == text.Length)
-                return bytes.AsMemory(0, length);
-            bytes[length++] = unchecked((byte)text[read]);
-            text = text[(read + 1)..];
-        }
-    }
+    public static ByteString ToBytes(this string text) => UnsafeByteOperations.UnsafeWrap(RawText.Encode(text));
 
     /// <summary>Makes any bytes printable, as in a string literal without its quotes.</summary>
-    public static string Escape(ReadOnlySpan<byte> bytes) => Quote(Decode(bytes))[1..^1];
+    public static string Escape(ReadOnlySpan<byte> bytes) => Quote(RawText.Decode(bytes))[1..^1];
 
     /// <summary>Formats a string literal, as Go's %q does.</summary>
     public static string Quote(ReadOnlySpan<char> text)
@@ -139,7 +109,7 @@ internal static class GoString
         rest = rest[end..];
         if (kind is 'u' or 'U')
             return Rune.TryCreate((uint)code, out Rune rune) ? rune.ToString() : null;
-        return code <= byte.MaxValue ? Decode([(byte)code]) : null;
+        return code <= byte.MaxValue ? RawText.Decode([(byte)code]) : null;
     }
 
     private static bool IsPrintable(Rune rune) => rune.Value == ' ' || Rune.GetUnicodeCategory(rune) is not

@@ -1,6 +1,6 @@
-using System.Collections;
 using System.Runtime.InteropServices;
 using Kv.Ctl.Parsing;
+using Kv.Primitives;
 
 namespace Kv.Ctl.Terminals;
 
@@ -25,15 +25,9 @@ internal sealed class ProcessTerminal : Terminal, IDisposable
         PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => OnSignal(signal, exitCode: 143)),
     ];
 
-    public override IReadOnlyDictionary<string, string> Variables { get; } = Environment.GetEnvironmentVariables()
-        .Cast<DictionaryEntry>().ToDictionary(pair => (string)pair.Key, pair => pair.Value as string ?? "");
+    public override IReadOnlyDictionary<string, string> Variables { get; } = ProcessInput.Variables();
 
     public override CancellationToken Interrupted => _interrupted.Token;
-
-    /// <summary>Reads the arguments again if the runtime has replaced bytes that are not valid UTF-8.</summary>
-    public static string[] RestoreBytes(string[] arguments) => arguments.Any(word => word.Contains('\uFFFD'))
-        ? GoString.Decode(File.ReadAllBytes("/proc/self/cmdline")).Split('\0')[^(arguments.Length + 1)..^1]
-        : arguments;
 
     public override void TrapSignals() => _isTrapping = true;
 

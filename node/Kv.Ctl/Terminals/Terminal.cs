@@ -1,6 +1,7 @@
 using System.Text;
 using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
+using Kv.Primitives;
 
 namespace Kv.Ctl.Terminals;
 
@@ -25,7 +26,7 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
 
     public abstract void Write(ReadOnlySpan<byte> bytes);
 
-    public void Write(string text) => Write(GoString.Encode(text).Span);
+    public void Write(string text) => Write(RawText.Encode(text).Span);
 
     public void WriteLine(string line = "") => Write(line + "\n");
 
@@ -43,7 +44,7 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
         Write(batch.ToString());
     }
 
-    public void WriteErrorLine(string line) => WriteError(GoString.Encode(line + "\n").Span);
+    public void WriteErrorLine(string line) => WriteError(RawText.Encode(line + "\n").Span);
 
     public void Log(string level, string message, JsonText fields) => WriteErrorLine(new JsonText()
         .Add("level", level).Add("ts", $"{Time.GetUtcNow():yyyy-MM-ddTHH:mm:ss.ffffff}Z").Add("logger", "etcd-client")
@@ -91,6 +92,6 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
         Span<byte> next = [0];
         while (next[0] != '\n' && Read(next) > 0)
             line.Add(next[0]);
-        return GoString.Decode([.. line]);
+        return RawText.Decode([.. line]);
     }
 }

@@ -177,7 +177,7 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
                 transport.Response.StatusCode = StatusCodes.Status404NotFound;
             else if (slot is { IsSpare: true } && !IsProbe(transport.Request) && !slot.TryPromote())
                 await RefuseConnectionAsync(new PlainHttpCall(transport, budget: null));
-            else
+            else if (!CleanPath.TryRedirect(transport.Request, transport.Response))
                 await AnswerPlainAsync(options.PlainHttp, new PlainHttpCall(transport, options.Budget));
         }
         catch (Exception) when (transport.Lifetime.RequestAborted.IsCancellationRequested)

@@ -1,4 +1,5 @@
 using Kv.Backup;
+using Kv.Files;
 using Kv.Grpc.Discovery;
 using Kv.Primitives;
 using Microsoft.Extensions.Logging;
@@ -23,8 +24,7 @@ public abstract record ConfigurationOutcome
 
 /// <summary>The external inputs needed to read the configuration.</summary>
 /// <param name="Environment">All environment variables.</param>
-/// <param name="ReadFile">Reads a text file; throws <see cref="IOException"/> or
-/// <see cref="UnauthorizedAccessException"/>.</param>
+/// <param name="ReadFile">Reads a text file; throws an <see cref="IOException"/> that names the path.</param>
 /// <param name="HasData">Whether the data directory already holds a member's data.</param>
 public sealed record ConfigurationSources(
     IReadOnlyDictionary<string, string> Environment,
@@ -32,7 +32,7 @@ public sealed record ConfigurationSources(
     Func<StorageSettings, bool> HasData)
 {
     /// <summary>The bytes of a file; throws as <see cref="ReadFile"/> does.</summary>
-    public Func<string, byte[]> ReadBytes { get; init; } = File.ReadAllBytes;
+    public Func<string, byte[]> ReadBytes { get; init; } = UserFile.ReadBytes;
 
     /// <summary>Returns the machine's address, or null if it has no default route.</summary>
     public Func<string?> FindDefaultHost { get; init; } = DefaultHost.Find;
@@ -117,9 +117,9 @@ public static class ConfigurationReader
         {
             new FileReader(path, settings).Read(sources.ReadFile(path));
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (IOException fault)
         {
-            settings.Faults.Add($"open {path}: {fault.Message}");
+            settings.Faults.Add(fault.Message);
         }
     }
 

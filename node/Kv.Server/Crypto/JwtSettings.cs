@@ -55,13 +55,9 @@ internal sealed record JwtSettings(JwtKey Key, TimeSpan Lifetime)
         {
             return read(path);
         }
-        catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException)
+        catch (IOException fault)
         {
-            throw new JwtKeyException($"open {path}: no such file or directory", fault);
-        }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
-        {
-            throw new JwtKeyException($"open {path}: {fault.Message}", fault);
+            throw new JwtKeyException(fault.Message, fault);
         }
     }
 }

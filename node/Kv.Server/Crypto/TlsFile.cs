@@ -13,9 +13,9 @@ internal sealed record TlsFile(string Path, byte[] Content)
         {
             return new TlsFile(path, read(path));
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (IOException fault)
         {
-            throw TlsFileException.Unreadable(path, fault);
+            throw new TlsFileException(fault.Message, fault);
         }
     }
 

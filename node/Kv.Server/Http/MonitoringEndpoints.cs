@@ -37,7 +37,7 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
     public async ValueTask<PlainResponse> AnswerMetricsAsync(
         PlainRequest request, CancellationToken cancellationToken) =>
         await health.TryAnswerAsync(request, cancellationToken)
-            ?? (request.Path == "/metrics" ? await MetricsAsync() : PlainResponse.NotFound());
+            ?? (request.Path == "/metrics" ? await MetricsAsync(request) : PlainResponse.NotFound());
 
     private async ValueTask<PlainResponse> AnswerOwnAsync(PlainRequest request, CancellationToken cancellationToken) =>
         request.Path switch
@@ -49,11 +49,11 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
             _ => await AnswerMetricsAsync(request, cancellationToken),
         };
 
-    private async Task<PlainResponse> MetricsAsync()
+    private async Task<PlainResponse> MetricsAsync(PlainRequest request)
     {
         ReadOnlyMemory<byte> text = await _page.GetAsync();
         metrics.Health.CountScrape(200);
-        return new PlainResponse(200, PrometheusText.ContentType, text);
+        return await ResponseCompression.ApplyAsync(request, new PlainResponse(200, PrometheusText.ContentType, text));
     }
 
     /// <summary>The subset of Go's <c>expvar</c> output that applies to this server.</summary>

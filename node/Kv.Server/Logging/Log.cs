@@ -123,6 +123,9 @@ internal static partial class Log
     [LoggerMessage(LogLevel.Information, "ready to serve client requests")]
     public static partial void ReadyToServe(ILogger log);
 
+    [LoggerMessage(LogLevel.Information, "grpc service status changed")]
+    public static partial void ChangedServiceStatus(ILogger log, string service, string status);
+
     [LoggerMessage(LogLevel.Information, "serving client traffic insecurely; this is strongly discouraged!")]
     public static partial void ServingInsecurely(ILogger log, string traffic, string address);
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Kv.Files;
 using Kv.Server.Configuration;
 using Microsoft.Extensions.Logging;
 
@@ -63,8 +64,7 @@ public sealed class NodeLog : ILoggerFactory
         "stdout" => new StreamOutput(Console.OpenStandardOutput()),
         LogSettings.Journal => new JournalOutput(settings.Program, new StreamOutput(Console.OpenStandardError())),
         _ when settings.Rotation is { } rotation => new RotatingFile(output, rotation, time),
-        _ => new StreamOutput(
-            new FileStream(output, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0)),
+        _ => new StreamOutput(UserFile.Append(output)),
     };
 
     /// <summary>The minimum level for a category. ASP.NET Core logs every connection at Information, so its categories

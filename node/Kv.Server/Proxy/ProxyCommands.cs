@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Kv.Files;
 using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Crypto;
@@ -117,14 +118,13 @@ internal sealed class ProxyCommands
         {
             bool isInsecure = parsed.GetValue(_insecure);
             string file = parsed.GetRequiredValue(_authorities);
-            var authorities = isInsecure || file.Length == 0 ? null : CaFile.Read(file, File.ReadAllBytes);
+            var authorities = isInsecure || file.Length == 0 ? null : CaFile.Read(file, UserFile.ReadBytes);
             var discovery = new SrvDiscovery(domain, parsed.GetRequiredValue(_service), authorities, log);
             if (await discovery.FindAsync(isInsecure) is { Length: > 0 } found)
                 return found;
         }
 
-        string[] listed = string.Join(',', parsed.GetRequiredValue(_endpoints))
-            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        string[] listed = [.. parsed.GetRequiredValue(_endpoints).SelectMany(FlagItems.Split)];
         return listed.Length > 0
             ? Array.ConvertAll(listed, ProxyAddresses.ToTarget)
             : throw new IOException("no endpoints found: set --endpoints or --discovery-srv");

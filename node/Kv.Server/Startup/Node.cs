@@ -316,6 +316,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         if (ListensWhenReady)
             await BindClientPortsAsync(server, site, member, services, ready.Task);
         Log.ReadyToServe(log);
+        Log.ChangedServiceStatus(log, service: "", "SERVING"); // Testcontainers waits for this line
         foreach (NodeUrl url in configuration.Member.ListenClientUrls)
             LogServing(url, plainToo: configuration.Member.ListenClientHttpUrls.Count == 0);
         Systemd.NotifyReady(log);

@@ -1,6 +1,6 @@
-using System.Collections;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Kv.Primitives;
 
 namespace Kv.Server.Startup;
 
@@ -37,9 +37,8 @@ internal sealed partial class ProcessControl(Action flush)
     {
         int repairs = TimeProvider.System.GetElapsedTime(_started) < Recent ? _repairs : 0;
         Environment.SetEnvironmentVariable(RepairsVariable, repairs.ToString(CultureInfo.InvariantCulture));
-        nint[] arguments = ToArray(File.ReadAllText("/proc/self/cmdline").Split('\0').SkipLast(1));
-        nint[] variables = ToArray(
-            Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(each => $"{each.Key}={each.Value}"));
+        nint[] arguments = ToArray(ProcessInput.CommandLine());
+        nint[] variables = ToArray(ProcessInput.Variables().Select(each => $"{each.Key}={each.Value}"));
         flush();
         _ = Execute(GetAuxiliaryValue(ExecutedFile), in arguments[0], in variables[0]);
 
@@ -50,7 +49,7 @@ internal sealed partial class ProcessControl(Action flush)
         Environment.Exit(1);
     }
 
-    private static nint[] ToArray(IEnumerable<string> texts) => [.. texts.Select(Marshal.StringToCoTaskMemUTF8), 0];
+    private static nint[] ToArray(IEnumerable<string> texts) => [.. texts.Select(RawText.ToNative), 0];
 
     [LibraryImport("libc", EntryPoint = "getauxval")]
     private static partial nint GetAuxiliaryValue(nuint type);

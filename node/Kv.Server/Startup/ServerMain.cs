@@ -1,4 +1,3 @@
-using System.Collections;
 using Kv.Files;
 using Kv.Files.Log;
 using Kv.Primitives;
@@ -70,12 +69,22 @@ internal static class ServerMain
         }
     }
 
+    private static bool HasData(StorageSettings storage)
+    {
+        try
+        {
+            return LogReader.Exists(new RealDisk(), storage.Files.Log);
+        }
+        catch (IOException)
+        {
+            return true; // opening the directory then logs the error
+        }
+    }
+
     private static ConfigurationSources Sources(string program) => new(
-        Environment.GetEnvironmentVariables()
-            .Cast<DictionaryEntry>()
-            .ToDictionary(pair => (string)pair.Key, pair => pair.Value as string ?? "", StringComparer.Ordinal),
-        File.ReadAllText,
-        storage => LogReader.Exists(new RealDisk(), storage.Files.Log))
+        ProcessInput.Variables(),
+        UserFile.ReadText,
+        HasData)
     {
         Program = program,
     };

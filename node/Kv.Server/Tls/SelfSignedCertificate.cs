@@ -16,17 +16,16 @@ internal sealed class SelfSignedCertificate(string folder, TimeProvider time, IL
     private const string ServerUse = "1.3.6.1.5.5.7.3.1";
     private const string ClientUse = "1.3.6.1.5.5.7.3.2";
     private const int DaysPerYear = 365;
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    private readonly string _certificatePath = Path.GetFullPath(Path.Combine(folder, "cert.pem"));
-    private readonly string _keyPath = Path.GetFullPath(Path.Combine(folder, "key.pem"));
+    private readonly string _certificatePath = Path.Combine(folder, "cert.pem");
+    private readonly string _keyPath = Path.Combine(folder, "key.pem");
 
     /// <summary>Generates the certificate and key if needed, and returns the settings with their paths filled in.
     /// </summary>
     /// <exception cref="IOException">The files cannot be written, or the existing files are invalid.</exception>
     public TlsFiles Complete(TlsFiles files, IEnumerable<NodeUrl> hosts, long years)
     {
-        if (!File.Exists(_certificatePath) || !File.Exists(_keyPath) || IsExpired())
+        if (!UserFile.Exists(_certificatePath) || !UserFile.Exists(_keyPath) || IsExpired())
             Make([.. hosts.Where(url => !url.IsUnix).Select(url => url.Host)], years);
         return files with
         {
@@ -39,7 +38,7 @@ internal sealed class SelfSignedCertificate(string folder, TimeProvider time, IL
     }
 
     private bool IsExpired() =>
-        TlsIdentity.Read(_certificatePath, _keyPath, File.ReadAllBytes).Certificate.NotAfter <= time.GetLocalNow();
+        TlsIdentity.Read(_certificatePath, _keyPath, UserFile.ReadBytes).Certificate.NotAfter <= time.GetLocalNow();
 
     private void Make(IReadOnlyList<string> hosts, long years)
     {
@@ -52,12 +51,12 @@ internal sealed class SelfSignedCertificate(string folder, TimeProvider time, IL
 
         // Delete the certificate first and write it last. After a crash in between, both files are regenerated, so they
         // always match.
-        File.Delete(_certificatePath);
-        Write(_keyPath, key.ExportECPrivateKeyPem(), OwnerOnly);
+        UserFile.Delete(_certificatePath);
+        Write(_keyPath, key.ExportECPrivateKeyPem(), UserFile.OwnerOnly);
         Write(
             _certificatePath,
             certificate.ExportCertificatePem(),
-            OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+            UserFile.OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
         TlsLog.MadeCertificate(log, _certificatePath, _keyPath, end);
     }
 
@@ -93,12 +92,7 @@ internal sealed class SelfSignedCertificate(string folder, TimeProvider time, IL
 
     private static void Write(string path, string text, UnixFileMode mode)
     {
-        using var file = new FileStream(path, new FileStreamOptions
-        {
-            Mode = FileMode.Create,
-            Access = FileAccess.Write,
-            UnixCreateMode = mode,
-        });
+        using FileStream file = UserFile.Create(path, mode);
         using var writer = new StreamWriter(file);
         writer.Write(text);
         writer.Write('\n');

@@ -1,4 +1,5 @@
 using Kv.Client.Tls;
+using Kv.Files;
 using Kv.Server.Configuration;
 using Kv.Server.Crypto;
 using Microsoft.Extensions.Logging;
@@ -48,7 +49,7 @@ internal sealed class TlsMaterial
     {
         if (paths.Contains(""))
             return null;
-        var files = new LoadedFiles<T>(paths, File.ReadAllBytes, parse);
+        var files = new LoadedFiles<T>(paths, UserFile.ReadBytes, parse);
         files.Load();
         return files;
     }

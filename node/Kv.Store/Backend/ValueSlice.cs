@@ -29,7 +29,7 @@ internal readonly struct ValueSlice
         _source = (place.Chunk << BatchBits) | batch;
     }
 
-    public int Length { get; private init; }
+    public int Length { get; }
 
     public bool IsInPages => _source == InPages;
 
@@ -38,7 +38,4 @@ internal readonly struct ValueSlice
     public PendingBytes Place => new(_source >> BatchBits, (int)_position, Length);
 
     public unsafe ReadOnlySpan<byte> Mapped => new((byte*)_position, Length);
-
-    /// <summary>The slice's first bytes, or all of it if it is shorter.</summary>
-    public ValueSlice Prefix(int length) => this with { Length = Math.Min(length, Length) };
 }

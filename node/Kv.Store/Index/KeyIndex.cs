@@ -71,7 +71,7 @@ internal sealed class KeyIndex
     }
 
     /// <summary>Records a put and returns the key's new state.</summary>
-    public KeyState Put(ReadOnlySpan<byte> key, Revision revision, int valueBytes = 0)
+    public KeyState Put(ReadOnlySpan<byte> key, Revision revision, int valueBytes = 0, bool hasLease = false)
     {
         IndexLeaf leaf = Descend(key);
         bool isLive = leaf.Keys.Find(key, out int position) && leaf.Slots[position].IsLive;
@@ -82,6 +82,7 @@ internal sealed class KeyIndex
             Created = isLive ? leaf.Slots[position].Created : revision.Main,
             Version = isLive ? leaf.Slots[position].Version + 1 : 1,
             ValueBytes = valueBytes,
+            HasLease = hasLease,
         };
         Set(leaf, key, slot);
         return slot.State;
@@ -108,7 +109,7 @@ internal sealed class KeyIndex
     }
 
     /// <summary>Adds a row from the database file. A key's rows must be added in revision order.</summary>
-    public void RestorePut(ReadOnlySpan<byte> key, KeyState state, int valueBytes = 0)
+    public void RestorePut(ReadOnlySpan<byte> key, KeyState state, int valueBytes = 0, bool hasLease = false)
     {
         var slot = new KeySlot
         {
@@ -117,6 +118,7 @@ internal sealed class KeyIndex
             Created = state.Created,
             Version = state.Version,
             ValueBytes = valueBytes,
+            HasLease = hasLease,
         };
         Set(Descend(key), key, slot);
     }

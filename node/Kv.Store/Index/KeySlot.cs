@@ -30,8 +30,22 @@ internal struct KeySlot
     /// <summary>Index in the <see cref="PastTable"/>, or <see cref="NoPast"/>.</summary>
     public int Past;
 
+    // The sign bit is HasLease, and the rest is ValueBytes.
+    private int _value;
+
     /// <summary>The length of the value. A tombstone has that of the put that it holds, or 0.</summary>
-    public int ValueBytes;
+    public int ValueBytes
+    {
+        readonly get => _value & int.MaxValue;
+        set => _value = (_value & int.MinValue) | value;
+    }
+
+    /// <summary>Whether a live key has a lease. Only its row says which.</summary>
+    public bool HasLease
+    {
+        readonly get => _value < 0;
+        init => _value = ValueBytes | (value ? int.MinValue : 0);
+    }
 
     public readonly bool IsLive => Version >= 0;
 

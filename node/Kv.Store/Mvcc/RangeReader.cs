@@ -134,27 +134,17 @@ internal ref struct RangeReader
             (request.MinCreateRevision == 0 || state.Created >= request.MinCreateRevision);
     }
 
-    // As in etcd, a keys-only response has only the fields in the index, so it omits the lease unless it is sorted by
-    // value.
-    private static ValueSlice Fetch(
-        StoreView view, in KeyState state, in RangeRequestView request, RangeReply reply)
+    private static ValueSlice Fetch(StoreView view, in KeyState state, in RangeRequestView request, RangeReply reply)
     {
-        ValueSlice slice = view.Find(state.Modified);
-        if (!request.KeysOnly)
-            return slice;
-
-        // The value and the lease are a row's last fields.
-        KeyValueView.TryRead(view.Read(slice), out KeyValueView keyValue);
-        return request.Target == SortTarget.Value && keyValue.Lease != 0
-            ? Make(reply, keyValue.Key, state, keyValue.Lease)
-            : slice.Prefix(KeyValueCodec.SizeOf(keyValue.Key.Length, state, valueLength: 0, lease: 0));
+        reply.OmitsValues = request.KeysOnly;
+        return view.Find(state.Modified);
     }
 
-    private static ValueSlice Make(RangeReply reply, ReadOnlySpan<byte> key, in KeyState state, long lease)
+    private static ValueSlice Make(RangeReply reply, ReadOnlySpan<byte> key, in KeyState state)
     {
-        int length = KeyValueCodec.SizeOf(key.Length, state, valueLength: 0, lease);
+        int length = KeyValueCodec.SizeOf(key.Length, state, valueLength: 0, lease: 0);
         Span<byte> made = reply.OwnArena.Take(length, out PendingBytes place);
-        KeyValueCodec.Write(made, key, state, [], lease);
+        KeyValueCodec.Write(made, key, state, [], lease: 0);
         return new ValueSlice(ValueSlice.OwnBatch, place);
     }
 
@@ -198,19 +188,35 @@ internal ref struct RangeReader
         while (!scan.IsDone && _reply.Slices.Count < limit)
         {
             _states.Clear();
+            int first = _reply.Slices.Count;
             lock (_space.IndexLock)
-                Step(ref scan, limit - _reply.Slices.Count);
-            foreach (KeyState state in _states)
+                Step(ref scan, limit - first);
+            if (_request.KeysOnly)
             {
-                _reply.Slices.Add(
-                    _request.KeysOnly ? Fetch(_view, state, _request, _reply) : _view.Find(state.Modified, ref hint));
+                FillGaps(first, ref hint);
+                continue;
             }
+
+            foreach (KeyState state in _states)
+                _reply.Slices.Add(_view.Find(state.Modified, ref hint));
         }
 
         if (counts)
             _reply.Count += Count(ref scan);
         _reply.More = _reply.Count > _reply.Slices.Count;
         scan.Dispose();
+    }
+
+    // Puts rows in the places that a keys-only step has left empty.
+    private readonly void FillGaps(int place, ref BucketSeekHint hint)
+    {
+        foreach (KeyState state in _states)
+        {
+            while (_reply.Slices[place].Length > 0)
+                place++;
+            _reply.Slices[place++] = _view.Find(state.Modified, ref hint);
+            _reply.OmitsValues = true;
+        }
     }
 
     // Counts every key that it visits and collects up to `wanted` of them. Keys-only results may be encoded at once.
@@ -230,13 +236,18 @@ internal ref struct RangeReader
                 _reply.Count++;
                 if (requested-- <= 0)
                     continue;
-                if (_request.KeysOnly && _reply.OwnArena.Bytes < _builtBytesMax)
-                    _reply.Slices.Add(MakeFrom(leaf, position, state));
-                else
+                bool isBuilt = _request.KeysOnly && CanBuild(slots[position]);
+                if (_request.KeysOnly)
+                    _reply.Slices.Add(isBuilt ? MakeFrom(leaf, position, state) : default);
+                if (!isBuilt)
                     _states.Add(state);
             }
         }
     }
+
+    // The index has no leases. It knows only whether the latest revision of a key has one.
+    private readonly bool CanBuild(in KeySlot slot) =>
+        !slot.HasLease && slot.Main <= _at && _reply.OwnArena.Bytes < _builtBytesMax;
 
     private readonly ValueSlice MakeFrom(IndexLeaf leaf, int position, in KeyState state)
     {
@@ -246,7 +257,7 @@ internal ref struct RangeReader
             ? stackalloc byte[256]
             : rented = System.Buffers.ArrayPool<byte>.Shared.Rent(keyLength);
         leaf.Keys.CopyTo(position, key);
-        ValueSlice slice = Make(_reply, key[..keyLength], state, lease: 0);
+        ValueSlice slice = Make(_reply, key[..keyLength], state);
         if (rented is not null)
             System.Buffers.ArrayPool<byte>.Shared.Return(rented);
         return slice;

@@ -61,7 +61,8 @@ public sealed class RangeReply : IStoreResponse
     /// </summary>
     public long HeldBytes => BytesFor(_slices.Count) + (_own?.Bytes ?? 0);
 
-    /// <summary>Returns an encoded KeyValue, which is valid until the reply is disposed.</summary>
+    /// <summary>Returns an encoded KeyValue, which is valid until the reply is disposed. It may have a value that a
+    /// keys-only response omits.</summary>
     public ReadOnlySpan<byte> KeyValue(int index) => Read(_slices[index]);
 
     public int CopyTo(Span<byte> destination)
@@ -107,6 +108,7 @@ public sealed class RangeReply : IStoreResponse
         reply.Revision = 0;
         reply.Count = 0;
         reply.More = false;
+        reply.OmitsValues = false;
         reply._field = KeyValuesField;
         reply._next = 0;
         reply._offset = 0;
@@ -141,6 +143,9 @@ public sealed class RangeReply : IStoreResponse
     }
 
     internal SliceList Slices => _slices;
+
+    /// <summary>Whether the values of stored rows are left out when the response is encoded.</summary>
+    internal bool OmitsValues { get; set; }
 
     /// <summary>Takes ownership of the caller's reference to the view.</summary>
     internal void Own(StoreView view) => _view = view;
@@ -190,13 +195,16 @@ public sealed class RangeReply : IStoreResponse
 
     private Span<byte> Tail => _ends.AsSpan(_ends.Length - TailBytesMax);
 
+    private bool IsCut(in ValueSlice slice) => OmitsValues && (slice.IsInPages || slice.Batch != ValueSlice.OwnBatch);
+
     private void MeasureKeyValues()
     {
         (_keyValueBytes, _hasPendingRows) = (0, false);
         for (int index = 0; index < _slices.Count; index++)
         {
             ref readonly ValueSlice slice = ref _slices[index];
-            _keyValueBytes += ProtoWriter.SizeOfMessage(slice.Length);
+            int length = IsCut(slice) ? KeyValueCodec.CutValue(Read(slice), out _, out _) : slice.Length;
+            _keyValueBytes += ProtoWriter.SizeOfMessage(length);
             _hasPendingRows |= !slice.IsInPages;
         }
     }
@@ -219,6 +227,8 @@ public sealed class RangeReply : IStoreResponse
             return CopyPart(Tail[.._tailLength], 0, destination, ref copied);
 
         ref readonly ValueSlice slice = ref _slices[_next - 1];
+        if (IsCut(slice))
+            return CopySplit(slice, destination, ref copied);
         if (_next + RowsAhead <= _slices.Count && _slices[_next - 1 + RowsAhead] is { IsInPages: true } ahead)
             CpuCache.Prefetch(ahead.Mapped);
         if (_offset > 0 || destination.Length - copied < PrefixBytesMax + slice.Length)
@@ -231,14 +241,17 @@ public sealed class RangeReply : IStoreResponse
         return true;
     }
 
-    // Copies a KeyValue that may span several chunks.
+    // Copies a KeyValue that may span several chunks, or whose value is left out.
     private bool CopySplit(in ValueSlice slice, Span<byte> destination, ref int copied)
     {
+        ReadOnlySpan<byte> start = Read(slice), end = [];
+        int length = IsCut(slice) ? KeyValueCodec.CutValue(start, out start, out end) : slice.Length;
         Span<byte> prefix = stackalloc byte[PrefixBytesMax];
         var writer = new ProtoWriter(prefix);
-        writer.Begin(_field, slice.Length);
+        writer.Begin(_field, length);
         return CopyPart(prefix[..writer.Written], 0, destination, ref copied) &&
-            CopyPart(Read(slice), writer.Written, destination, ref copied);
+            CopyPart(start, writer.Written, destination, ref copied) &&
+            CopyPart(end, writer.Written + start.Length, destination, ref copied);
     }
 
     // Copies the uncopied bytes of `part`, which begins at offset `start` of the current piece.

@@ -20,7 +20,7 @@ internal sealed class SliceList
     public static long BytesFor(long count) =>
         ((count - FirstCapacity + BlockMask) & ~BlockMask) * Unsafe.SizeOf<ValueSlice>();
 
-    public ref readonly ValueSlice this[int index] => ref At(index);
+    public ref ValueSlice this[int index] => ref At(index);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Add(in ValueSlice slice)

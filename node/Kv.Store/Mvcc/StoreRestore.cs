@@ -30,10 +30,11 @@ internal static class StoreRestore
             if (!KeyValueView.TryRead(view.Read(cursor.Value), out KeyValueView row))
                 throw view.Damage(cursor.Revision, cursor.IsDelete, "the value is not a valid KeyValue");
 
+            var state = new KeyState(cursor.Revision, row.Created, row.Version);
             if (cursor.IsDelete)
                 index.RestoreDelete(row.Key, cursor.Revision);
             else
-                index.RestorePut(row.Key, new KeyState(cursor.Revision, row.Created, row.Version), row.Value.Length);
+                index.RestorePut(row.Key, state, row.Value.Length, hasLease: row.Lease != 0);
 
             // Revoking a lease deletes its keys in the same commit, so a row whose lease is missing is an old revision.
             if (row.Lease != 0 && !cursor.IsDelete && leases.Exists(row.Lease))

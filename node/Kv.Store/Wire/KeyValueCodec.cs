@@ -34,6 +34,16 @@ internal static class KeyValueCodec
         Invariant.Require(writer.Written == destination.Length);
     }
 
+    /// <summary>Finds the fields before and after the value, and returns their total length.</summary>
+    public static int CutValue(ReadOnlySpan<byte> row, out ReadOnlySpan<byte> before, out ReadOnlySpan<byte> after)
+    {
+        KeyValueView.TryRead(row, out KeyValueView keyValue);
+        int end = row.Overlaps(keyValue.Value, out int offset) ? offset + keyValue.Value.Length : row.Length;
+        before = row[..(end - ProtoWriter.SizeOfBytes(keyValue.Value.Length))];
+        after = row[end..];
+        return before.Length + after.Length;
+    }
+
     /// <summary>The size of a stored tombstone, which holds only the key.</summary>
     public static int SizeOfTombstone(int keyLength) => ProtoWriter.SizeOfBytes(keyLength);
 

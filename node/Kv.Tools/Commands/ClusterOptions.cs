@@ -63,7 +63,7 @@ internal sealed class ClusterOptions(string? purpose = null)
 
     private static Uri[] ReadEndpoints(string text) =>
     [
-        .. text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(each =>
+        .. FlagItems.Split(text).Select(each =>
             Uri.TryCreate(each, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
                 ? url
                 : throw new CommandFailedException($"--endpoints: '{each}' is not a valid client URL")),

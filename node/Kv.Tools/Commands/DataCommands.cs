@@ -44,7 +44,7 @@ internal sealed class DataCommands(
             string report = DirectoryReport.Read(disk, FilesOf(parsed));
             output.Write(report);
             if (parsed.GetValue(result) is { Length: > 0 } path)
-                File.WriteAllText(path, report);
+                UserFile.WriteText(path, report);
         }));
         return command;
     }

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using Kv.Backup;
+using Kv.Files;
+using Kv.Primitives;
 
 namespace Kv.Tools.Commands;
 
@@ -21,8 +23,9 @@ internal sealed class EncodingOptions(IBackupFormats? formats)
         Description = $"age identity file for encrypted files (default: the text in {IdentityVariable})",
     };
 
+    // An empty value stays, and is refused later. Dropping it would turn encryption off.
     public string[] ReadRecipients(ParseResult parsed) =>
-        [.. (parsed.GetValue(Recipients) ?? []).SelectMany(each => each.Split(','))];
+        [.. (parsed.GetValue(Recipients) ?? []).SelectMany(each => FlagItems.Split(each).DefaultIfEmpty(""))];
 
     /// <returns>Null for plain files.</returns>
     public Func<Stream, Stream>? CreateEncoder(ParseResult parsed)
@@ -37,6 +40,6 @@ internal sealed class EncodingOptions(IBackupFormats? formats)
     public SnapshotDecoding CreateDecoding(ParseResult parsed) => new(
         formats,
         () => parsed.GetValue(Identity) is { } path
-            ? File.ReadAllText(path)
+            ? UserFile.ReadText(path)
             : Environment.GetEnvironmentVariable(IdentityVariable));
 }

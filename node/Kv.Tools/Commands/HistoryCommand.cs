@@ -40,7 +40,7 @@ internal sealed class HistoryCommand(
         if (key is "" || (key is null) == (prefix is null))
             throw new CommandFailedException("give either a key with --of, or a --prefix");
         var history = new KeyHistory(
-            GoString.Encode(key ?? prefix),
+            RawText.Encode(key ?? prefix),
             isPrefix: key is null,
             (int)(TargetOptions.ReadNumber(parsed, _limit, ChangesMax) ?? 1000));
         (long since, long? timeline) = (ReadSince(parsed), TargetOptions.ReadNumber(parsed, _timeline, int.MaxValue));

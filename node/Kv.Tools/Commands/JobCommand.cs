@@ -38,7 +38,7 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
             {
                 string text = fault is OperationCanceledException ? "the command was interrupted" : fault.Message;
                 await error.WriteLineAsync($"Error: {text}");
-                await WriteMessageAsync(parsed, SnapshotJson.Of(new SnapshotError(text)));
+                WriteMessage(parsed, SnapshotJson.Of(new SnapshotError(text)));
                 return ExitError;
             }
         });
@@ -48,10 +48,13 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
     public async Task<int> ReportAsync(ParseResult parsed, string answer)
     {
         await output.WriteLineAsync(answer);
-        await WriteMessageAsync(parsed, answer);
+        WriteMessage(parsed, answer);
         return ExitOk;
     }
 
-    private Task WriteMessageAsync(ParseResult parsed, string message) =>
-        parsed.GetValue(MessageFile) is { } path ? File.WriteAllTextAsync(path, message) : Task.CompletedTask;
+    private void WriteMessage(ParseResult parsed, string message)
+    {
+        if (parsed.GetValue(MessageFile) is { } path)
+            UserFile.WriteText(path, message);
+    }
 }

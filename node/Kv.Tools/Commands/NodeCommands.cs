@@ -241,7 +241,10 @@ public sealed class NodeCommands
     private Command CompletionScript()
     {
         var shell = new Argument<string>("shell").AcceptOnlyFromAmong("bash", "zsh", "fish", "powershell");
-        var command = new Command("completion", "Prints a shell completion script for etcdutl") { shell };
+        var command = new Command("completion", "Prints a shell completion script for etcdutl")
+        {
+            shell, new Option<bool>("--no-descriptions") { Description = "accepted for compatibility; no effect" },
+        };
         command.SetAction(parsed =>
             _output.Write(Completion.Script(InvokedName.Etcdutl, parsed.GetRequiredValue(shell))));
         return command;

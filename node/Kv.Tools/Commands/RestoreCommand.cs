@@ -108,7 +108,7 @@ internal sealed class RestoreCommand
         var restore = new SnapshotRestore(_disk, options);
         if (IsEncoded(file))
         {
-            await using FileStream content = File.OpenRead(file);
+            await using FileStream content = UserFile.OpenRead(file);
             await using Stream plain = await decoding.OpenAsync(content, file, cancellationToken);
             await restore.RunAsync(plain, file, cancellationToken);
         }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using Kv.Backup;
-using Kv.Ctl.Parsing;
 using Kv.Primitives;
 
 namespace Kv.Tools.Commands;
@@ -51,7 +50,7 @@ internal sealed class TargetOptions
             Time = parsed.GetValue(_time) is { } time ? ReadTime(time) : null,
             Revision = ReadNumber(parsed, _revision, long.MaxValue),
             Index = (ulong?)ReadNumber(parsed, _index, long.MaxValue),
-            DeletedKey = parsed.GetValue(_deleted) is { } key ? GoString.Encode(key) : (ReadOnlyMemory<byte>?)null,
+            DeletedKey = parsed.GetValue(_deleted) is { } key ? RawText.Encode(key) : (ReadOnlyMemory<byte>?)null,
             Timeline = (int?)ReadNumber(parsed, _timeline, int.MaxValue),
             ClusterId = clusterId == 0 ? null : $"{clusterId:x}",
         };

@@ -14,8 +14,7 @@ internal static class Defragmentation
     public static ResultTable Run(IDisk disk, string dataDirectory)
     {
         string path = new MemberFiles(dataDirectory).PageFile;
-        if (!disk.FileExists(path))
-            throw new CommandFailedException($"stat {path}: no such file or directory");
+        UserFile.RequireDatabase(disk, "stat", path);
 
         using var file = PageFile.Open(disk, path, new PageFileOptions());
         long before = file.FileBytes;

@@ -13,9 +13,8 @@ internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
     /// <exception cref="CommandFailedException">There is nothing to copy, or not enough disk space.</exception>
     public bool Run(string from, string to)
     {
-        string source = Path.TrimEndingDirectorySeparator(Path.GetFullPath(from));
-        string target = Path.TrimEndingDirectorySeparator(Path.GetFullPath(to));
-        if ($"{target}/".StartsWith($"{source}/", StringComparison.Ordinal))
+        (string source, string target) = (UserFile.ToNamedDirectory(from), UserFile.ToNamedDirectory(to));
+        if (Path.GetFullPath($"{target}/").StartsWith(Path.GetFullPath($"{source}/"), StringComparison.Ordinal))
         {
             throw new CommandFailedException(
                 $"the target {target} is inside the data directory {source}; choose a directory outside it");
@@ -26,7 +25,7 @@ internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
         if (!disk.DirectoryExists(source) || disk.List(source).Count == 0)
             throw new CommandFailedException($"{source} has no data to copy");
 
-        string parent = Path.GetDirectoryName(target)!;
+        string parent = UserFile.DirectoryOf(target);
         string partial = target + ".partial";
         disk.CreateDirectory(parent);
         if (disk.DirectoryExists(partial))
@@ -46,7 +45,7 @@ internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
     {
         if (!Run(from, to))
             return false;
-        disk.DeleteDirectory(from);
+        disk.DeleteDirectory(UserFile.ToNamedDirectory(from));
         return true;
     }
 

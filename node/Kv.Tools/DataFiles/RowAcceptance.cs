@@ -15,8 +15,7 @@ internal static class RowAcceptance
     {
         MemberFiles? files = disk.DirectoryExists(path) ? new MemberFiles(path) : null;
         string file = files?.PageFile ?? path;
-        if (!disk.FileExists(file))
-            throw new CommandFailedException($"open {file}: no such file or directory");
+        UserFile.RequireDatabase(disk, "open", file);
         MemberMarks? marks = files is null ? null : new MemberMarks(disk, files);
         if (marks?.ReadDamage() is null && IsSound(disk, file))
             return $"{file} has no known damage: nothing to accept";

@@ -19,8 +19,7 @@ public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, lon
 
     public static SnapshotStatus Read(IDisk disk, string path)
     {
-        if (!disk.FileExists(path))
-            throw new CommandFailedException($"stat {path}: no such file or directory");
+        UserFile.RequireDatabase(disk, "stat", path);
 
         using var file = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true });
         var report = file.Verify();

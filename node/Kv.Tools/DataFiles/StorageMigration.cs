@@ -34,8 +34,7 @@ internal sealed class StorageMigration(IDisk disk, MemberFiles files, Version ta
     /// <summary>Returns a line that reports the outcome.</summary>
     public string Run(bool isForced)
     {
-        if (!disk.FileExists(files.PageFile))
-            throw new CommandFailedException($"stat {files.PageFile}: no such file or directory");
+        UserFile.RequireDatabase(disk, "stat", files.PageFile);
         using var pages = PageFile.Open(disk, files.PageFile, new PageFileOptions());
         using var write = pages.BeginWrite();
         WriteBucket meta = write.CreateBucketIfMissing("meta"u8);

@@ -66,7 +66,7 @@ public sealed class FullDiskTests
 
         ProgramRun refused = await TakeAsync();
         Assert.False(refused.Succeeded, refused.ToString());
-        Assert.Contains("No space left on device", refused.ToString(), StringComparison.Ordinal);
+        Assert.Contains("No space left on device", refused.ToString(), StringComparison.OrdinalIgnoreCase);
         Assert.Empty(Directory.EnumerateFiles(volume.Path));
 
         await volume.GrowAsync(megabytes: 40);

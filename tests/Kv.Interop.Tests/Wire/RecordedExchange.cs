@@ -46,11 +46,13 @@ public sealed record RecordedExchange(JsonObject Fields)
 
     public JsonNode? Request => Fields["request"] ?? Fields["raw"];
 
-    /// <summary>Reads the 3.7.1 recording, optionally overlaid with another version's responses.</summary>
+    /// <summary>Reads the 3.7.1 recording, optionally overlaid with another version's responses. The default is
+    /// to take from 3.6 the leases of a keys-only range, which 3.7 lost.</summary>
     public static IReadOnlyList<RecordedExchange> ReadAll(string? overlay = null)
     {
-        Dictionary<int, RecordedExchange> other =
-            overlay is null ? [] : Read(overlay).ToDictionary(line => line.Number);
+        var other = Read(overlay ?? "api-diff-3.6.13.jsonl")
+            .Where(line => overlay is not null || line.Note == "keys_only and lease")
+            .ToDictionary(line => line.Number);
         return [.. Read("api-3.7.1.jsonl").Select(line => other.GetValueOrDefault(line.Number, line).Completed(line))];
     }
 

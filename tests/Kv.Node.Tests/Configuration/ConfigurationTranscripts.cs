@@ -56,7 +56,7 @@ public sealed class ConfigurationTranscripts
     private string ReadFile(string path)
     {
         if (path != "node.yaml")
-            throw new FileNotFoundException("no such file or directory");
+            throw new FileNotFoundException($"open {path}: no such file or directory");
         string yaml = _yaml.ToString();
         _yaml.Clear();
         return yaml;
@@ -64,7 +64,7 @@ public sealed class ConfigurationTranscripts
 
     private static byte[] ReadBytes(string path) => TlsFiles.TryGetValue(path, out string? text)
         ? Encoding.ASCII.GetBytes(text)
-        : throw new FileNotFoundException();
+        : throw new FileNotFoundException($"open {path}: no such file or directory");
 
     private static Dictionary<string, string> MakeTlsFiles()
     {

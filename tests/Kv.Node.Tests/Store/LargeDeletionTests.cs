@@ -69,16 +69,19 @@ public sealed class LargeDeletionTests
         Assert.Equal([300, 900], outcomes.Order());
     }
 
-    [Fact]
-    public void A_large_keys_only_range_holds_no_more_than_a_full_one()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(7)]
+    public void A_large_keys_only_range_holds_no_more_than_a_full_one(long lease)
     {
         using var harness = new StoreHarness();
         harness.Leases.Known.Add(7);
-        harness.Apply(Some.Txn(Enumerable.Range(0, 2000).Select(n => Some.Op(Some.Put($"{n:d200}", "v", lease: 7)))));
+        harness.Apply(Some.Txn(Enumerable.Range(0, 2000).Select(n => Some.Op(Some.Put($"{n:d200}", "v", lease)))));
         harness.Restart();
         harness.Put("pending", "v");
         var range = new RangeRequest { Key = "0".Bytes(), RangeEnd = "\0".Bytes(), KeysOnly = true };
         RangeResponse? built = harness.Range(range).Reply;
+        Assert.Equal(2000, built!.Kvs.Count(each => each.Lease == lease && each.Value.IsEmpty && each.Key.Length > 9));
 
         harness.Store.AnswerBytesMax = 16 * 1024;
         Assert.Equal(built, harness.Range(range).Reply);

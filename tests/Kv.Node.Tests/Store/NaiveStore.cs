@@ -243,16 +243,14 @@ internal sealed class NaiveStore
         KeyValue[] sorted = [.. Sorted(kept, range)];
         int limit = range.Limit > 0 ? (int)Math.Min(range.Limit, int.MaxValue) : int.MaxValue;
         reply.More = sorted.Length > limit;
-        reply.Kvs.Add(sorted.Take(limit).Select(keyValue => range.KeysOnly ? Without(keyValue, range) : keyValue));
+        reply.Kvs.Add(sorted.Take(limit).Select(keyValue => range.KeysOnly ? WithoutValue(keyValue) : keyValue));
         return reply;
     }
 
-    private static KeyValue Without(KeyValue keyValue, RangeRequest range)
+    private static KeyValue WithoutValue(KeyValue keyValue)
     {
         KeyValue copy = keyValue.Clone();
         copy.Value = ByteString.Empty;
-        if (range.SortTarget != RangeRequest.Types.SortTarget.Value)
-            copy.Lease = 0;
         return copy;
     }
 

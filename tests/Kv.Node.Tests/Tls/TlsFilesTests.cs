@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Kv.Files;
 using Kv.Server.Crypto;
 using Kv.Testing;
 
@@ -72,11 +73,11 @@ public sealed class TlsFilesTests
     public void A_file_that_cannot_be_read_is_named()
     {
         using var folder = new TempDirectory();
-        var fault = Assert.Throws<TlsFileException>(() => TlsFile.Read(folder["absent"], File.ReadAllBytes));
+        var fault = Assert.Throws<TlsFileException>(() => TlsFile.Read(folder["absent"], UserFile.ReadBytes));
         Assert.Equal($"open {folder["absent"]}: no such file or directory", fault.Message);
 
-        fault = Assert.Throws<TlsFileException>(() => TlsFile.Read("x", _ => throw new UnauthorizedAccessException()));
-        Assert.Equal("open x: permission denied", fault.Message);
+        fault = Assert.Throws<TlsFileException>(() => TlsFile.Read(folder.Path, UserFile.ReadBytes));
+        Assert.Equal($"read {folder.Path}: is a directory", fault.Message);
     }
 
     [Theory]

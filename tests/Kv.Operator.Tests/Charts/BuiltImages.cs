@@ -32,12 +32,12 @@ public sealed class BuiltImages : IAsyncLifetime
     }
 
     /// <summary>Mounts an image and returns its root directory.</summary>
-    internal async Task<string> MountAsync(string name)
+    internal async Task<string> MountAsync(string name, string variant = "")
     {
-        if (_mounted.TryGetValue(name, out string? known))
+        if (_mounted.TryGetValue(name + variant, out string? known))
             return known;
-        string container = await Tool.RunAsync(Buildah("from", "--pull-never", ImageOf(name)), WaitTimeout);
-        return _mounted[name] = (await Tool.RunAsync(Buildah("mount", container.Trim()), WaitTimeout)).Trim();
+        string container = await Tool.RunAsync(Buildah("from", "--pull-never", ImageOf(name) + variant), WaitTimeout);
+        return _mounted[name + variant] = (await Tool.RunAsync(Buildah("mount", container.Trim()), WaitTimeout)).Trim();
     }
 
     /// <summary>Builds a command that runs in an image as non-root, with a read-only root file system.</summary>

@@ -50,6 +50,15 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
         Assert.DoesNotContain(files, file => Path.GetExtension(file) is ".cs" or ".csproj" or ".pdb");
     }
 
+    /// <summary>Installers take them out with <c>docker cp</c>, which does not follow links.</summary>
+    [Fact]
+    public async Task The_programs_of_the_etcd_image_are_files()
+    {
+        string root = await images.MountAsync("node", variant: "-etcd");
+        foreach (string name in new[] { "etcd", "etcdctl", "etcdutl" })
+            Assert.True(new FileInfo($"{root}/usr/local/bin/{name}") is { Exists: true, LinkTarget: null }, name);
+    }
+
     /// <summary>Even with a writable root file system, the image's user may write only to the data volume and the base
     /// image's world-writable directories. The image must contain no build tools.</summary>
     [Theory]

@@ -28,6 +28,7 @@ internal static class SnapshotCopy
             throw new CommandFailedException("snapshot missing hash but --skip-hash-check=false");
 
         long length = hasHash ? snapshot.Length - HashLength : snapshot.Length;
+        RefuseIfEmpty(source, length);
         byte[] computed;
         using (var pages = disk.Open(target, FileAccessMode.Create))
         {
@@ -65,6 +66,7 @@ internal static class SnapshotCopy
         }
 
         bool hasHash = held == HashLength && offset % SectorBytes == 0;
+        RefuseIfEmpty(name, hasHash ? offset : offset + held);
         if (!hasHash && !skipsHashCheck)
         {
             throw new CommandFailedException(
@@ -88,6 +90,13 @@ internal static class SnapshotCopy
                 pages.Sync();
             offset += bytes.Length;
         }
+    }
+
+    // Without pages, the restore would create an empty database and succeed.
+    private static void RefuseIfEmpty(string name, long pageBytes)
+    {
+        if (pageBytes == 0)
+            throw new CommandFailedException($"{name} is empty");
     }
 
     private static void RefuseIfWrong(IDisk disk, string target, byte[] stored, byte[] computed)

@@ -24,8 +24,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
 
     public void Run(string snapshot)
     {
-        if (!disk.FileExists(snapshot))
-            throw new CommandFailedException($"open {snapshot}: no such file or directory");
+        UserFile.RequireDatabase(disk, "open", snapshot);
         Prepare();
         SnapshotCopy.Extract(disk, snapshot, _files.PageFile, options.SkipsHashCheck);
         Finish();

@@ -27,7 +27,7 @@ public sealed class StagedRestore(
     /// <summary>Disk space for the WAL, which preallocates the current segment and the next one.</summary>
     private const long LogBytes = 2 * 64_000_000;
 
-    private readonly string _data = Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.DataDirectory));
+    private readonly string _data = UserFile.ToNamedDirectory(options.DataDirectory);
 
     private string Partial => _data + ".partial";
 
@@ -56,7 +56,7 @@ public sealed class StagedRestore(
     /// <exception cref="CommandFailedException">A database of this size does not fit.</exception>
     public void RequireSpace(long bytes)
     {
-        string parent = Path.GetDirectoryName(_data)!;
+        string parent = UserFile.DirectoryOf(_data);
         DiskSpaceCheck.Require(freeBytesAt(parent), bytes + LogBytes, parent);
     }
 
@@ -69,7 +69,7 @@ public sealed class StagedRestore(
         if (disk.DirectoryExists(_data) && disk.List(_data).Count > 0)
             return null;
 
-        string parent = Path.GetDirectoryName(_data)!;
+        string parent = UserFile.DirectoryOf(_data);
         disk.CreateDirectory(parent);
         if (disk.DirectoryExists(Partial))
             disk.DeleteDirectory(Partial);

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Client;
+using Kv.Files;
 using Kv.Primitives;
 
 namespace Kv.Backup;
@@ -35,10 +36,10 @@ public record ClusterAccess
     {
         KeyCertificatePair? own = (CertificateFile, KeyFile) switch
         {
-            ({ } certificate, { } key) => new KeyCertificatePair(File.ReadAllText(certificate), File.ReadAllText(key)),
+            ({ } certificate, { } key) => new KeyCertificatePair(UserFile.ReadText(certificate), UserFile.ReadText(key)),
             (null, null) => null,
             _ => throw new CommandFailedException("--cert and --key must be used together"),
         };
-        return ChannelTls.CreateOptions(CaFile is { } file ? File.ReadAllText(file) : null, own);
+        return ChannelTls.CreateOptions(CaFile is { } file ? UserFile.ReadText(file) : null, own);
     }
 }

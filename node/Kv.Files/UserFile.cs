@@ -1,0 +1,119 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Kv.Primitives;
+using Microsoft.Win32.SafeHandles;
+
+namespace Kv.Files;
+
+/// <summary>Opens a file by the name that a user gave, and reports the kernel's error as Go does:
+/// <c>open PATH: permission denied</c>. Every failure is an <see cref="IOException"/>.
+/// <para><see cref="File"/> is unsuitable. It makes a path absolute, which fails below a closed directory, and removes
+/// <c>..</c> without following links. It also takes locks, and says that a file is missing if it cannot look.</para>
+/// </summary>
+public static class UserFile
+{
+    public const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    private const UnixFileMode Everyone = (UnixFileMode)0x1B6; // 0666, before the umask
+    private const int Writing = PathCalls.OpenWriteOnly | LinuxCalls.OpenCreate;
+
+    public static FileStream OpenRead(string path)
+    {
+        SafeFileHandle handle = OpenHandle(path, LinuxCalls.OpenReadOnly);
+        if (!File.GetAttributes(handle).HasFlag(FileAttributes.Directory))
+            return new FileStream(handle, FileAccess.Read, bufferSize: 0);
+        handle.Dispose();
+        throw PathCalls.Failure("read", path, PathCalls.IsDirectory);
+    }
+
+    public static FileStream Create(string path, UnixFileMode mode = Everyone) =>
+        new(OpenHandle(path, Writing | LinuxCalls.OpenTruncate, mode), FileAccess.Write, bufferSize: 0);
+
+    /// <summary>Each write goes to the end, even if another process writes or truncates the file.</summary>
+    public static FileStream Append(string path) =>
+        new(OpenHandle(path, Writing | PathCalls.OpenAppend, Everyone), FileAccess.Write, bufferSize: 0);
+
+    public static byte[] ReadBytes(string path)
+    {
+        using FileStream file = OpenRead(path);
+        using var content = new MemoryStream();
+        file.CopyTo(content);
+        return content.ToArray();
+    }
+
+    public static string ReadText(string path)
+    {
+        using var reader = new StreamReader(OpenRead(path));
+        return reader.ReadToEnd();
+    }
+
+    public static void WriteText(string path, string text)
+    {
+        using FileStream file = Create(path);
+        file.Write(Encoding.UTF8.GetBytes(text));
+    }
+
+    /// <summary>A broken link counts as a file, so that nobody takes it for a free name.</summary>
+    public static bool Exists(string path) =>
+        (TypeOf(path) ?? TypeOf(path, PathCalls.NoFollow)) is not (null or PathCalls.DirectoryType);
+
+    /// <summary>Deletes a file, if it exists.</summary>
+    public static void Delete(string path)
+    {
+        if (PathCalls.Unlink(path) != 0 && Marshal.GetLastPInvokeError() != LinuxCalls.NotFound)
+            throw PathCalls.Failure("remove", path);
+    }
+
+    public static string DirectoryOf(string path) => Path.GetDirectoryName(path) is [_, ..] parent ? parent : ".";
+
+    /// <summary>Returns a path that ends in the directory's own name, so that a suffix makes it a sibling.</summary>
+    public static string ToNamedDirectory(string path) => Path.GetFileName(path.TrimEnd('/')) is "" or "." or ".."
+        ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(path))
+        : path.TrimEnd('/');
+
+    /// <summary>Checks a database or snapshot that a command was given. Opening a missing or empty one would create a
+    /// new database.</summary>
+    public static void RequireDatabase(IDisk disk, string action, string path)
+    {
+        if (!disk.FileExists(path))
+        {
+            int error = disk.DirectoryExists(path) ? PathCalls.IsDirectory : LinuxCalls.NotFound;
+            throw new CommandFailedException(PathCalls.Failure(action, path, error).Message);
+        }
+
+        using IFile file = disk.Open(path, FileAccessMode.Read);
+        if (file.Read(0, stackalloc byte[1]) == 0)
+            throw new CommandFailedException($"{path} is empty");
+    }
+
+    /// <summary>The type bits of the mode, or null if nothing has that name.</summary>
+    internal static uint? TypeOf(string path, int flags = 0)
+    {
+        while (true)
+        {
+            if (PathCalls.GetStatus(path, flags, PathCalls.StatusType, out var status) == 0)
+                return PathCalls.TypeOf(status);
+            int error = Marshal.GetLastPInvokeError();
+            if (error is LinuxCalls.NotFound or PathCalls.NotDirectory)
+                return null;
+            if (error != LinuxCalls.Interrupted)
+                throw PathCalls.Failure("stat", path, error);
+        }
+    }
+
+    internal static SafeFileHandle OpenHandle(string path, int flags, UnixFileMode mode = OwnerOnly)
+    {
+        while (true)
+        {
+            int descriptor = PathCalls.Open(path, flags | LinuxCalls.OpenCloseOnExec, (int)mode);
+            if (descriptor >= 0)
+                return new SafeFileHandle(descriptor, ownsHandle: true);
+
+            int error = Marshal.GetLastPInvokeError();
+            if (error == LinuxCalls.NotFound)
+                throw new FileNotFoundException(PathCalls.Failure("open", path, error).Message, path);
+            if (error != LinuxCalls.Interrupted)
+                throw PathCalls.Failure("open", path, error);
+        }
+    }
+}
