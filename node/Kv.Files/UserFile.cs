@@ -53,7 +53,7 @@ public static class UserFile
         file.Write(Encoding.UTF8.GetBytes(text));
     }
 
-    /// <summary>A broken link counts as a file, so that nobody takes it for a free name.</summary>
+    /// <summary>A broken link counts as a file, so that no caller takes it for a free name.</summary>
     public static bool Exists(string path) =>
         (TypeOf(path) ?? TypeOf(path, PathCalls.NoFollow)) is not (null or PathCalls.DirectoryType);
 

@@ -36,7 +36,8 @@ public record ClusterAccess
     {
         KeyCertificatePair? own = (CertificateFile, KeyFile) switch
         {
-            ({ } certificate, { } key) => new KeyCertificatePair(UserFile.ReadText(certificate), UserFile.ReadText(key)),
+            ({ } certificate, { } key) =>
+                new KeyCertificatePair(UserFile.ReadText(certificate), UserFile.ReadText(key)),
             (null, null) => null,
             _ => throw new CommandFailedException("--cert and --key must be used together"),
         };
