@@ -1,6 +1,5 @@
 using System.Text;
 using Kv.Ctl.Formats;
-using Kv.Ctl.Parsing;
 using Kv.Primitives;
 
 namespace Kv.Ctl.Terminals;
