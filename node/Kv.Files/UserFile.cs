@@ -15,6 +15,8 @@ public static class UserFile
     public const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private const UnixFileMode Everyone = (UnixFileMode)0x1B6; // 0666, before the umask
+    private const int NotPermitted = 1; // EPERM
+    private const int NoSuchCall = 38; // ENOSYS
     private const int Writing = PathCalls.OpenWriteOnly | LinuxCalls.OpenCreate;
 
     public static FileStream OpenRead(string path)
@@ -96,6 +98,8 @@ public static class UserFile
             int error = Marshal.GetLastPInvokeError();
             if (error is LinuxCalls.NotFound or PathCalls.NotDirectory)
                 return null;
+            if (error is NotPermitted or NoSuchCall) // old seccomp profiles refuse statx
+                return ManagedTypeOf(new FileInfo(path), flags);
             if (error != LinuxCalls.Interrupted)
                 throw PathCalls.Failure("stat", path, error);
         }
@@ -116,4 +120,8 @@ public static class UserFile
                 throw PathCalls.Failure("open", path, error);
         }
     }
+
+    private static uint? ManagedTypeOf(FileInfo file, int flags) =>
+        file.Exists || (flags == PathCalls.NoFollow && file.LinkTarget is not null) ? 0
+        : Directory.Exists(file.FullName) ? PathCalls.DirectoryType : null;
 }
