@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Kv.Store;
 
 /// <summary>Maps keys to their revisions. It is a B+tree whose leaves hold prefix-compressed keys and each key's latest
-/// revision. Most keys have no older revisions, so those are kept in a separate table. The overhead is about 50 bytes
+/// revision. Most keys have no older revisions, so those are kept in a separate table. The overhead is about 60 bytes
 /// per key.
 /// <para>Not thread-safe: the store's index lock guards it. Scans run in short steps (<see cref="IndexScan"/>), so that
 /// the lock is never held for long.</para></summary>
@@ -71,7 +71,7 @@ internal sealed class KeyIndex
     }
 
     /// <summary>Records a put and returns the key's new state.</summary>
-    public KeyState Put(ReadOnlySpan<byte> key, Revision revision, int valueBytes = 0, bool hasLease = false)
+    public KeyState Put(ReadOnlySpan<byte> key, Revision revision, int valueBytes = 0, long lease = 0)
     {
         IndexLeaf leaf = Descend(key);
         bool isLive = leaf.Keys.Find(key, out int position) && leaf.Slots[position].IsLive;
@@ -82,7 +82,7 @@ internal sealed class KeyIndex
             Created = isLive ? leaf.Slots[position].Created : revision.Main,
             Version = isLive ? leaf.Slots[position].Version + 1 : 1,
             ValueBytes = valueBytes,
-            HasLease = hasLease,
+            Lease = lease,
         };
         Set(leaf, key, slot);
         return slot.State;
@@ -109,7 +109,7 @@ internal sealed class KeyIndex
     }
 
     /// <summary>Adds a row from the database file. A key's rows must be added in revision order.</summary>
-    public void RestorePut(ReadOnlySpan<byte> key, KeyState state, int valueBytes = 0, bool hasLease = false)
+    public void RestorePut(ReadOnlySpan<byte> key, KeyState state, int valueBytes = 0, long lease = 0)
     {
         var slot = new KeySlot
         {
@@ -118,7 +118,7 @@ internal sealed class KeyIndex
             Created = state.Created,
             Version = state.Version,
             ValueBytes = valueBytes,
-            HasLease = hasLease,
+            Lease = lease,
         };
         Set(Descend(key), key, slot);
     }

@@ -25,27 +25,16 @@ internal struct KeySlot
 
     /// <summary>The key's version at this revision. It is negative for a tombstone.</summary>
     public long Version;
+
+    /// <summary>The lease of a live key. Reading it from the row makes keys-only lists ten times slower.</summary>
+    public long Lease;
     public int Sub;
 
     /// <summary>Index in the <see cref="PastTable"/>, or <see cref="NoPast"/>.</summary>
     public int Past;
 
-    // The sign bit is HasLease, and the rest is ValueBytes.
-    private int _value;
-
     /// <summary>The length of the value. A tombstone has that of the put that it holds, or 0.</summary>
-    public int ValueBytes
-    {
-        readonly get => _value & int.MaxValue;
-        set => _value = (_value & int.MinValue) | value;
-    }
-
-    /// <summary>Whether a live key has a lease. Only its row says which.</summary>
-    public bool HasLease
-    {
-        readonly get => _value < 0;
-        init => _value = ValueBytes | (value ? int.MinValue : 0);
-    }
+    public int ValueBytes;
 
     public readonly bool IsLive => Version >= 0;
 

@@ -140,11 +140,11 @@ internal ref struct RangeReader
         return view.Find(state.Modified);
     }
 
-    private static ValueSlice Make(RangeReply reply, ReadOnlySpan<byte> key, in KeyState state)
+    private static ValueSlice Make(RangeReply reply, ReadOnlySpan<byte> key, in KeyState state, long lease)
     {
-        int length = KeyValueCodec.SizeOf(key.Length, state, valueLength: 0, lease: 0);
+        int length = KeyValueCodec.SizeOf(key.Length, state, valueLength: 0, lease);
         Span<byte> made = reply.OwnArena.Take(length, out PendingBytes place);
-        KeyValueCodec.Write(made, key, state, [], lease: 0);
+        KeyValueCodec.Write(made, key, state, [], lease);
         return new ValueSlice(ValueSlice.OwnBatch, place);
     }
 
@@ -245,9 +245,8 @@ internal ref struct RangeReader
         }
     }
 
-    // The index has no leases. It knows only whether the latest revision of a key has one.
-    private readonly bool CanBuild(in KeySlot slot) =>
-        !slot.HasLease && slot.Main <= _at && _reply.OwnArena.Bytes < _builtBytesMax;
+    // The index has the lease only for a key's latest revision.
+    private readonly bool CanBuild(in KeySlot slot) => slot.Main <= _at && _reply.OwnArena.Bytes < _builtBytesMax;
 
     private readonly ValueSlice MakeFrom(IndexLeaf leaf, int position, in KeyState state)
     {
@@ -257,7 +256,7 @@ internal ref struct RangeReader
             ? stackalloc byte[256]
             : rented = System.Buffers.ArrayPool<byte>.Shared.Rent(keyLength);
         leaf.Keys.CopyTo(position, key);
-        ValueSlice slice = Make(_reply, key[..keyLength], state);
+        ValueSlice slice = Make(_reply, key[..keyLength], state, leaf.Slots[position].Lease);
         if (rented is not null)
             System.Buffers.ArrayPool<byte>.Shared.Return(rented);
         return slice;

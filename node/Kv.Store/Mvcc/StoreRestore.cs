@@ -34,7 +34,7 @@ internal static class StoreRestore
             if (cursor.IsDelete)
                 index.RestoreDelete(row.Key, cursor.Revision);
             else
-                index.RestorePut(row.Key, state, row.Value.Length, hasLease: row.Lease != 0);
+                index.RestorePut(row.Key, state, row.Value.Length, row.Lease);
 
             // Revoking a lease deletes its keys in the same commit, so a row whose lease is missing is an old revision.
             if (row.Lease != 0 && !cursor.IsDelete && leases.Exists(row.Lease))

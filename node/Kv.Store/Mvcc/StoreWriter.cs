@@ -52,7 +52,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         var revision = new Revision(_main, _sub++);
         KeyState state;
         lock (space.IndexLock)
-            state = space.Index.Put(key, revision, value.Length, hasLease: lease != 0);
+            state = space.Index.Put(key, revision, value.Length, lease);
         Writes.Count(key);
 
         int length = KeyValueCodec.SizeOf(key.Length, state, value.Length, lease);
