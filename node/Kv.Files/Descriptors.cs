@@ -18,7 +18,7 @@ public static class Descriptors
                 && File.Exists(path);
         }
 
-        return LinuxCalls.GetStatus(file, Path.GetFullPath(path), flags: 0, Inode, out var named) == 0
+        return PathCalls.GetStatus(path, flags: 0, Inode, out var named) == 0
             && (named.Device, named.Inode) == (opened.Device, opened.Inode);
     }
 

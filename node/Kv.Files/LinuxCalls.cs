@@ -50,18 +50,6 @@ internal static partial class LinuxCalls
 
     private const string LibC = "libc";
 
-    [LibraryImport(LibC, EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int Open(string path, int flags, int mode);
-
-    [LibraryImport(LibC, EntryPoint = "mkdir", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int MakeDirectory(string path, int mode);
-
-    [LibraryImport(LibC, EntryPoint = "rename", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int Rename(string from, string to);
-
-    [LibraryImport(LibC, EntryPoint = "unlink", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int Unlink(string path);
-
     [LibraryImport(LibC, EntryPoint = "pread", SetLastError = true)]
     public static partial nint Read(SafeFileHandle file, ref byte destination, nuint count, long offset);
 
@@ -107,7 +95,9 @@ internal static partial class LinuxCalls
 
     public static IOException Failure(string action, string path, int error)
     {
-        string message = $"{action} {path}: {Marshal.GetPInvokeErrorMessage(error)} (errno {error})";
+        // Go's texts are those of the C library, with a small first letter.
+        string reason = Marshal.GetPInvokeErrorMessage(error);
+        string message = $"{action} {path}: {char.ToLowerInvariant(reason[0])}{reason[1..]}";
         return error is NoSpace or NoQuota ? new DiskFullException(message, error) : new IOException(message, error);
     }
 
@@ -125,6 +115,9 @@ internal static partial class LinuxCalls
 
         [FieldOffset(16)]
         public uint LinkCount;
+
+        [FieldOffset(28)]
+        public ushort Mode;
 
         [FieldOffset(32)]
         public ulong Inode;

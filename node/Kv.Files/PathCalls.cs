@@ -20,7 +20,6 @@ internal static partial class PathCalls
     private const string LibC = "libc";
     private const int WorkingDirectory = -100; // AT_FDCWD
     private const int EntryNameOffset = 19; // of d_name in struct dirent
-    private const int ModeOffset = 28; // of stx_mode in struct statx
 
     [LibraryImport(LibC, EntryPoint = "open", SetLastError = true, StringMarshallingCustomType = typeof(NativePath))]
     public static partial int Open(string path, int flags, int mode);
@@ -40,9 +39,7 @@ internal static partial class PathCalls
     [LibraryImport(LibC, EntryPoint = "access")]
     public static partial int Access(ReadOnlySpan<byte> path, int mode);
 
-    public static uint TypeOf(in FileStatus status) =>
-        MemoryMarshal.Read<ushort>(MemoryMarshal.AsBytes(new ReadOnlySpan<FileStatus>(in status))[ModeOffset..])
-        & TypeMask;
+    public static uint TypeOf(in FileStatus status) => status.Mode & TypeMask;
 
     public static int GetStatus(string path, int flags, uint mask, out FileStatus status) =>
         GetStatusAt(WorkingDirectory, path, flags, mask, out status);
@@ -69,18 +66,6 @@ internal static partial class PathCalls
         int error = Marshal.GetLastPInvokeError();
         _ = CloseDirectory(directory);
         return error == 0 ? names : throw Failure("list", path, error);
-    }
-
-    /// <summary>Creates an exception from the last errno, naming the action and the path.</summary>
-    public static IOException Failure(string action, string path) =>
-        Failure(action, path, Marshal.GetLastPInvokeError());
-
-    public static IOException Failure(string action, string path, int error)
-    {
-        // Go's texts are those of the C library, with a small first letter.
-        string reason = Marshal.GetPInvokeErrorMessage(error);
-        string message = $"{action} {path}: {char.ToLowerInvariant(reason[0])}{reason[1..]}";
-        return error is NoSpace or NoQuota ? new DiskFullException(message, error) : new IOException(message, error);
     }
 
     [LibraryImport(LibC, EntryPoint = "statx", SetLastError = true, StringMarshallingCustomType = typeof(NativePath))]

@@ -51,21 +51,21 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
 
         int error = Marshal.GetLastPInvokeError();
         if (!DirectoryExists(path))
-            throw PathCalls.Failure("create directory", path, error);
+            throw LinuxCalls.Failure("create directory", path, error);
     }
 
     public void Rename(string from, string to)
     {
         using DiskCalls tracked = Track("rename", from);
         if (PathCalls.Rename(from, to) != 0)
-            throw PathCalls.Failure("rename", $"{from} to {to}");
+            throw LinuxCalls.Failure("rename", $"{from} to {to}");
     }
 
     public void DeleteFile(string path)
     {
         using DiskCalls tracked = Track("delete", path);
         if (PathCalls.Unlink(path) != 0)
-            throw PathCalls.Failure("delete", path);
+            throw LinuxCalls.Failure("delete", path);
     }
 
     public void DeleteLargeFile(string path)
@@ -100,7 +100,7 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
         foreach (string name in List(path))
             DeleteDirectory(Path.Combine(path, name));
         if (PathCalls.RemoveDirectory(path) != 0)
-            throw PathCalls.Failure("delete", path);
+            throw LinuxCalls.Failure("delete", path);
     }
 
     public void SyncDirectory(string path)
@@ -110,7 +110,7 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
         using DiskCalls tracked = Track(DiskCalls.Sync, path);
         using SafeFileHandle directory = UserFile.OpenHandle(path is "" ? "." : path, LinuxCalls.OpenReadOnly);
         if (LinuxCalls.Sync(directory) != 0)
-            throw PathCalls.Failure("sync directory", path);
+            throw LinuxCalls.Failure("sync directory", path);
     }
 
     public void SyncAncestor(string path)

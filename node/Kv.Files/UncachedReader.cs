@@ -21,7 +21,7 @@ internal sealed class UncachedReader : IDisposable
     {
         // Reopen through /proc, because the path may have been renamed or replaced since the file was opened.
         string same = $"/proc/self/fd/{file.DangerousGetHandle()}";
-        int descriptor = LinuxCalls.Open(same, LinuxCalls.OpenDirect | LinuxCalls.OpenCloseOnExec, mode: 0);
+        int descriptor = PathCalls.Open(same, LinuxCalls.OpenDirect | LinuxCalls.OpenCloseOnExec, mode: 0);
         if (descriptor >= 0)
             return new UncachedReader(new SafeFileHandle(descriptor, ownsHandle: true), path);
         int error = Marshal.GetLastPInvokeError();

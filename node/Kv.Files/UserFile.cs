@@ -25,7 +25,7 @@ public static class UserFile
         if (!File.GetAttributes(handle).HasFlag(FileAttributes.Directory))
             return new FileStream(handle, FileAccess.Read, bufferSize: 0);
         handle.Dispose();
-        throw PathCalls.Failure("read", path, PathCalls.IsDirectory);
+        throw LinuxCalls.Failure("read", path, PathCalls.IsDirectory);
     }
 
     public static FileStream Create(string path, UnixFileMode mode = Everyone) =>
@@ -63,7 +63,7 @@ public static class UserFile
     public static void Delete(string path)
     {
         if (PathCalls.Unlink(path) != 0 && Marshal.GetLastPInvokeError() != LinuxCalls.NotFound)
-            throw PathCalls.Failure("remove", path);
+            throw LinuxCalls.Failure("remove", path);
     }
 
     public static string DirectoryOf(string path) => Path.GetDirectoryName(path) is [_, ..] parent ? parent : ".";
@@ -80,7 +80,7 @@ public static class UserFile
         if (!disk.FileExists(path))
         {
             int error = disk.DirectoryExists(path) ? PathCalls.IsDirectory : LinuxCalls.NotFound;
-            throw new CommandFailedException(PathCalls.Failure(action, path, error).Message);
+            throw new CommandFailedException(LinuxCalls.Failure(action, path, error).Message);
         }
 
         using IFile file = disk.Open(path, FileAccessMode.Read);
@@ -101,7 +101,7 @@ public static class UserFile
             if (error is NotPermitted or NoSuchCall) // old seccomp profiles refuse statx
                 return ManagedTypeOf(new FileInfo(path), flags);
             if (error != LinuxCalls.Interrupted)
-                throw PathCalls.Failure("stat", path, error);
+                throw LinuxCalls.Failure("stat", path, error);
         }
     }
 
@@ -115,9 +115,9 @@ public static class UserFile
 
             int error = Marshal.GetLastPInvokeError();
             if (error == LinuxCalls.NotFound)
-                throw new FileNotFoundException(PathCalls.Failure("open", path, error).Message, path);
+                throw new FileNotFoundException(LinuxCalls.Failure("open", path, error).Message, path);
             if (error != LinuxCalls.Interrupted)
-                throw PathCalls.Failure("open", path, error);
+                throw LinuxCalls.Failure("open", path, error);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using Kv.Client;
 using Kv.Operator.Api;
 using Kv.Operator.Hosting;
 using Kv.Operator.Planning;
@@ -24,6 +25,7 @@ internal static class Program
 
     private static async Task<int> Main(string[] arguments)
     {
+        ProxyVariables.Install();
         switch (arguments)
         {
             case ["crds", .. string[] folder]:

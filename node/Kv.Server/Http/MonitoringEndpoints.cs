@@ -57,12 +57,23 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
     }
 
     /// <summary>The subset of Go's <c>expvar</c> output that applies to this server.</summary>
+    /// <summary>The command line is shown without a login, as in etcd, but one of our own flags names keys.</summary>
+    internal static IEnumerable<string> WithoutKeys(string[] arguments)
+    {
+        const string Flag = "audit-log-read-prefixes";
+        return arguments.Select((each, index) =>
+            each.TrimStart('-').StartsWith($"{Flag}=", StringComparison.Ordinal) ? $"--{Flag}=(hidden)"
+            : index > 0 && arguments[index - 1].TrimStart('-') == Flag ? "(hidden)"
+            : each);
+    }
+
     private PlainResponse Variables()
     {
         var raft = node.Raft;
         return PlainResponse.Of(200, Json + "; charset=utf-8", new JsonObject
         {
-            ["cmdline"] = new JsonArray([.. Environment.GetCommandLineArgs().Select(each => (JsonNode)each)]),
+            ["cmdline"] =
+                new JsonArray([.. WithoutKeys(Environment.GetCommandLineArgs()).Select(each => (JsonNode)each)]),
             ["raft.status"] = new JsonObject
             {
                 ["id"] = Hex(raft.Id),

@@ -54,6 +54,12 @@ public sealed class MonitoringEndpointsTests : IDisposable
             Assert.Equal(response.GetString()!.Split('\n').Order(), body.Split('\n').Order());
     }
 
+    [Theory]
+    [InlineData("--audit-log-read-prefixes=/alice/ --name a", "--audit-log-read-prefixes=(hidden) --name a")]
+    [InlineData("-audit-log-read-prefixes /alice/ --name a", "-audit-log-read-prefixes (hidden) --name a")]
+    public void The_command_line_names_no_keys(string given, string shown) =>
+        Assert.Equal(shown.Split(' '), MonitoringEndpoints.WithoutKeys(given.Split(' ')));
+
     [Fact]
     public async Task A_full_member_says_so_but_passes_its_probes()
     {
