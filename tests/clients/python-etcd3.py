@@ -2,6 +2,7 @@
 
 The library knows one member and never resumes or logs in again, so the application does that after each error.
 """
+import faulthandler
 import itertools
 import queue
 import sys
@@ -44,8 +45,16 @@ class Session:
 def keep_alive(kind, lease):
     session = Session()
     while session.retry(lambda client: list(client.refresh_lease(lease.id))[0].TTL) > 0:
+        renewed[kind] = time.monotonic()
         time.sleep(TTL / 6)
     say(f'lost {kind}')
+
+
+def report_stalls():
+    while True:
+        time.sleep(TTL / 4)
+        if any(time.monotonic() - last > TTL / 2 for last in list(renewed.values())):
+            faulthandler.dump_traceback()
 
 
 def watch(client):
@@ -75,6 +84,7 @@ def watch(client):
 
 
 revision = 1
+renewed = {}
 writer = Session()
 own_lease = writer.retry(lambda client: client.lease(TTL))
 writer.retry(lambda client: client.put(f'/leases/{NAME}', '', own_lease))
@@ -82,4 +92,5 @@ lock = writer.client.lock(NAME, TTL)
 lock.acquire()
 for held in ('lease', own_lease), ('lock', lock.lease):
     threading.Thread(target=keep_alive, args=held, daemon=True).start()
+threading.Thread(target=report_stalls, daemon=True).start()
 Session().retry(watch)

@@ -140,8 +140,10 @@ internal sealed class FaultRun(TestCluster cluster, RootSession root, RunningCli
             RangeEnd = ByteString.CopyFromUtf8(prefix + "0"),
         };
         RangeResponse found = await session.CallAsync<RangeResponse>("KV/Range", range);
-        if (found.Kvs is not [KeyValue held] || !await IsRenewedAsync(session, held.Lease))
-            client.Losses[kind] = "expired";
+        if (found.Kvs is not [KeyValue held])
+            client.Losses[kind] = "expired during the faults";
+        else if (!await IsRenewedAsync(session, held.Lease))
+            client.Losses[kind] = "not renewed after the faults";
     }
 
     private static async Task<bool> IsRenewedAsync(RootSession session, long lease)

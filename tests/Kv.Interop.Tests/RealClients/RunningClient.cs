@@ -29,6 +29,7 @@ internal sealed class RunningClient : IDisposable
 
         _process = Process.Start(start)!;
         _process.OutputDataReceived += (_, line) => _lines.Enqueue(line.Data ?? "");
+        _process.ErrorDataReceived += (_, line) => _lines.Enqueue($"  {line.Data}");
         _output = new ProcessOutput(_process);
     }
 
@@ -37,7 +38,7 @@ internal sealed class RunningClient : IDisposable
     /// <summary>The details of each kind of loss: "progress", "events", "lease" or "lock".</summary>
     public ConcurrentDictionary<string, string> Losses { get; } = new();
 
-    public string Messages => string.Join('\n', _output.Text.Split('\n').Where(line => !IsEvent(line)).Distinct());
+    public string Messages => string.Join('\n', _lines.Where(line => !IsEvent(line)).TakeLast(400));
 
     public Task SendAsync(string signal) => ProgramRun.StartAsync("/bin/kill", ["-" + signal, $"{_process.Id}"]);
 
