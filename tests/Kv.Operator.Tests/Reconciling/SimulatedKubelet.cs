@@ -66,8 +66,8 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         RunChecks();
         foreach (V1Pod pod in api.All<V1Pod>().Where(pod => !Frozen.Contains(pod.Name())))
         {
-            if (Nodes is { } all &&
-                (all.IsOff(pod.Spec.NodeName) || !(pod.DeletionTimestamp() is { } || all.Schedule(pod))))
+            bool isPending = pod.DeletionTimestamp() is null && Nodes?.Schedule(pod) == false;
+            if (isPending || Nodes?.IsOff(pod.Spec.NodeName) == true)
                 continue;
             if (pod.DeletionTimestamp() is not null)
                 api.Remove<V1Pod>(pod.Name());
