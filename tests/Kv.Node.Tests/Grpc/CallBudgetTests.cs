@@ -114,7 +114,8 @@ public sealed class CallBudgetTests
         Assert.All(uploads[3..], each => Assert.True(each.TryReceive(10, isLengthKnown ? 80 : 10)));
 
         time.Advance(TimeSpan.FromSeconds(1));
-        Assert.Equal([true, true, false], uploads[3..].Select(each => each.TryReceive(80, 80)).ToArray());
+        bool[] results = [.. uploads[3..].Select(each => each.TryReceive(80, 80))];
+        Assert.Equal([true, true, false], results);
         Assert.Equal((310, 160), (budget.Bytes, account.Streams.Bytes));
 
         account.Requests.Add(-uploads.Sum(each => each.End()));
