@@ -1,6 +1,6 @@
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>Members that no change of the spec reaches, and that nobody removes: each serves whenever its node does.
+/// <summary>Members that no change of the spec reaches, and that are never removed: each serves whenever its node does.
 /// The twin follows a member to another node, and accepts a replacement that votes from a node of its own.</summary>
 internal sealed class PassiveTwin(Harness world, SimulatedNodes nodes)
 {

@@ -4,7 +4,7 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
 
-/// <summary>No vote is given up without a gain, and a member can return to its volume.</summary>
+/// <summary>No voter is removed without a gain, and a member can return to its volume.</summary>
 [Quick]
 public sealed class VacancyTests
 {

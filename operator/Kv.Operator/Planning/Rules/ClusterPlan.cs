@@ -99,7 +99,7 @@ public static class ClusterPlan
         // A joining member would block the repair.
         new("cancel move", ProgressReason.Repairing, PlacementRules.Cancel),
 
-        // A vote is given up only for a replacement that can run.
+        // A voter is removed only for a replacement that can run.
         new("find a place", ProgressReason.Repairing, VacancyRules.Find),
 
         // Removing a dead voter first keeps the required quorum small.

@@ -66,7 +66,7 @@ public static class TemplateRules
     }
 
     /// <summary>Records a template once the member has been stable with it. The record of a rollout that the spec no
-    /// longer asks for is dropped, so that the same change must begin anew.</summary>
+    /// longer asks for is dropped, so that the same change must begin again.</summary>
     internal static MemberRecord Refresh(PlanContext context, MemberContext member, MemberRecord record)
     {
         bool isFailing =
