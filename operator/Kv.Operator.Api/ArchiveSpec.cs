@@ -44,7 +44,7 @@ public sealed class ArchiveSpec : ApiModel
     [Length(1, 253)]
     [Description(
         "Name of the Secret whose key identity holds the private key of an encrypted archive. Defaults to the " +
-        "Secret for restoring snapshots. Only restores and their trials read it.")]
+        "Secret for restoring snapshots. The archiver does not get it.")]
     public string? IdentitySecret { get; set; }
 
     [Description("Requests and limits of the archiver. Defaults to requests of 100m and 128Mi, and a limit of 256Mi.")]

@@ -6,6 +6,12 @@ namespace Kv.Operator.Api;
 
 public sealed class KvArchiveStatus : ApiModel
 {
+    [Description("The destination that this status is about.")]
+    public string? Destination { get; set; }
+
+    [Description("Hash of the destination, recipients and credentials with which the archiver last reported.")]
+    public string? ReportedSettings { get; set; }
+
     [Description("Number of the timeline that is being archived. Earlier timelines may reach further back.")]
     public int? Timeline { get; set; }
 
@@ -27,6 +33,16 @@ public sealed class KvArchiveStatus : ApiModel
 
     [Description("Time when archiving went on after the last gap.")]
     public DateTime? GapEndedAt { get; set; }
+
+    [ItemsMaximum(KvOldKeyStatus.CountMax)]
+    [Description("The keys that were removed from the recipients, but that older moments still need.")]
+    public IList<KvOldKeyStatus>? OldKeys { get; set; }
+
+    [Description("Hash of the destination, recipients and Secrets that the ArchiveVerified condition is about.")]
+    public string? TrialSettings { get; set; }
+
+    [Description("Name of the Job of the trial restore in progress.")]
+    public string? TrialJob { get; set; }
 
     [Description("Time when the last trial restore ended, with whatever result.")]
     public DateTime? TriedAt { get; set; }
@@ -67,7 +83,7 @@ public sealed class KvTimelineStatus : ApiModel
     [Description("ID of the cluster that wrote it, in hexadecimal.")]
     public string? ClusterId { get; set; }
 
-    [Description("The first moment that can be restored.")]
+    [Description("The first moment that can be restored. Unset if the identity Secret lacks the key.")]
     public DateTime? From { get; set; }
 
     [Description("Revision at that moment.")]

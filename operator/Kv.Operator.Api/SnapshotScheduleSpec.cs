@@ -88,8 +88,23 @@ public sealed class KvScheduleStatus : ApiModel
     [Description("Time when the operator first saw the schedule.")]
     public DateTime? Since { get; set; }
 
+    [Description("The last valid spec.snapshots.schedule. It applies while the one in the spec is invalid.")]
+    public string? Schedule { get; set; }
+
+    [Description("The time zone of that schedule.")]
+    public string? TimeZone { get; set; }
+
     [Description("Scheduled time of the most recently started snapshot.")]
     public DateTime? LastRun { get; set; }
+
+    [Description("Hash of the destination, recipients and credentials with which that snapshot was started.")]
+    public string? LastRunSettings { get; set; }
+
+    [Description("Number of snapshots that were started because one had failed or the settings had changed.")]
+    public int? UnscheduledRuns { get; set; }
+
+    [Description("How often the last run was repeated with the same settings.")]
+    public int? Retries { get; set; }
 
     [Description("Name of the KvSnapshot in progress.")]
     public string? Current { get; set; }
@@ -109,9 +124,23 @@ public sealed class KvScheduleStatus : ApiModel
     [Description("Time when the destination was last checked for the snapshots of an earlier cluster.")]
     public DateTime? DestinationCheckedAt { get; set; }
 
+    [Description("The destination that the ForeignBackups condition is about.")]
+    public string? CheckedDestination { get; set; }
+
     [ItemsMaximum(2)]
     [Description("Hashes of the destinations' settings whose access needs no further test.")]
     public IList<string>? AccessChecked { get; set; }
+
+    [ItemsMaximum(2)]
+    [Description("Hashes of the destinations' settings whose last access test failed.")]
+    public IList<string>? AccessFailed { get; set; }
+
+    [ItemsMaximum(KvOldKeyStatus.CountMax)]
+    [Description("The keys that were removed from the recipients, but that existing KvSnapshots still need.")]
+    public IList<KvOldKeyStatus>? OldKeys { get; set; }
+
+    [Description("The destination that the SnapshotsImported condition is about.")]
+    public string? ImportedFrom { get; set; }
 
     [Description("While existing snapshots are imported, the path of the last file that was handled.")]
     public string? ImportedUpTo { get; set; }

@@ -81,6 +81,16 @@ public sealed class KvSnapshotStatus : ApiModel
     [Description("Details of the current phase, such as what the snapshot is waiting for or why it failed.")]
     public string? Message { get; set; }
 
+    [Description("The last problem of the Job that is taking the snapshot, if it has had one.")]
+    public string? JobProblem { get; set; }
+
+    [Description("Hash of the destination and the credentials with which the snapshot was started.")]
+    public string? AccessHash { get; set; }
+
+    [ItemsMaximum(16)]
+    [Description("For a copy, the public keys for which its original was encrypted.")]
+    public IList<string>? Recipients { get; set; }
+
     [Description("ID of the cluster that the snapshot was taken of, in hexadecimal.")]
     public string? ClusterId { get; set; }
 

@@ -141,7 +141,7 @@ internal static class AgeHeader
     private static IOException Damaged(string name) =>
         new($"{name} is damaged or truncated: its age header is invalid");
 
-    private static IOException NoKey(string name, IReadOnlyList<byte[]> identities) => new(identities.Count == 0
+    private static MissingKeyException NoKey(string name, IReadOnlyList<byte[]> identities) => new(identities.Count == 0
         ? $"{name} is encrypted; give the private key with --identity (in Kubernetes, in the identity Secret)"
         : $"{name} is not encrypted for {string.Join(" or ", identities.Select(AgeKeys.RecipientOf))}: the private key "
             + "is wrong, or the file's header is damaged");

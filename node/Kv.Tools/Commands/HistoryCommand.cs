@@ -63,6 +63,8 @@ internal sealed class HistoryCommand(
         if (history.Omitted > 0)
             await error.WriteLineAsync($"{history.Omitted} earlier changes are not listed. Raise --limit to see them.");
         int exit = print(parsed, TableOf(history.Changes));
+        if (history.MissingKey is { } missing)
+            throw missing;
         return isWhole ? exit : throw new CommandFailedException("the archive is damaged, so changes may be missing");
     }
 
@@ -73,7 +75,7 @@ internal sealed class HistoryCommand(
         IReadOnlyList<string> skipped = await history.AddAsync(window, since, replay, token);
         foreach (string part in skipped)
             await error.WriteLineAsync(part);
-        return skipped.Count == 0 && window.Damage is null;
+        return !history.HasMetDamage && window.Damage is null;
     }
 
     private async Task<bool> IsSoundAsync(Exception? damage)

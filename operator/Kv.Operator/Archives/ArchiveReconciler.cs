@@ -68,13 +68,16 @@ public sealed class ArchiveReconciler(
         ArchiverReport? report = pod?.Status?.PodIP is { Length: > 0 } address
             ? await archivers.AskAsync(address, cancellationToken)
             : null;
-        KvArchiveStatus status = Merge(cluster, report);
+        var keys = new ArchiveKeys(
+            await DestinationState.ReadAsync(client, ArchiverPod.FolderOf(layout), cancellationToken),
+            await BackupKeys.ReadAsync(client, @namespace, layout.ArchiveIdentitySecret, cancellationToken));
+        KvArchiveStatus status = Merge(Rebind(cluster, report, keys), keys.Narrow(report));
         (string Status, string Reason, string Message) finding = Assess(cluster, report, problem, status.Until);
-        bool isArchiving = finding.Reason is "Archiving" or "UpkeepFailing" or "ClocksDiffer" &&
-            !layout.IsAsleep && cluster.Status is { Recovery: null, QuorumLostSince: null };
-        FolderStep trial = cluster.Spec.Paused == true
-            ? new FolderStep(StatusWriter.ConditionOf(cluster, ArchiveJobs.ConditionType))
-            : await _jobs.VerifyAsync(layout, status, isArchiving, cancellationToken);
+        if (finding.Status == "True")
+            finding = Qualify(finding.Message, status, keys);
+        bool mayTry = finding.Reason is "Archiving" or "UpkeepFailing" or "ClocksDiffer" && !keys.AwaitsBase(report) &&
+            !layout.IsAsleep && cluster is { Spec.Paused: not true, Status: { Recovery: null, QuorumLostSince: null } };
+        FolderStep trial = await _jobs.VerifyAsync(layout, status, keys, mayTry, cancellationToken);
         finding.Message = finding.Message[..Math.Min(finding.Message.Length, MessageLengthMax)];
         V1Condition? ready = layout.IsAsleep
             ? null
@@ -87,24 +90,57 @@ public sealed class ArchiveReconciler(
         return trial.Recheck < pause ? trial.Recheck : pause;
     }
 
-    private KvArchiveStatus Merge(V1KvCluster cluster, ArchiverReport? report)
+    /// <summary>Copies the stored status, without what it says about another destination.</summary>
+    private static KvArchiveStatus Rebind(V1KvCluster cluster, ArchiverReport? report, ArchiveKeys keys)
     {
-        KvArchiveStatus status = KubernetesJson.Clone(cluster.Status?.Archive ?? new KvArchiveStatus());
+        KvArchiveStatus status = KubernetesJson.Clone(cluster.Status.Archive!);
+        status.Destination ??= keys.Target.Place;
+        status.ReportedSettings ??= keys.Target.Hash;
+
+        // In these states, an archiver with earlier settings is not replaced.
+        if (cluster.Spec.Paused == true || cluster.Status.ClusterId is null)
+            return status;
+        if (status.Destination != keys.Target.Place)
+        {
+            // UntilRevision stays, because a restore must not go below any revision that the cluster has had.
+            (status.From, status.FromRevision, status.Until, status.VerifiedAt) = (null, null, null, null);
+            (status.Destination, status.EarlierTimelines, status.OldKeys) = (keys.Target.Place, null, null);
+        }
+
+        if (report?.Until is not null)
+            status.ReportedSettings = keys.Target.Hash;
+        if (report is { Keys: { } periods, Timelines: not null })
+            status.OldKeys = keys.FindOld(periods, cluster.Spec.Archive!);
+        return status;
+    }
+
+    private static (string, string, string) Qualify(string message, KvArchiveStatus status, ArchiveKeys keys)
+    {
+        if (status.ReportedSettings != keys.Target.Hash)
+            return ("Unknown", "Starting", "No archiver has reported since its settings or credentials changed.");
+        return ("True", "Archiving", keys.IsMismatch
+            ? $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}"
+            : message + keys.Secret.Describe(status.OldKeys));
+    }
+
+    private KvArchiveStatus Merge(KvArchiveStatus status, ArchiverReport? report)
+    {
         if (report is not { Until: { } until })
             return status;
 
         // Times in the status have whole seconds. Ranges are rounded inward, so that both ends are restorable.
         static DateTime Floor(DateTime time) => time.AddTicks(-(time.Ticks % TimeSpan.TicksPerSecond));
+        static DateTime? Ceiling(DateTime? time) => time is { } known ? Floor(known).AddSeconds(1) : null;
         bool isRecent =
             (clock.GetUtcNow().UtcDateTime - status.Until)?.Duration() < ReportInterval && status.Until > status.From;
         if (status.Timeline != report.Timeline || !isRecent)
             (status.Until, status.UntilRevision) = (Floor(until), report.UntilRevision);
         (status.Timeline, status.From, status.FromRevision) =
-            (report.Timeline, report.From is { } from ? Floor(from).AddSeconds(1) : null, report.FromRevision);
+            (report.Timeline, Ceiling(report.From), report.FromRevision);
         KvTimelineStatus[] earlier =
             [.. (report.Timelines ?? []).Where(each => each.Timeline != report.Timeline).TakeLast(TimelinesMax)];
         foreach (KvTimelineStatus each in earlier)
-            (each.From, each.Until) = (Floor(each.From ?? until).AddSeconds(1), Floor(each.Until ?? until));
+            (each.From, each.Until) = (Ceiling(each.From), Floor(each.Until ?? until));
         status.EarlierTimelines = earlier.Length > 0 ? earlier : null;
         status.GapEndedAt = report.GapEnded is { } gap ? Floor(gap) : status.GapEndedAt;
         return status;

@@ -37,8 +37,11 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         if (layout.Spec.Paused == true || (isWanted && layout.Cluster.Status?.ClusterId is null))
             return (pods.FirstOrDefault(), null);
         V1Pod? wanted = isWanted ? ArchiverPod.Build(layout) : null;
-        string? key = isWanted ? await FingerprintOfKeyAsync(layout, cancellationToken) : null;
-        bool HasOldKey(V1Pod pod) => key is not null && pod.GetAnnotation(BucketKey) is { } held && held != key;
+        V1Secret? key = isWanted ? await FindKeyAsync(layout, cancellationToken) : null;
+
+        // Operators before 10.4.0 salted the hash with the cluster's UID.
+        bool HasOldKey(V1Pod pod) => key is not null && pod.GetAnnotation(BucketKey) is { } held &&
+            held != key.Fingerprint() && held != key.Fingerprint(layout.Uid);
         V1Pod? kept = pods.FirstOrDefault(pod => !HasOldKey(pod) &&
             pod.GetAnnotation(Names.TemplateHash) == wanted?.GetAnnotation(Names.TemplateHash) && !IsDead(pod));
         foreach (V1Pod pod in pods.Where(pod => pod != kept))
@@ -49,7 +52,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         if (await _obstacles.FindAsync(ArchiverPod.FolderOf(layout), cancellationToken) is { } obstacle)
             return (null, obstacle);
         if (key is not null)
-            wanted.SetAnnotation(BucketKey, key);
+            wanted.SetAnnotation(BucketKey, key.Fingerprint());
         try
         {
             var options = new WriteOptions { FieldManager = Names.FieldManager };
@@ -62,16 +65,13 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
     }
 
     /// <returns>Null without usable credentials, so that a deleted Secret does not stop a working archiver.</returns>
-    private async Task<string?> FingerprintOfKeyAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    private async Task<V1Secret?> FindKeyAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
         var access = StoreAccess.Of(layout.ArchiveDestination!);
         V1Secret? secret = access.Secret is { } name
             ? await client.GetAsync<V1Secret>(name, layout.Namespace, cancellationToken)
             : null;
-        if (secret?.Data is not { } data || access.MissingKeys(secret).Count > 0)
-            return null;
-        return ShortHash.Of(layout.Uid + string.Join(
-            '\n', data.Keys.Order(StringComparer.Ordinal).Select(key => $"{key}={secret.Text(key)}")));
+        return secret is not null && access.MissingKeys(secret).Count == 0 ? secret : null;
     }
 
     // After the members have stopped, the archiver gets two intervals to upload the entries that it has read.

@@ -29,6 +29,9 @@ public sealed record ArchiverReport
     /// <summary>All timelines that can be restored; null if the image does not report them.</summary>
     public IReadOnlyList<KvTimelineStatus>? Timelines { get; init; }
 
+    /// <summary>Oldest first; null if the image does not report them.</summary>
+    public IReadOnlyList<KeyPeriod>? Keys { get; init; }
+
     public DateTime? GapEnded { get; init; }
 
     public string? Problem { get; init; }
@@ -37,3 +40,8 @@ public sealed record ArchiverReport
 
     public string? ClockProblem { get; init; }
 }
+
+/// <summary>A part of a timeline that is encrypted for the same keys.</summary>
+/// <param name="Recipients">Empty for plain files, and if the base does not name them.</param>
+/// <param name="From">The first moment that needs no earlier period.</param>
+public sealed record KeyPeriod(int Timeline, IList<string> Recipients, DateTime From, long FromRevision);

@@ -62,6 +62,7 @@ public sealed class SnapshotFinder(IKubernetesClient client)
             return (null, $"The KvSnapshot {name} cannot be restored because it is not Done (phase: {phase}).");
         }
 
+        snapshot = await BucketCredentials.RenewAsync(client, snapshot, layout.Spec, cancellationToken);
         return SourceOf(snapshot, bump) is { } source
             ? await CheckAsync(layout, source, cancellationToken)
             : (null, $"The KvSnapshot {name} has an invalid location, {snapshot.Status.Location}.");

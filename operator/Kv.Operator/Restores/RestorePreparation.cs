@@ -127,7 +127,8 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         if (context.From.Archive is { } moment)
             return await finder.FindInArchiveAsync(context.Layout, moment, token);
         if (snapshot is not null &&
-            await new SnapshotPrerequisites(client).FindForReadingAsync(snapshot, token) is var (_, obstacle))
+            await new SnapshotPrerequisites(client).FindForReadingAsync(snapshot, context.Layout.Spec, token)
+                is var (_, obstacle))
         {
             return (null, obstacle);
         }

@@ -5,10 +5,11 @@ using Kv.Operator.Objects;
 namespace Kv.Operator.Snapshots;
 
 /// <summary>Computes the BackupReady condition: whether a recent, verified, scheduled snapshot exists. Deleted
-/// and unproven snapshots do not count, nor do those of the data that a restore has replaced.</summary>
+/// and unproven snapshots do not count, nor do those of the data that a restore has replaced. The newest
+/// must be readable with the present destination and Secrets.</summary>
 /// <param name="cluster">A cluster with a snapshot schedule.</param>
 /// <param name="now">The current time.</param>
-internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
+internal sealed class BackupCondition(V1KvCluster cluster, DestinationState target, BackupKeys keys, DateTimeOffset now)
 {
     /// <param name="snapshots">All snapshots of the schedule.</param>
     /// <param name="staleAt">When the newest verified snapshot becomes too old.</param>
@@ -19,6 +20,8 @@ internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
             return Say("Unknown", "Suspended", "The schedule is suspended.");
         if (SchedulePlan.IsHibernated(cluster))
             return Say("Unknown", "Suspended", "The schedule is suspended while the cluster is hibernated.");
+        if (keys.Lack(target.Recipients))
+            return Say("False", "IdentityMismatch", keys.Mismatch);
         string cause = CauseOf(snapshots);
         DateTime? newest = NewestOf(snapshots, schedule.RestoredAt);
         if (newest is null && schedule.LastSuccess is { } gone && !(gone <= schedule.RestoredAt))
@@ -36,18 +39,44 @@ internal sealed class BackupCondition(V1KvCluster cluster, DateTimeOffset now)
             return Say("False", "TooOld", $"{last}. At least two scheduled runs have passed.{cause}");
         return newest is null
             ? Say("False", "NoneYet", $"No scheduled snapshot has succeeded{since ?? " yet"}.{cause}")
-            : Say("True", "Recent", "The last successful snapshot is less than two schedule intervals old.");
+            : JudgeRecent(snapshots, schedule);
     }
 
     public V1Condition Refuse(string message) => Say("False", "InvalidSchedule", message);
 
-    /// <summary>The completion time of the newest proven snapshot that is not being deleted; null if there is none.
-    /// </summary>
+    /// <summary>The completion time of the snapshot that <see cref="FindNewest"/> returns.</summary>
+    public static DateTime? NewestOf(IEnumerable<V1KvSnapshot> snapshots, DateTime? since = null) =>
+        FindNewest(snapshots, since) is { } newest ? Retention.TimeOf(newest) : null;
+
+    /// <summary>The newest proven snapshot that is not being deleted.</summary>
     /// <param name="since">Snapshots that began before this time are ignored.</param>
-    public static DateTime? NewestOf(IEnumerable<V1KvSnapshot> snapshots, DateTime? since = null) => snapshots
+    public static V1KvSnapshot? FindNewest(IEnumerable<V1KvSnapshot> snapshots, DateTime? since = null) => snapshots
         .Where(each => SnapshotReport.IsProven(each) && each.DeletionTimestamp() is null)
-        .Where(each => since is null || each.Status.StartedAt >= since)
-        .Select(each => (DateTime?)Retention.TimeOf(each)).Max();
+        .Where(each => since is null || each.Status.StartedAt >= since).MaxBy(Retention.TimeOf);
+
+    /// <summary>The snapshot that ended last, if it has failed.</summary>
+    public static V1KvSnapshot? FindFailure(IEnumerable<V1KvSnapshot> snapshots) =>
+        snapshots.Where(each => SnapshotReport.IsOver(each) && each.Status.Restored != true).MaxBy(Retention.TimeOf)
+            is { Status.Phase: SnapshotReport.Failed } failed ? failed : null;
+
+    private V1Condition JudgeRecent(IReadOnlyList<V1KvSnapshot> snapshots, KvScheduleStatus schedule)
+    {
+        if (target.Reaches(FindNewest(snapshots, schedule.RestoredAt)!))
+        {
+            string advice = target.Recipients.Count > 0 && keys.Held is null
+                ? $" To restore it, first create the Secret {keys.Secret} with the private key."
+                : "";
+            return Say("True", "Recent", "The last successful snapshot is less than two schedule intervals old." +
+                advice + keys.Describe(schedule.OldKeys));
+        }
+
+        const string Changed = "No snapshot has succeeded with the present destination, recipients and credentials.";
+        if (target.Access is { Status: "False" } denied)
+            return Say("False", "ChangeFailed", $"{Changed} {denied.Message}");
+        return FindFailure(snapshots) is { } failed && (schedule.Current is null || schedule.Retries > 0)
+            ? Say("False", "ChangeFailed", Changed + CauseOf([failed]))
+            : Say("Unknown", "SettingsChanged", Changed + CauseOf(snapshots));
+    }
 
     /// <summary>The newest snapshot's message if it is pending or failed, formatted as a message suffix.</summary>
     private static string CauseOf(IEnumerable<V1KvSnapshot> snapshots)

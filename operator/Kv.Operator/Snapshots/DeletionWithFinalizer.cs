@@ -110,13 +110,14 @@ internal sealed class DeletionWithFinalizer(
         if (snapshot.Status.LockedUntil > clock.GetUtcNow().UtcDateTime)
             return AwaitLock(snapshot, snapshot.Status.LockedUntil);
 
+        V1KvSnapshot renewed = await BucketCredentials.RenewAsync(client, snapshot, reader: null, cancellationToken);
         (string Reason, string Message)? obstacle =
-            await _obstacles.FindAtDestinationAsync(snapshot, cancellationToken);
+            await _obstacles.FindAtDestinationAsync(renewed, cancellationToken);
         if (obstacle?.Reason == "ClaimMissing")
             return await RemoveFinalizerAsync(snapshot, cancellationToken); // the file was deleted with the volume
         if (obstacle is { } found)
             return Block(snapshot, found.Message);
-        await _jobs.StartAsync(SnapshotJob.Delete(snapshot, layout), snapshot, layout, cancellationToken);
+        await _jobs.StartAsync(SnapshotJob.Delete(renewed, layout), snapshot, layout, cancellationToken);
         return Recheck;
     }
 

@@ -156,7 +156,8 @@ public sealed class DeletionWithoutFinalizer(
 
         var layout =
             new ClusterLayout(await ClusterOfAsync(snapshot, cancellationToken) ?? new V1KvCluster(), defaults);
-        V1Job job = SnapshotJob.Delete(snapshot, layout);
+        V1KvSnapshot renewed = await BucketCredentials.RenewAsync(client, snapshot, reader: null, cancellationToken);
+        V1Job job = SnapshotJob.Delete(renewed, layout);
         job.Metadata.Name = name;
         job.Metadata.OwnerReferences = null;
         job.SetLabel(SnapshotNames.JobLabel, name);

@@ -1,12 +1,11 @@
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Tests the permissions in a schedule's destinations when they are set or changed, so that a mistake is
+/// <summary>Tests the permissions in a schedule's destinations when they or their Secrets change, so that a mistake is
 /// reported at once and not at the first scheduled run. A failed test is repeated. Snapshots never wait for the
 /// test.</summary>
 internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider clock)
@@ -16,38 +15,39 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <param name="status">Updated with the hashes of the settings that need no further test.</param>
-    public async Task<FolderStep[]> CheckAsync(
-        ClusterLayout layout, KvScheduleStatus status, CancellationToken cancellationToken)
+    /// <summary>Records which settings need no further test, and which have failed one.</summary>
+    public static void Record(KvScheduleStatus status, AccessTest[] tests)
+    {
+        string[] settled = [.. tests.Where(test => test.Step.Recheck is null).Select(test => test.Hash)];
+        string[] failed = [.. tests.Where(test => test.Step.Condition?.Status == "False").Select(test => test.Hash)];
+        status.AccessChecked = settled.Length > 0 ? settled : null;
+        status.AccessFailed = failed.Length > 0 ? failed : null;
+    }
+
+    /// <returns>The test of the destination, followed by that of the copies' destination if there is one.</returns>
+    public async Task<AccessTest[]> CheckAsync(ClusterLayout layout, CancellationToken token)
     {
         SnapshotScheduleSpec spec = layout.Spec.Snapshots!;
-        List<FolderStep> steps = [];
-        List<string> settled = [];
-        foreach ((string type, SnapshotDestination? destination) in
-            new[] { (ConditionType, spec.Destination), (CopyConditionType, spec.CopyTo) })
-        {
-            if (destination is null)
-                continue;
-            V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, type);
-            string hash = ShortHash.Of(string.Join(
-                '\n',
-                type,
-                KubernetesJson.Serialize(destination),
-                spec.ServiceAccountName ?? layout.Spec.Scheduling?.ServiceAccountName,
-                spec.Retention is null,
-                layout.Images.ForJobs));
-            bool wasSettled = layout.Cluster.Status?.Snapshots?.AccessChecked?.Contains(hash) == true;
-            FolderOutcome? outcome = wasSettled && known is not null
-                ? null
-                : await _jobs.RunAsync(layout, destination, hash, ["check"], cancellationToken);
-            FolderStep step = outcome is null ? new FolderStep(known) : ToStep(layout, type, destination, outcome);
-            steps.Add(step);
-            if (step.Recheck is null)
-                settled.Add(hash);
-        }
+        AccessTest first = await CheckAsync(layout, ConditionType, spec.Destination, token);
+        return spec.CopyTo is null ? [first] : [first, await CheckAsync(layout, CopyConditionType, spec.CopyTo, token)];
+    }
 
-        status.AccessChecked = settled.Count > 0 ? settled : null;
-        return [.. steps];
+    private async Task<AccessTest> CheckAsync(
+        ClusterLayout layout, string type, SnapshotDestination destination, CancellationToken token)
+    {
+        DestinationState target = await DestinationState.ReadAsync(client, new(layout, destination), token);
+        KvScheduleStatus? before = layout.Cluster.Status?.Snapshots;
+        V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, type);
+        string hash = ShortHash.Of(string.Join(
+            '\n', type, target.AccessHash, layout.Spec.Snapshots!.Retention is null, layout.Images.ForJobs));
+        FolderStep step = known is not null && before?.AccessChecked?.Contains(hash) == true
+            ? new FolderStep(known)
+            : ToStep(layout, type, destination, await _jobs.RunAsync(layout, destination, hash, ["check"], token));
+
+        // A known problem stays visible while the test is repeated.
+        if (step.Condition?.Reason == "Checking" && known is not null && before?.AccessFailed?.Contains(hash) == true)
+            step = step with { Condition = known };
+        return new AccessTest(target with { Access = step.Condition }, hash, step);
     }
 
     private FolderStep ToStep(
@@ -65,14 +65,7 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         }
 
         if (JobResult.Parse<MissingRights>(outcome.Output) is not { } missing)
-        {
-            // A known problem stays visible while the test is repeated.
-            V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, type);
-            bool hasFailed =
-                known is { Status: "False", Message: { } text } && text.StartsWith(place, StringComparison.Ordinal);
-            FolderStep waiting = hasFailed ? new FolderStep(known) : Report("Unknown", "Checking", "is being tested.");
-            return waiting with { Recheck = outcome.Recheck };
-        }
+            return Report("Unknown", "Checking", "is being tested.") with { Recheck = outcome.Recheck };
 
         static string Lack(string? right, string purpose) =>
             right is null ? "" : $" The credentials lack {right}, to {purpose}.";
@@ -89,3 +82,6 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
     /// null if the operation is allowed.</summary>
     private sealed record MissingRights(string? List, string? Write, string? Read, string? Delete);
 }
+
+/// <param name="Hash">Covers all that the result depends on.</param>
+internal sealed record AccessTest(DestinationState Target, string Hash, FolderStep Step);

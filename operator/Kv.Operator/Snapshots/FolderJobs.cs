@@ -13,10 +13,20 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
     private readonly SnapshotPrerequisites _obstacles = new(client);
     private readonly JobRunner _jobs = new(client, clock);
 
-    /// <summary>The prefix of a condition's message. Callers compare it to learn which destination a stored condition
-    /// is about.</summary>
+    /// <summary>The first words of a condition's message.</summary>
     public static string PlaceOf(SnapshotDestination destination) =>
         $"The destination {AllowedDestinations.Describe(destination)} ";
+
+    /// <summary>Whether a stored condition is about this destination.</summary>
+    /// <param name="recorded">The destination in the status. Operators before 10.4.0 named it only in the message.
+    /// </param>
+    public static bool IsAbout(V1Condition? condition, string? recorded, SnapshotDestination destination)
+    {
+        string place = AllowedDestinations.Describe(destination);
+        return recorded is null
+            ? condition?.Message?.StartsWith($"The destination {place} ", StringComparison.Ordinal) == true
+            : condition is not null && recorded == place;
+    }
 
     /// <summary>Starts the Job, or reads its result.</summary>
     /// <param name="id">Distinguishes this Job from others with the same command.</param>

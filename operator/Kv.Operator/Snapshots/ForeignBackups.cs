@@ -27,11 +27,11 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     /// each run.</summary>
     public static bool IsUndecided(ClusterLayout layout)
     {
-        if (layout.Spec.Snapshots is not { } schedule || layout.Cluster.Status is not { ClusterId: not null } status)
+        if (layout.Spec.Snapshots is null || layout.Cluster.Status is not { ClusterId: not null } status)
             return false;
         if (ConditionOf(layout.Cluster) is { } known)
         {
-            return known.Message?.StartsWith(PlaceOf(schedule), StringComparison.Ordinal) != true ||
+            return !IsCurrent(layout.Cluster) ||
                 (known.Status == "Unknown" && status.Snapshots?.DestinationCheckedAt < status.Snapshots?.LastRun);
         }
 
@@ -40,7 +40,27 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
                 (layout.RestoredFrom is null && SnapshotLineage.WasFormedBy(layout, layout.Uid)));
     }
 
-    public async Task<DestinationCheck> CheckAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    /// <param name="status">Updated with the time and the destination of the last check.</param>
+    public async Task<DestinationCheck> CheckAsync(
+        ClusterLayout layout, DestinationState target, KvScheduleStatus status, CancellationToken cancellationToken)
+    {
+        DestinationCheck check = await AdvanceAsync(layout, $"{target.AccessHash[..7]}-list", cancellationToken);
+        bool isCurrent = !ReferenceEquals(check.Condition, ConditionOf(layout.Cluster)) || IsCurrent(layout.Cluster);
+        status.DestinationCheckedAt = check.CheckedAt;
+        status.CheckedDestination = isCurrent ? target.Place : layout.Cluster.Status?.Snapshots?.CheckedDestination;
+        return isCurrent || check.Condition is null
+            ? check
+            : check with { Condition = Checking(layout.Cluster) };
+    }
+
+    private static bool IsCurrent(V1KvCluster cluster) => ConditionOf(cluster) is { Reason: not "Checking" } known &&
+        FolderJobs.IsAbout(known, cluster.Status.Snapshots?.CheckedDestination, cluster.Spec.Snapshots!.Destination);
+
+    private V1Condition? Checking(V1KvCluster cluster) =>
+        Report(cluster, "Unknown", "Checking", "is being checked for earlier snapshots.").Condition;
+
+    private async Task<DestinationCheck> AdvanceAsync(
+        ClusterLayout layout, string jobName, CancellationToken cancellationToken)
     {
         V1KvCluster cluster = layout.Cluster;
         V1Condition? known = ConditionOf(cluster);
@@ -52,7 +72,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         var folder = new BackupFolder(layout, layout.Spec.Snapshots!.Destination);
         var waiting = new DestinationCheck(known, checkedAt) { Recheck = ForJob };
         if (await client.GetAsync<V1Job>(
-            folder.JobName("list"), layout.Namespace, cancellationToken) is { } running)
+            folder.JobName(jobName), layout.Namespace, cancellationToken) is { } running)
         {
             return await ReadAsync(cluster, folder, running, cancellationToken) ?? waiting;
         }
@@ -63,7 +83,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
             return waiting with { Recheck = ForPrerequisites }; // The first snapshot reports the same problem.
 
         string before = TimeConverter.ToText(cluster.CreationTimestamp() ?? DateTime.UnixEpoch);
-        V1Job job = folder.SnapshotCommand("list", "latest", $"--before={before}");
+        V1Job job = folder.SnapshotCommand(jobName, "latest", $"--before={before}");
         return await JobRunner.RefusalOfAsync(_jobs.StartAsync(job, layout, cancellationToken)) is { } refusal
             ? Failed(cluster, refusal)
             : waiting;
@@ -126,8 +146,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     }
 
     private DestinationCheck Failed(V1KvCluster cluster, string cause) =>
-        ConditionOf(cluster) is { Status: "True", Message: { } message } known &&
-        message.StartsWith(PlaceOf(cluster.Spec.Snapshots!), StringComparison.Ordinal)
+        ConditionOf(cluster) is { Status: "True" } known && IsCurrent(cluster)
             ? new DestinationCheck(known, clock.GetUtcNow().UtcDateTime)
             : Report(cluster, "Unknown", "CheckFailed", $"could not be checked for earlier snapshots. {cause}");
 

@@ -23,16 +23,37 @@ public static class Retention
             return [.. failed];
 
         DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
-        V1KvSnapshot? lastKept = over.Where(each => SnapshotReport.IsProven(each) && !SchedulePlan.IsExtraRun(each))
-            .ElementAtOrDefault(Math.Max(1, retention.KeepLast ?? 1) - 1);
+        V1KvSnapshot? lastKept = over.Where(IsCounted).ElementAtOrDefault(Math.Max(1, retention.KeepLast ?? 1) - 1);
         IEnumerable<V1KvSnapshot> good = over.SkipWhile(each => each != lastKept).Skip(1).Where(SnapshotReport.IsGood)
             .Where(each => (oldest is null || TimeOf(each) < oldest) && !(each.Status.LockedUntil >= now.UtcDateTime));
         return [.. failed, .. good];
     }
+
+    /// <summary>When a successful snapshot will expire if the coming runs succeed; null if they are too few, or
+    /// nothing expires.</summary>
+    public static DateTime? ExpiryOf(
+        V1KvSnapshot snapshot, IEnumerable<V1KvSnapshot> group, SnapshotRetention? retention, DateTime[] runs)
+    {
+        DateTime taken = TimeOf(snapshot);
+        int lacking = (retention?.KeepLast ?? 1) - group.Count(each => TimeOf(each) > taken && IsCounted(each));
+        if (retention is null or { KeepLast: null, KeepFor: null } || lacking > runs.Length)
+            return null;
+        DateTime? aged = DurationText.Parse(retention.KeepFor) is { } span ? After(taken, span) : taken;
+        return aged is null
+            ? null
+            : new[] { aged, lacking > 0 ? runs[lacking - 1] : taken, snapshot.Status.LockedUntil }.Max();
+    }
+
+    /// <returns>Null if the sum is beyond the calendar.</returns>
+    public static DateTime? After(DateTime? time, TimeSpan? span) =>
+        span < DateTime.MaxValue - time ? time + span : null;
 
     /// <summary>The snapshot's completion time, or else its creation time. That says nothing about the age of a
     /// restored snapshot, except that its file is older.</summary>
     public static DateTime TimeOf(V1KvSnapshot snapshot) => snapshot.Status?.Restored == true
         ? new[] { snapshot.Status.CompletedAt ?? DateTime.UnixEpoch, snapshot.CreationTimestamp() }.Min()!.Value
         : snapshot.Status?.CompletedAt ?? snapshot.CreationTimestamp() ?? DateTime.UnixEpoch;
+
+    private static bool IsCounted(V1KvSnapshot snapshot) =>
+        SnapshotReport.IsProven(snapshot) && !SchedulePlan.IsExtraRun(snapshot);
 }

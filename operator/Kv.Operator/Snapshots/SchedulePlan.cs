@@ -21,58 +21,49 @@ internal sealed partial record SchedulePlan(
 {
     public const string ConditionType = "BackupReady";
 
-    private static readonly TimeSpan RecheckMax = TimeSpan.FromHours(1);
+    /// <summary>Secrets are not watched, so this is how long a change to one can go unnoticed.</summary>
+    private static readonly TimeSpan RecheckMax = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan RecheckMin = TimeSpan.FromSeconds(1);
 
     /// <param name="cluster">A cluster with a snapshot schedule.</param>
-    /// <param name="snapshots">All scheduled snapshots of this cluster.</param>
-    /// <param name="upgrades">All its pre-upgrade snapshots. Retention applies to them separately.</param>
     public static SchedulePlan Make(
-        V1KvCluster cluster,
-        IReadOnlyList<V1KvSnapshot> snapshots,
-        IReadOnlyList<V1KvSnapshot> upgrades,
-        DateTimeOffset now)
+        V1KvCluster cluster, ClusterSnapshots found, DestinationState target, BackupKeys keys, DateTimeOffset now)
     {
         SnapshotScheduleSpec spec = cluster.Spec.Snapshots!;
-        KvScheduleStatus before = cluster.Status?.Snapshots ?? new KvScheduleStatus();
-        var condition = new BackupCondition(cluster, now);
-        CronSchedule cron;
-        try
-        {
-            cron = CronSchedule.Parse(spec.Schedule, spec.TimeZone);
-            CheckSpans(spec);
-        }
-        catch (FormatException fault)
-        {
-            // Delete no snapshots while the schedule is invalid.
-            return new SchedulePlan(KubernetesJson.Clone(before), condition.Refuse(fault.Message), [], [], RecheckMax);
-        }
+        KvScheduleStatus status = KubernetesJson.Clone(cluster.Status?.Snapshots ?? new KvScheduleStatus());
+        var condition = new BackupCondition(cluster, target, keys, now);
+        (CronSchedule? cron, string? mistake) = ChooseSchedule(spec, status);
+        if (cron is null)
+            return new SchedulePlan(status, condition.Refuse(mistake!), [], [], RecheckMax);
 
-        var status = new KvScheduleStatus
-        {
-            Since = before.Since ?? now.UtcDateTime,
-            LastRun = before.LastRun,
-            Current = CurrentOf(before, snapshots, spec.Destination),
-            LastSuccess = new[] { before.LastSuccess, BackupCondition.NewestOf(snapshots) }.Max(),
-            RestoredAt = before.RestoredAt,
-            LastRestoreRun = before.LastRestoreRun,
-        };
-        bool isBusy = status.Current is not null || snapshots.Any(each => !SnapshotReport.IsOver(each));
-        bool isHibernated = IsHibernated(cluster);
-        Start(cluster, cron, status, mayStart: !isBusy && !isHibernated && spec.Suspend != true, now);
+        V1KvSnapshot[] snapshots = found.Scheduled;
+        status.Since ??= now.UtcDateTime;
+        status.Current = CurrentOf(status, snapshots, spec.Destination);
+        status.LastSuccess = new[] { status.LastSuccess, BackupCondition.NewestOf(snapshots) }.Max();
+        bool isActive = spec.Suspend != true && !IsHibernated(cluster);
+        bool mayStart = isActive && status.Current is null && snapshots.All(SnapshotReport.IsOver);
+        Start(cluster, cron, status, mayStart, now);
+        DateTimeOffset? retry = null;
+        if (mayStart && status.Current is null)
+            retry = StartUnscheduled(cluster, snapshots, target, status, now);
+        else if (mayStart)
+            (status.LastRunSettings, status.Retries) = (target.Hash, null);
 
-        DateTimeOffset? next = spec.Suspend == true || isHibernated ? null : cron.Next(now);
+        DateTimeOffset? next = isActive ? new[] { cron.Next(now), retry }.Min() : null;
         status.NextRun = next?.UtcDateTime;
+        status.OldKeys = found.FindOldKeys(spec, keys, isActive ? RunsAfter(cron, now) : []);
         DateTime? newest = BackupCondition.NewestOf(snapshots, status.RestoredAt);
         DateTimeOffset? staleAt = StaleAt(cron, newest ?? new[] { status.Since, status.RestoredAt }.Max()!.Value);
         TimeSpan recheck = new[] { next, staleAt }.Where(each => each > now).Min() is { } soonest
             ? soonest - now
             : RecheckMax;
-        IEnumerable<V1KvSnapshot> expired =
-            Retention.Expired(snapshots, spec.Retention, now).Concat(Retention.Expired(upgrades, spec.Retention, now));
+        IEnumerable<V1KvSnapshot> expired = Retention.Expired(snapshots, spec.Retention, now)
+            .Concat(Retention.Expired(found.Upgrades, spec.Retention, now));
+        V1Condition verdict = condition.Judge(snapshots, status, staleAt);
         return new SchedulePlan(
             status,
-            condition.Judge(snapshots, status, staleAt),
+            mistake is null ? verdict : condition.Refuse($"{mistake} {verdict.Message}"),
             [
                 .. snapshots.Where(each =>
                     each.DeletionTimestamp() is null && SnapshotReport.HasOutdatedDestination(each, spec.Destination)),
@@ -84,9 +75,73 @@ internal sealed partial record SchedulePlan(
     public static bool IsHibernated(V1KvCluster cluster) =>
         cluster.Spec.Hibernated == true || cluster.Status?.Hibernation is not null;
 
-    /// <summary>Whether this is the snapshot that follows a restore, or its copy. The restore may have been a mistake,
-    /// so it takes the place of no earlier backup.</summary>
+    /// <summary>Whether this snapshot follows a restore or a change of the settings, or is the copy of one. Either may
+    /// have been a mistake, so it takes the place of no earlier backup.</summary>
     public static bool IsExtraRun(V1KvSnapshot snapshot) => ExtraRunName().IsMatch(snapshot.Name());
+
+    /// <summary>Records the spec's schedule if it is valid, and otherwise falls back on the recorded one.</summary>
+    private static (CronSchedule? Cron, string? Mistake) ChooseSchedule(
+        SnapshotScheduleSpec spec, KvScheduleStatus status)
+    {
+        if (new[] { spec.Deadline, spec.Retention?.KeepFor }
+            .FirstOrDefault(text => text is not null && DurationText.Parse(text) is null) is { } span)
+        {
+            return (null, $"'{span}' is not a duration such as 90m, 12h or 30d");
+        }
+
+        (CronSchedule? cron, string? mistake) = Parse(spec.Schedule, spec.TimeZone);
+        if (mistake is null)
+            (status.Schedule, status.TimeZone) = (spec.Schedule, spec.TimeZone);
+        else if (status.Schedule is { } last && Parse(last, status.TimeZone).Cron is { } kept)
+            return (kept, $"{mistake.TrimEnd('.')}. The schedule stays '{last}' in {status.TimeZone ?? "UTC"}.");
+        return (cron, mistake);
+    }
+
+    private static (CronSchedule? Cron, string? Mistake) Parse(string schedule, string? timeZone)
+    {
+        try
+        {
+            return (CronSchedule.Parse(schedule, timeZone), null);
+        }
+        catch (FormatException fault)
+        {
+            return (null, fault.Message);
+        }
+    }
+
+    /// <summary>Records a run that repeats a failed one, or that follows a change of the settings. Another attempt at
+    /// a regular run is named with -a, and an extra run with -c.</summary>
+    /// <returns>The time of a retry that is not due yet.</returns>
+    private static DateTimeOffset? StartUnscheduled(
+        V1KvCluster cluster,
+        V1KvSnapshot[] snapshots,
+        DestinationState target,
+        KvScheduleStatus status,
+        DateTimeOffset now)
+    {
+        V1KvSnapshot? failed = BackupCondition.FindFailure(snapshots);
+        bool hasChanged = status.LastRunSettings != target.Hash;
+        int retries = status.Retries ?? 0;
+        if (failed is null && !(BackupCondition.FindNewest(snapshots) is { } newest && IsOutdated(newest, target)))
+            return null;
+
+        // With the same settings, even a run that has succeeded is never followed by another at once.
+        DateTime due = failed is null ? (status.LastRun ?? DateTime.UnixEpoch) + RecheckMax
+            : target.RetryTimeOf(failed, retries);
+        if (!hasChanged && Utc(due) > now)
+            return Utc(due);
+        status.UnscheduledRuns = (status.UnscheduledRuns ?? 0) + 1;
+        char kind = failed is null || IsExtraRun(failed) ? 'c' : 'a';
+        (status.LastRun, status.Current) = (now.UtcDateTime, $"{NameOf(cluster, now)}-{kind}{status.UnscheduledRuns}");
+        (status.LastRunSettings, status.Retries) = (target.Hash, hasChanged ? null : retries + 1);
+        return null;
+    }
+
+    /// <summary>Credentials may be renewed every few minutes. So between two regular runs, only their first change
+    /// gets a snapshot, and the access test vouches for later ones. It also vouches for a snapshot without a hash.
+    /// </summary>
+    private static bool IsOutdated(V1KvSnapshot newest, DestinationState target) => !target.HasWritten(newest) &&
+        !(target.MayReach(newest) && (IsExtraRun(newest) || newest.Status.AccessHash is null));
 
     /// <summary>Records the run that is due, if any. The extra run after a restore comes first.</summary>
     private static void Start(
@@ -137,17 +192,14 @@ internal sealed partial record SchedulePlan(
     private static DateTimeOffset? StaleAt(CronSchedule cron, DateTime newest) =>
         cron.Next(Utc(newest)) is { } first ? cron.Next(first) : null;
 
-    private static void CheckSpans(SnapshotScheduleSpec spec)
+    private static IEnumerable<DateTime> RunsAfter(CronSchedule cron, DateTimeOffset time)
     {
-        foreach (string? text in new[] { spec.Deadline, spec.Retention?.KeepFor })
-        {
-            if (text is not null && DurationText.Parse(text) is null)
-                throw new FormatException($"'{text}' is not a duration such as 90m, 12h or 30d");
-        }
+        for (DateTimeOffset? run = cron.Next(time); run is not null; run = cron.Next(run.Value))
+            yield return run.Value.UtcDateTime;
     }
 
     private static DateTimeOffset Utc(DateTime time) => new(DateTime.SpecifyKind(time, DateTimeKind.Utc));
 
-    [GeneratedRegex(@"-[0-9a-f]{4}-r[0-9]+(-copy)?\z")]
+    [GeneratedRegex(@"-[0-9a-f]{4}-[cr][0-9]+(-copy[0-9]*)?\z")]
     private static partial Regex ExtraRunName();
 }

@@ -35,18 +35,21 @@ public sealed class ScheduleReconciler(
         }
 
         var layout = new ClusterLayout(cluster, defaults);
-        V1KvSnapshot[] snapshots = await FindAsync(layout, SnapshotNames.ScheduleLabel, cancellationToken);
-        V1KvSnapshot[] upgrades = await FindAsync(layout, SnapshotNames.UpgradeLabel, cancellationToken);
-        var plan = SchedulePlan.Make(cluster, snapshots, upgrades, clock.GetUtcNow());
-        DestinationCheck check = await _foreign.CheckAsync(layout, cancellationToken);
-        plan.Status.DestinationCheckedAt = check.CheckedAt;
+        var snapshots = ClusterSnapshots.Of(
+            layout, await client.ListAsync<V1KvSnapshot>(@namespace, cancellationToken: cancellationToken));
+        BackupKeys keys = await BackupKeys.ReadAsync(client, @namespace, layout.IdentitySecret, cancellationToken);
+        AccessTest[] tests = await _access.CheckAsync(layout, cancellationToken);
+        DestinationState target = tests[0].Target;
+        var plan = SchedulePlan.Make(cluster, snapshots, target, keys, clock.GetUtcNow());
+        DestinationAccess.Record(plan.Status, tests);
+        DestinationCheck check = await _foreign.CheckAsync(layout, target, plan.Status, cancellationToken);
         FolderStep[] steps =
         [
-            .. await _access.CheckAsync(layout, plan.Status, cancellationToken),
-            await _import.AdvanceAsync(layout, plan.Status, cancellationToken),
+            .. tests.Select(test => test.Step),
+            await _import.AdvanceAsync(layout, target, plan.Status, cancellationToken),
         ];
-        var copies = ScheduledCopies.Plan(
-            layout, snapshots, await FindAsync(layout, SnapshotNames.CopyLabel, cancellationToken), clock.GetUtcNow());
+        var copies =
+            ScheduledCopies.Plan(layout, snapshots, target, tests.ElementAtOrDefault(1)?.Target, clock.GetUtcNow());
         await WriteAsync(
             cluster,
             plan.Status,
@@ -57,12 +60,12 @@ public sealed class ScheduleReconciler(
         foreach (V1Job job in steps.Select(step => step.Finished).Append(check.Finished).OfType<V1Job>())
             await client.DeleteAsync(job, "Background", cancellationToken);
 
-        bool isToBeMade = plan.Status.Current is { } current && snapshots.All(each => each.Name() != current);
+        bool isToBeMade = plan.Status.Current is { } current && snapshots.Scheduled.All(each => each.Name() != current);
         if (isToBeMade)
             await MakeAsync(cluster, plan.Status, cancellationToken);
         if (copies.Missing is { } copy)
             await CreateAsync(cluster, copy, cancellationToken);
-        await DeleteUnwantedAsync(layout, plan, copies, cancellationToken);
+        await DeleteUnwantedAsync(layout, plan, copies, snapshots.LastReadable(keys), cancellationToken);
 
         bool mustCheckAgain = isToBeMade && check.Condition?.Status == "Unknown";
         return steps.Select(step => step.Recheck)
@@ -70,7 +73,11 @@ public sealed class ScheduleReconciler(
     }
 
     private async Task DeleteUnwantedAsync(
-        ClusterLayout layout, SchedulePlan plan, ScheduledCopies copies, CancellationToken cancellationToken)
+        ClusterLayout layout,
+        SchedulePlan plan,
+        ScheduledCopies copies,
+        IEnumerable<V1KvSnapshot> spared,
+        CancellationToken cancellationToken)
     {
         V1KvCluster cluster = layout.Cluster;
         foreach (V1KvSnapshot misplaced in plan.Misplaced.Concat(copies.Misplaced))
@@ -82,7 +89,7 @@ public sealed class ScheduleReconciler(
         // A restored snapshot expires only once its file can be deleted with it.
         V1KvSnapshot[] due =
         [
-            .. plan.Expired.Concat(copies.Expired)
+            .. plan.Expired.Concat(copies.Expired).Except(spared)
                 .Where(each => !SnapshotReport.IsGood(each) || SnapshotLineage.FindDoubt(each, layout) is null)
                 .Where(each => !copies.Originals.Contains(each.Name()))
                 .Where(each => each.Name() != cluster.Status?.Hibernation?.Snapshot),
@@ -116,22 +123,6 @@ public sealed class ScheduleReconciler(
     {
         events.Publish(cluster, isWarning: false, reason, text);
         await client.DeleteAsync(snapshot, cancellationToken);
-    }
-
-    /// <summary>Lists this cluster's snapshots, excluding those of another cluster with the same name. A restored
-    /// snapshot counts once it has its status back: until then it would look like a run in progress.</summary>
-    private async Task<V1KvSnapshot[]> FindAsync(
-        ClusterLayout layout, string label, CancellationToken cancellationToken)
-    {
-        IList<V1KvSnapshot> found =
-            await client.ListAsync<V1KvSnapshot>(layout.Namespace, $"{label}={layout.Name}", cancellationToken);
-        bool IsBeingRestored(V1KvSnapshot each) => SnapshotAdoption.IsDue(each) || (!SnapshotReport.IsOver(each) &&
-            (each.Status?.Restored == true || each.GetAnnotation(Names.ClusterUid) != layout.Uid));
-        return
-        [
-            .. found.Where(each => each.GetAnnotation(Names.ClusterUid) is not null &&
-                SnapshotLineage.IsOf(each, layout) && !IsBeingRestored(each)),
-        ];
     }
 
     private async Task MakeAsync(V1KvCluster cluster, KvScheduleStatus status, CancellationToken cancellationToken)

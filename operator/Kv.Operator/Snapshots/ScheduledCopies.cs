@@ -8,7 +8,7 @@ namespace Kv.Operator.Snapshots;
 /// <summary>The next steps for spec.snapshots.copyTo. A copy is a KvSnapshot of its own, so a broken second destination
 /// delays no snapshot, and losing one destination leaves the other complete.</summary>
 /// <param name="Condition">The CopyReady condition; null without a second destination or a snapshot.</param>
-/// <param name="Missing">The copy of the newest snapshot, if it has yet to be created.</param>
+/// <param name="Missing">The copy of the newest snapshot, if it has yet to be created or repeated.</param>
 /// <param name="Originals">The names of the snapshots that unfinished copies still read from.</param>
 internal sealed record ScheduledCopies(
     V1Condition? Condition,
@@ -20,20 +20,32 @@ internal sealed record ScheduledCopies(
     public const string ConditionType = "CopyReady";
 
     public static ScheduledCopies Plan(
-        ClusterLayout layout, V1KvSnapshot[] snapshots, V1KvSnapshot[] copies, DateTimeOffset now)
+        ClusterLayout layout,
+        ClusterSnapshots found,
+        DestinationState source,
+        DestinationState? target,
+        DateTimeOffset now)
     {
-        SnapshotScheduleSpec spec = layout.Spec.Snapshots!;
+        (V1KvSnapshot[] snapshots, V1KvSnapshot[] copies) = (found.Scheduled, found.Copies);
         V1KvSnapshot[] unfinished = [.. copies.Where(each => !SnapshotReport.IsOver(each))];
         var plan = new ScheduledCopies(null, null, [], [], unfinished.Select(each => each.Spec.CopyOf).ToHashSet());
         V1KvSnapshot? newest = snapshots.Where(SnapshotReport.IsGood)
             .Where(each => each.Status.Restored != true && each.DeletionTimestamp() is null).MaxBy(Retention.TimeOf);
-        if (spec.CopyTo is not { } destination || newest is null)
+        if (target is null || newest is null)
             return plan;
 
-        V1KvSnapshot? copy = copies.FirstOrDefault(each => each.Spec.CopyOf == newest.Name());
+        V1KvSnapshot? copy = copies.Where(each => each.Spec.CopyOf == newest.Name()).MaxBy(NumberOf);
+        bool isDue = unfinished.Length == 0 && (copy is null || MustRepeat(copy, target, now));
+
+        // A copy that cannot start from an earlier destination would block the later ones.
+        bool IsOvertaken(V1KvSnapshot each) => each.Status?.StartedAt is null && each.Spec.CopyOf != newest.Name() &&
+            snapshots.Any(original => original.Name() == each.Spec.CopyOf && !source.Matches(original));
         (string, string, string) finding = copy?.Status switch
         {
-            { Phase: SnapshotReport.Done } => ("True", "Copied", $"The snapshot {newest.Name()} has a verified copy."),
+            { Phase: SnapshotReport.Done } when target.Reaches(copy) && copy.DeletionTimestamp() is null =>
+                ("True", "Copied", $"The snapshot {newest.Name()} has a verified copy."),
+            { Phase: SnapshotReport.Done } => ("Unknown", "SettingsChanged",
+                $"The snapshot {newest.Name()} has no copy with the present destination and credentials yet."),
             { Phase: SnapshotReport.Failed or SnapshotReport.Pending } status =>
                 ("False", "NotCopied", $"The KvSnapshot {copy.Name()} is in phase {status.Phase}: {status.Message}"),
             _ => ("Unknown", "Copying", $"The snapshot {newest.Name()} is being copied."),
@@ -41,10 +53,10 @@ internal sealed record ScheduledCopies(
         return plan with
         {
             Condition = StatusWriter.Condition(layout.Cluster, ConditionType, finding, now.UtcDateTime),
-            Missing = copy is null && unfinished.Length == 0 ? Build(layout, newest, destination) : null,
-            Misplaced = [.. unfinished.Where(each =>
-                each.DeletionTimestamp() is null && SnapshotReport.HasOutdatedDestination(each, destination))],
-            Expired = Retention.Expired(copies, spec.Retention, now),
+            Missing = isDue ? Build(layout, newest, target.Destination, copy is null ? 1 : NumberOf(copy) + 1) : null,
+            Misplaced = [.. unfinished.Where(each => each.DeletionTimestamp() is null &&
+                (SnapshotReport.HasOutdatedDestination(each, target.Destination) || IsOvertaken(each)))],
+            Expired = Retention.Expired(copies, layout.Spec.Snapshots!.Retention, now),
         };
     }
 
@@ -59,11 +71,21 @@ internal sealed record ScheduledCopies(
         return SnapshotStorage.LocationIn(copy, $"{(isSeparate ? subfolder : "")}{copy.Name()}{source.Ending}");
     }
 
-    private static V1KvSnapshot Build(ClusterLayout layout, V1KvSnapshot original, SnapshotDestination to) => new()
+    private static bool MustRepeat(V1KvSnapshot copy, DestinationState target, DateTimeOffset now) =>
+        copy.Status.Phase == SnapshotReport.Done
+            ? !target.HasWritten(copy) && !target.MayReach(copy)
+            : (copy.Status.AccessHash is not null && !target.HasWritten(copy)) ||
+                target.RetryTimeOf(copy, NumberOf(copy) - 1) <= now.UtcDateTime;
+
+    /// <summary>The copies of one snapshot are named with -copy, -copy2 and so on.</summary>
+    private static int NumberOf(V1KvSnapshot copy) =>
+        ushort.TryParse(copy.Name().Split("-copy")[^1], out ushort number) ? number : 1;
+
+    private static V1KvSnapshot Build(ClusterLayout layout, V1KvSnapshot of, SnapshotDestination to, int nth) => new()
     {
         Metadata = new V1ObjectMeta
         {
-            Name = $"{original.Name()}-copy",
+            Name = nth == 1 ? $"{of.Name()}-copy" : $"{of.Name()}-copy{nth}",
             NamespaceProperty = layout.Namespace,
             Labels = new Dictionary<string, string>
             {
@@ -75,7 +97,7 @@ internal sealed record ScheduledCopies(
         Spec = new KvSnapshotSpec
         {
             Cluster = layout.Name,
-            CopyOf = original.Name(),
+            CopyOf = of.Name(),
             Destination = KubernetesJson.Clone(to),
             Deadline = layout.Spec.Snapshots!.Deadline,
             DeletionPolicy = SnapshotDeletion.Delete,

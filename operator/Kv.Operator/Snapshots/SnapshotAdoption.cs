@@ -85,15 +85,16 @@ internal sealed partial class SnapshotAdoption(
             await client.GetAsync<V1Job>(SnapshotNames.CheckJobOf(snapshot), snapshot.Namespace(), cancellationToken);
         if (job is not null)
             return await FollowAsync(snapshot, job, cancellationToken);
-        if (await _obstacles.FindForReadingAsync(snapshot, cancellationToken) is { } obstacle)
+        if (await _obstacles.FindForReadingAsync(snapshot, reader: null, cancellationToken) is { } obstacle)
         {
             await writer.ReportAsync(
                 snapshot, SnapshotReport.Pending, obstacle.Reason, obstacle.Message, cancellationToken);
             return Recheck;
         }
 
+        V1KvSnapshot renewed = await BucketCredentials.RenewAsync(client, snapshot, reader: null, cancellationToken);
         if (await _jobs.TryStartAsync(
-            SnapshotJob.Check(snapshot, layout), snapshot, layout, cancellationToken) is { } refusal)
+            SnapshotJob.Check(renewed, layout), snapshot, layout, cancellationToken) is { } refusal)
         {
             await writer.ReportAsync(snapshot, SnapshotReport.Pending, "NotAllowed", refusal, cancellationToken);
         }

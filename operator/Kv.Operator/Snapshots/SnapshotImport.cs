@@ -20,15 +20,16 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
 
     /// <param name="status">Updated with the progress of the import.</param>
     public async Task<FolderStep> AdvanceAsync(
-        ClusterLayout layout, KvScheduleStatus status, CancellationToken cancellationToken)
+        ClusterLayout layout, DestinationState target, KvScheduleStatus status, CancellationToken cancellationToken)
     {
-        SnapshotDestination destination = layout.Spec.Snapshots!.Destination;
+        SnapshotDestination destination = target.Destination;
         string place = FolderJobs.PlaceOf(destination);
         V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, ConditionType);
-        bool hasBegun = known?.Message?.StartsWith(place, StringComparison.Ordinal) == true;
-        status.ImportedUpTo = null;
-        if (layout.Spec.Snapshots.ImportExisting != true || layout.Cluster.Status?.ClusterId is null)
+        bool hasBegun = FolderJobs.IsAbout(known, layout.Cluster.Status?.Snapshots?.ImportedFrom, destination);
+        (status.ImportedFrom, status.ImportedUpTo) = (null, null);
+        if (layout.Spec.Snapshots!.ImportExisting != true || layout.Cluster.Status?.ClusterId is null)
             return new FolderStep(null);
+        status.ImportedFrom = target.Place;
         if (hasBegun && known!.Status == "True")
             return new FolderStep(known);
 
@@ -40,8 +41,8 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         // Kubernetes would expand $(NAME) in an argument, and the path comes from the bucket.
         string[] command =
             after is null ? ["list"] : ["list", $"--after={after.Replace("$", "$$", StringComparison.Ordinal)}"];
-        FolderOutcome outcome =
-            await _jobs.RunAsync(layout, destination, ShortHash.Of(place + after), command, cancellationToken);
+        string id = ShortHash.Of(target.AccessHash + after);
+        FolderOutcome outcome = await _jobs.RunAsync(layout, destination, id, command, cancellationToken);
         if (outcome.Failure is var (why, cause))
             return Report("False", why, $"could not be listed: {cause}") with { Recheck = outcome.Recheck };
         FolderStep running = Report("False", "Importing", "is being listed.") with { Recheck = outcome.Recheck };
@@ -92,8 +93,8 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         // An object with an invalid record would take a new snapshot.
         if (SnapshotRecord.Read(snapshot) is null)
             return null;
-        bool wasScheduled =
-            Regex.IsMatch(name, $@"\A{layout.Name}-[0-9]{{8}}-[0-9]{{4}}-[0-9a-f]{{4}}(-r[0-9]+)?(-copy)?\z");
+        bool wasScheduled = Regex.IsMatch(
+            name, $@"\A{layout.Name}-[0-9]{{8}}-[0-9]{{4}}-[0-9a-f]{{4}}(-[acr][0-9]+)?(-copy[0-9]*)?\z");
         if (wasScheduled && entry.Owner is not null && IsInherited(layout, snapshot))
         {
             snapshot.SetLabel(SnapshotNames.ScheduleLabel, layout.Name);

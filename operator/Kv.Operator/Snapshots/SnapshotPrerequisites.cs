@@ -48,13 +48,15 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     }
 
     /// <summary>Checks what a Job needs that reads the destination and does not contact the cluster.</summary>
+    /// <param name="reader">The spec of a cluster that restores the snapshot.</param>
     public async Task<(string Reason, string Message)?> FindForReadingAsync(
-        V1KvSnapshot snapshot, CancellationToken cancellationToken)
+        V1KvSnapshot snapshot, KvClusterSpec? reader, CancellationToken cancellationToken)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
             return ("InvalidSpec", problem);
         if (!await MayContactAsync(snapshot, cancellationToken))
             return ("DestinationNotAllowed", NotAllowed(snapshot));
+        snapshot = await BucketCredentials.RenewAsync(client, snapshot, reader, cancellationToken);
         return await FindInAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
     }
 
@@ -115,7 +117,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             return ("DestinationNotAllowed", NeedsEncryption(copy));
         }
 
-        return await FindForReadingAsync(source, cancellationToken) ??
+        return await FindForReadingAsync(source, reader: null, cancellationToken) ??
             await FindAtDestinationAsync(copy, cancellationToken);
     }
 

@@ -140,6 +140,12 @@ public sealed class SnapshotReconciler(
         string? location = original is null
             ? await SeparateLocationAsync(snapshot, layout, cancellationToken)
             : ScheduledCopies.LocationOf(snapshot, original);
+        if (original is not null)
+            original = await BucketCredentials.RenewAsync(client, original, reader: null, cancellationToken);
+        DestinationState destination = await DestinationState.ReadAsync(
+            client,
+            new(layout, snapshot.Spec.Destination) { ServiceAccountName = snapshot.Spec.ServiceAccountName },
+            cancellationToken);
         DateTime? begun = snapshot.Status?.StartedAt;
         string running = $"The Job {SnapshotNames.TakeJobOf(snapshot)} is taking the snapshot.";
         snapshot = await _writer.ReportAsync(
@@ -147,6 +153,8 @@ public sealed class SnapshotReconciler(
             {
                 status.ClusterId = original is null ? layout.Cluster.Status.ClusterId : original.Status.ClusterId;
                 status.Location ??= location;
+                status.AccessHash = destination.AccessHash;
+                status.Recipients = original?.Spec.Destination.Encryption?.Recipients ?? original?.Status.Recipients;
             });
         V1Job job = original is null
             ? SnapshotJob.Take(snapshot, layout)
@@ -179,7 +187,7 @@ public sealed class SnapshotReconciler(
 
         if (SnapshotAdoption.OwnerIn(answer.Trouble) is { } owner)
             return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
-        string? trouble = answer.Trouble ?? (answer.HasPods ? null : SnapshotReport.TroubleOf(snapshot));
+        string? trouble = answer.Trouble ?? (answer.HasPods ? null : snapshot.Status?.JobProblem);
         if (SnapshotJob.FailureOf(job) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
@@ -194,7 +202,9 @@ public sealed class SnapshotReconciler(
             string message = trouble is not null
                 ? SnapshotReport.Troubled(job, trouble)
                 : $"The Job {job.Name()} is taking the snapshot.";
-            await _writer.ReportAsync(snapshot, SnapshotReport.Running, "Running", message, cancellationToken);
+            await _writer.ReportAsync(
+                snapshot, SnapshotReport.Running, "Running", message, cancellationToken,
+                status => status.JobProblem = trouble);
             await _jobs.RetryAsync(answer, cancellationToken);
             return Recheck;
         }

@@ -43,7 +43,7 @@ internal sealed partial record SnapshotRecord(
         status.Phase = isOver ? status.Phase : SnapshotReport.Running;
         status.Message = hasFailed ? status.Message : null;
         status.Owner ??= status.Restored == true ? null : snapshot.Uid();
-        (status.Conditions, status.ObservedGeneration) = (null, null);
+        (status.Conditions, status.ObservedGeneration, status.JobProblem, status.AccessHash) = (null, null, null, null);
         string json = KubernetesJson.Serialize(new SnapshotRecord(
             snapshot.Uid(),
             Read(snapshot)?.Namespace ?? snapshot.Namespace() ?? "",
@@ -59,7 +59,7 @@ internal sealed partial record SnapshotRecord(
     // These values become container arguments, in which Kubernetes would expand $(NAME) from a Secret.
     private bool Describes(V1KvSnapshot snapshot) =>
         Subject == SubjectOf(snapshot) && Status is not null && Namespace is not null &&
-        new[] { Namespace, Reason, Status.Owner, Status.Sha256, Status.ClusterId }
+        new[] { Namespace, Reason, Status.Owner, Status.Sha256, Status.ClusterId }.Concat(Status.Recipients ?? [])
             .All(each => each is null || Word().IsMatch(each)) &&
         (Status.Location is null || SnapshotStorage.CanBeAt(snapshot, Namespace, Status.Location));
 

@@ -15,14 +15,9 @@ public static class SnapshotReport
     public const string Done = "Done";
     public const string Failed = "Failed";
 
-    private const string TroubleMarker = " has not succeeded yet: ";
-
     /// <summary>The message of a running snapshot whose Job has a problem.</summary>
-    public static string Troubled(V1Job job, string trouble) => $"The Job {job.Name()}{TroubleMarker}{trouble}";
-
-    /// <summary>The problem that was last reported with <see cref="Troubled"/>, if any.</summary>
-    public static string? TroubleOf(V1KvSnapshot snapshot) =>
-        snapshot.Status?.Message?.Split(TroubleMarker, 2) is [_, var trouble] ? trouble : null;
+    public static string Troubled(V1Job job, string trouble) =>
+        $"The Job {job.Name()} has not succeeded yet: {trouble}";
 
     /// <summary>The message of the event DeletionWaiting.</summary>
     public static string Locked(V1KvSnapshot snapshot, DateTime? until) =>
@@ -52,6 +47,7 @@ public static class SnapshotReport
         KvSnapshotStatus status = KubernetesJson.Clone(snapshot.Status ?? new KvSnapshotStatus());
         status.Phase = phase;
         status.Message = message;
+        status.JobProblem = null;
         status.ObservedGeneration = snapshot.Generation();
 
         // A snapshot can fail without starting, and then has no file. An old file must not look recent.

@@ -83,8 +83,7 @@ public static class UpgradeSnapshots
             snapshot.GetAnnotation(SnapshotNames.AskedAt) == TimeConverter.ToText(askedAt.UtcDateTime);
         bool isOver = SnapshotReport.IsOver(snapshot) || snapshot.DeletionTimestamp() is not null;
         bool isGood = SnapshotReport.IsGood(snapshot) && snapshot.DeletionTimestamp() is null;
-        bool isWaiting =
-            snapshot.Status?.Phase == SnapshotReport.Pending || SnapshotReport.TroubleOf(snapshot) is not null;
+        bool isWaiting = snapshot.Status is { Phase: SnapshotReport.Pending } or { JobProblem: not null };
         return new ObservedUpgradeSnapshot(isOurs)
         {
             Uid = snapshot.Uid(),

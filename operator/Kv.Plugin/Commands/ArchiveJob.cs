@@ -198,15 +198,13 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
             container.At("resources.limits")!["memory"] = bytes % (1 << 20) == 0 ? $"{bytes >> 20}Mi" : $"{bytes}";
         JsonArray variables = (container["env"] ??= new JsonArray()).AsArray();
         variables.Add((JsonNode)new JsonObject { ["name"] = UndoOutput.FormatVariable, ["value"] = "json" });
-        if (cluster.ArchiveDestination.At("encryption") is not null)
-        {
-            string secret = ArchiveMoment.IdentityOf(cluster);
-            var key = new JsonObject { ["name"] = secret, ["key"] = "identity", ["optional"] = true };
-            JsonNode variable = JsonPaths.Nest("valueFrom.secretKeyRef", key);
-            variable["name"] = "AGE_IDENTITY";
-            variables.Add(variable);
-        }
 
+        // Older files may be encrypted even if new ones are not.
+        string secret = ArchiveMoment.IdentityOf(cluster);
+        var key = new JsonObject { ["name"] = secret, ["key"] = "identity", ["optional"] = true };
+        JsonNode variable = JsonPaths.Nest("valueFrom.secretKeyRef", key);
+        variable["name"] = "AGE_IDENTITY";
+        variables.Add(variable);
         return container;
     }
 

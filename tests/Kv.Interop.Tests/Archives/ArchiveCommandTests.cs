@@ -57,6 +57,26 @@ public sealed class ArchiveCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task After_a_key_rotation_the_history_lists_what_the_given_key_opens()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Ours]);
+        string endpoints = $"--endpoints={cluster.Nodes["m1"].Url}";
+        foreach (string name in new[] { "old", "new" })
+        {
+            string recipient = await CreateKeyAsync(_folder[name]);
+            await using var archiver = new ArchiverProcess([endpoints, $"--to={Url}", $"--recipient={recipient}"]);
+            await archiver.UntilAsync(status => $"{status["keys"]?.AsArray()[^1]!["recipients"]![0]}" == recipient);
+            await archiver.UntilAsync(await PutAsync(cluster, "m1", $"/{name}"));
+        }
+
+        ProgramRun listed = await RunAsync("history", "--prefix=/", "-w=json", $"--identity={_folder["new"]}");
+
+        Assert.Equal("/new", Assert.Single(Json(listed).EnumerateArray()).GetProperty("key").GetString());
+        Assert.Contains("were not searched", listed.Errors, StringComparison.Ordinal);
+        MustFail(await RunAsync("history", "--prefix=/", $"--identity={_folder["old"]}"), "is not encrypted for");
+    }
+
+    [Fact]
     public async Task An_undo_lists_then_writes_and_leaves_changed_keys_alone()
     {
         await using NodeProcess node = await NodeProcess.StartAsync(

@@ -232,6 +232,28 @@ public sealed class ArchiveLossTests
     }
 
     [Fact]
+    public async Task Recipients_that_are_taken_back_before_their_base_are_reported_and_followed_by_one()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Options = world.Options with { Recipients = "age1right" };
+        await WriteAsync(world, rounds: 1);
+        await world.KillAsync();
+        world.Options = world.Options with { Recipients = "age1wrong" };
+        world.Cluster.Put("k");
+        world.Cluster.Pass(5);
+        await world.StepAsync(steps: 8);
+        await world.KillAsync();
+
+        world.Options = world.Options with { Recipients = "age1right" };
+        await WriteAsync(world, rounds: 6);
+
+        Assert.Equal(2, world.Progress!.Bases.Count);
+        Assert.Equal(
+            ["age1right", "age1wrong", "age1right"],
+            new TimelineList(world.Folder).KeysWith(world.Progress)!.Select(each => Assert.Single(each.Recipients)));
+    }
+
+    [Fact]
     public async Task A_write_that_hangs_is_reported_and_repeated()
     {
         await using var world = new ArchiveWorld(founders: 1);

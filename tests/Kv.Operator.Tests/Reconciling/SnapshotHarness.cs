@@ -79,6 +79,9 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>If set, Jobs fail.</summary>
     public bool DoJobsFail { get; set; }
 
+    /// <summary>Returns the error with which a Job's container fails, or null.</summary>
+    public Func<V1Container, string?> ErrorOf { get; set; } = _ => null;
+
     /// <summary>If set, Jobs run an image without the command <c>snapshot latest</c>.</summary>
     public bool HasEarlierImage { get; set; }
 
@@ -230,7 +233,8 @@ internal sealed class SnapshotHarness : IDisposable
         IList<string> args = job.Spec.Template.Spec!.Containers![0].Args!;
         static bool IsAfter(string flag) => flag.StartsWith("--after=", StringComparison.Ordinal);
         Ran.Add(job);
-        string message = DoJobsFail ? Error("the disk is on fire") : args[1] switch
+        string? error = DoJobsFail ? "the disk is on fire" : ErrorOf(job.Spec.Template.Spec.Containers[0]);
+        string message = error is not null ? Error(error) : args[1] switch
         {
             "take" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), ValueOf(args, "--endpoints") != ","),
             "latest" or "check" or "list" when HasEarlierImage => "Unrecognized command",

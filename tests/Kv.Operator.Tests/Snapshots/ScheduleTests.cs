@@ -190,15 +190,19 @@ public sealed class ScheduleTests
         Assert.Equal(("False", "TooOld"), BackupReady(harness));
     }
 
-    [Fact]
-    public async Task An_invalid_schedule_is_reported_and_deletes_nothing()
+    [Theory]
+    [InlineData("0 0 31 2 *", null)]
+    [InlineData("0 0 1 6 *", "Europe/Berlni")]
+    public async Task An_invalid_schedule_is_reported_and_the_last_valid_one_goes_on(string schedule, string? zone)
     {
         using SnapshotHarness harness = Hourly(spec => spec.Retention = new SnapshotRetention { KeepLast = 1 });
         await HoursAsync(harness, 1);
 
-        harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Snapshots!.Schedule = "0 0 31 2 *");
+        harness.Api.Change<V1KvCluster>("demo", cluster =>
+            (cluster.Spec.Snapshots!.Schedule, cluster.Spec.Snapshots.TimeZone) = (schedule, zone));
         await HoursAsync(harness, 3);
 
+        Assert.Equal(4, harness.Written.Count);
         Assert.Single(harness.Snapshots);
         Assert.Equal(("False", "InvalidSchedule"), BackupReady(harness));
     }

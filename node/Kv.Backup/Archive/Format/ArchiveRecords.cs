@@ -82,9 +82,18 @@ public sealed record BaseRecord(
     /// <summary>See <see cref="LogEnd.Watched"/>.</summary>
     public long Watched { get; init; }
 
+    /// <summary>The last change in the log when this base was recorded.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RecipientChange? Change { get; init; }
+
     [JsonIgnore]
     public TimeMark Mark => new(Index, Revision, ArchiveTime.ToMark(Time));
 }
+
+/// <summary>The log up to this index was encrypted for other keys than the log after it. The bases do not show that if
+/// the keys changed again before one was taken.</summary>
+/// <param name="Before">See <see cref="ArchiverOptions.Recipients"/>.</param>
+public sealed record RecipientChange(ulong Index, string Before);
 
 /// <summary>The entry that is compared to check that a member's log continues the archive. Index and term are not
 /// enough, because --force-new-cluster can reuse them.</summary>
@@ -119,6 +128,14 @@ public sealed record SegmentHeader(
     /// marks; negative if it was behind, and 0 if they agreed.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Skew { get; init; }
+
+    /// <inheritdoc cref="LogEnd.Recipients"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Recipients { get; init; }
+
+    /// <inheritdoc cref="LogEnd.Change"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RecipientChange? Change { get; init; }
 }
 
 /// <summary>Where a timeline's log ends so far.</summary>
@@ -130,6 +147,13 @@ public sealed record LogEnd(long Segment, string Sha256, ulong Last, ulong Term,
     /// monotonic clock, so it never exceeds the true age, even if a wall clock jumps.</summary>
     public long Watched { get; init; }
 
+    /// <summary>The segment's <see cref="ArchiverOptions.Recipients"/>; null if it is plain, or was written by a
+    /// release before 10.4.0.</summary>
+    public string? Recipients { get; init; }
+
+    /// <summary>The timeline's last change of the recipients.</summary>
+    public RecipientChange? Change { get; init; }
+
     public static LogEnd Of(BaseRecord first) =>
         new(0, "", first.Index, first.Term, new(first.Index, first.Term, 0), first.Mark) { Watched = first.Watched };
 
@@ -137,6 +161,8 @@ public sealed record LogEnd(long Segment, string Sha256, ulong Last, ulong Term,
         new(header.Sequence, sha256, header.Last, header.Term, header.Anchor, header.Marks[^1])
         {
             Watched = header.Watched,
+            Recipients = header.Recipients,
+            Change = header.Change,
         };
 }
 

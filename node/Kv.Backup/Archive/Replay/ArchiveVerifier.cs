@@ -29,6 +29,7 @@ public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
         if (window is { Whole.Count: 0, Loss: { } loss })
             throw loss;
         bases = [.. bases.Where(each => each.Recipients == bases[^1].Recipients)]; // Earlier keys may be gone.
+        bases = [.. bases.Where(each => each == bases[^1] || !(each.Index < window.End.Change?.Index))];
         BaseRecord start = bases.Length > 0
             ? bases[Math.Max(0, bases.Length - 2)]
             : throw new CommandFailedException($"the {window} and began after the check; run it again");

@@ -44,8 +44,14 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
     /// <summary>The number of older changes that were not kept.</summary>
     public long Omitted { get; private set; }
 
-    /// <summary>Adds the changes of one timeline, from its newest base before the time. After a damaged file, it goes
-    /// on from the next base.</summary>
+    /// <summary>Whether a part was skipped because a file is damaged.</summary>
+    public bool HasMetDamage { get; private set; }
+
+    /// <summary>Set if no key fits the end of the timeline that was added last.</summary>
+    public MissingKeyException? MissingKey { get; private set; }
+
+    /// <summary>Adds the changes of one timeline, from its newest base before the time. After a file that is damaged or
+    /// encrypted for another key, it goes on from the next base.</summary>
     /// <param name="since">In Unix milliseconds.</param>
     /// <returns>One sentence for each part that was skipped.</returns>
     public async Task<IReadOnlyList<string>> AddAsync(
@@ -53,7 +59,7 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
     {
         IReadOnlyList<BaseRecord> bases = window.Timeline.Bases;
         List<string> skipped = [];
-        (_since, replay.Applying) = (since, NoteEntry);
+        (_since, replay.Applying, MissingKey) = (since, NoteEntry, null);
         for (BaseRecord? start = bases.LastOrDefault(each => each.Mark.Time < since) ?? bases[0]; start is not null;)
         {
             (ulong index, long revision) = (start.Index, start.Revision);
@@ -66,9 +72,11 @@ public sealed class KeyHistory(ReadOnlyMemory<byte> wanted, bool isPrefix, int c
                 break;
             }
             catch (IOException damage) when (
-                damage is ArchiveDamagedException or { InnerException: ArchiveDamagedException })
+                damage is MissingKeyException or ArchiveDamagedException or { InnerException: ArchiveDamagedException })
             {
-                start = bases.FirstOrDefault(each => each.Index > start.Index && each.Index >= index);
+                start = bases.SkipWhile(each => each != start).Skip(1).FirstOrDefault(each => each.Index >= index);
+                HasMetDamage |= damage is not MissingKeyException;
+                MissingKey = start is null ? damage as MissingKeyException : null;
                 skipped.Add(
                     $"The revisions {revision + 1} to {start?.Revision ?? window.Until.Revision} were not searched: "
                     + $"{(damage.InnerException ?? damage).Message}.");

@@ -41,6 +41,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
                 UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem,
                 ClockProblem = _archiver.ClockProblem,
                 Timelines = _timelines.With(progress),
+                Keys = _timelines.KeysWith(progress),
             };
         }
     }

@@ -4,7 +4,7 @@ using System.Text;
 namespace Kv.Backup;
 
 /// <summary>What an archiver reports at /status. The operator parses it. Until a member has answered, only
-/// <see cref="Problem"/> and <see cref="Timelines"/> can be set.</summary>
+/// <see cref="Problem"/>, <see cref="Timelines"/> and <see cref="Keys"/> can be set.</summary>
 public sealed record ArchiveStatus
 {
     public int? Timeline { get; init; }
@@ -36,6 +36,9 @@ public sealed record ArchiveStatus
     /// <summary>The newest timelines that can be restored, oldest first. Null until the archive has been listed.
     /// </summary>
     public IReadOnlyList<TimelineStatus>? Timelines { get; init; }
+
+    /// <summary>For which keys those timelines are encrypted, oldest first.</summary>
+    public IReadOnlyList<KeyPeriod>? Keys { get; init; }
 
     public static ArchiveStatus Of(ArchiveProgress? progress) => progress is null ? new() : new()
     {

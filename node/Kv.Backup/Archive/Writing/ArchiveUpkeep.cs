@@ -59,7 +59,7 @@ public sealed class ArchiveUpkeep(
     }
 
     private bool NeedsBase(ArchiveProgress progress) => progress.Bases is not [.., var newest]
-        || newest.Recipients != options.Recipients
+        || newest.Recipients != options.Recipients || newest.Index < progress.End.Change?.Index
         || Math.Max(progress.End.Watched - newest.Watched, progress.End.Mark.Time - newest.Mark.Time)
             >= options.BaseInterval.TotalMilliseconds;
 
@@ -116,7 +116,7 @@ public sealed class ArchiveUpkeep(
         else if (end.Mark.Index >= taken.Index && await archiver.IsOnTimelineAsync(progress, cancellationToken))
         {
             DateTime time = ArchiveTime.ToTime(end.Mark.Time);
-            taken = taken with { Of = progress.Timeline, Time = time, Watched = end.Watched };
+            taken = taken with { Of = progress.Timeline, Time = time, Watched = end.Watched, Change = end.Change };
             await _bases.RecordAsync(taken, cancellationToken);
             options.Log($"took a base at revision {taken.Revision}");
             archiver.NoteBases(taken.Timeline, bases => [.. bases, taken]);

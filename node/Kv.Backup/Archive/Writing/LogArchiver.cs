@@ -260,7 +260,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     {
         string id = _timeline!.Id;
         long began = _clock.GetTimestamp();
-        LogEnd end = await _segment.WriteAsync(_file, id, options.Encoder, _clock.GetElapsedTime(_watchedAt, began));
+        LogEnd end = await _segment.WriteAsync(_file, id, options, _clock.GetElapsedTime(_watchedAt, began));
         long watchedAt = began;
         if (!await CreateAsync(folder.SegmentKey(id, end.Segment), cancellationToken))
         {

@@ -92,7 +92,7 @@ internal sealed class SegmentBuilder(int bytesMax)
     /// <returns>The end of the log once the segment is stored.</returns>
     /// <param name="watched">The time since the last segment was written.</param>
     public async Task<LogEnd> WriteAsync(
-        MemoryStream file, string timeline, Func<Stream, Stream>? encoder, TimeSpan watched)
+        MemoryStream file, string timeline, ArchiverOptions options, TimeSpan watched)
     {
         var header = new SegmentHeader(
             SealedFile.Version,
@@ -103,17 +103,21 @@ internal sealed class SegmentBuilder(int bytesMax)
             Collected.Last,
             Collected.Term,
             Collected.Anchor,
-            IsEncoded: encoder is not null && _entries.WrittenCount > 0,
+            IsEncoded: options.Encoder is not null && _entries.WrittenCount > 0,
             _entries.WrittenCount,
             _marks)
         {
             Watched = Stored.Watched + (long)watched.TotalMilliseconds,
             Skew = _skew,
+            Recipients = options.Recipients is "" ? null : options.Recipients,
+            Change = Stored.Recipients is { } before && before != options.Recipients
+                ? new RecipientChange(Stored.Last, before)
+                : Stored.Change,
         };
         SealedFile.Begin(file, header);
         if (header.IsEncoded)
         {
-            await using Stream encoded = encoder!(file);
+            await using Stream encoded = options.Encoder!(file);
             await encoded.WriteAsync(_entries.WrittenMemory);
         }
         else

@@ -53,7 +53,7 @@ public sealed class EncryptionTests(VolumeServer server) : IClassFixture<VolumeS
         {
             byte[] flipped = [.. file];
             flipped[place] ^= 1;
-            await Assert.ThrowsAsync<IOException>(() => DecryptAsync(flipped, identity));
+            await Assert.ThrowsAnyAsync<IOException>(() => DecryptAsync(flipped, identity));
             await Assert.ThrowsAsync<IOException>(() => DecryptAsync(file[..place], identity));
         }
 

@@ -1,0 +1,186 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Snapshots;
+
+/// <summary>The backup conditions follow changes of keys, buckets and Secrets, and failures are retried.</summary>
+[Quick]
+public sealed class BackupEvidenceTests : IAsyncLifetime
+{
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+
+    private readonly BackupWorld _world = new();
+
+    private SnapshotHarness Site => _world.Site;
+
+    private (string?, string?) Reasons => (_world.ReasonOf("BackupReady"), _world.ReasonOf("ArchiveVerified"));
+
+    [Fact]
+    public async Task A_rotation_gets_a_snapshot_and_a_trial_and_shows_until_when_the_old_key_is_needed()
+    {
+        DateTime today = _world.Now.Date;
+        _world.Hold(0, 1);
+        _world.EncryptFor(1);
+        await _world.StepAsync(1);
+        Assert.Equal(("SettingsChanged", "SettingsChanged"), Reasons);
+        await _world.StepAsync();
+
+        Assert.Equal((("Recent", "HashMatches"), 2, 2), (Reasons, CountOf("take"), CountOf("verify")));
+        KvOldKeyStatus old = Assert.Single(_world.Status.Snapshots!.OldKeys!);
+        Assert.Equal((BackupWorld.Keys[0].Public, today.AddDays(2)), (old.Recipient, old.NeededUntil));
+        Assert.Equal(today.AddDays(7), Assert.Single(_world.Status.Archive!.OldKeys!).NeededUntil?.Date);
+        await _world.StepAsync(after: Day);
+        Assert.Equal(old.NeededUntil, Assert.Single(_world.Status.Snapshots.OldKeys!).NeededUntil);
+        await _world.StepAsync(after: Day);
+        Assert.Null(_world.Status.Snapshots.OldKeys);
+    }
+
+    [Fact]
+    public async Task A_key_that_is_removed_too_early_is_reported_and_shortens_the_window()
+    {
+        DateTime changed = _world.Now;
+        _world.Hold(1);
+        _world.EncryptFor(1);
+        await _world.StepAsync();
+
+        Assert.Equal(("Recent", "HashMatches"), Reasons);
+        Assert.True(Assert.Single(_world.Status.Snapshots!.OldKeys!).Missing);
+        Assert.True(_world.Status.Archive!.From > changed);
+    }
+
+    [Fact]
+    public async Task Snapshots_for_a_wrong_recipient_never_expire_the_last_readable_one()
+    {
+        _world.EncryptFor(1);
+        for (int day = 0; day < 3; day++)
+            await _world.StepAsync(after: Day);
+
+        Assert.Equal(("IdentityMismatch", "IdentityMismatch"), Reasons);
+        Assert.Null(await _world.TryRestoreAsync(_world.Good[0]));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Old_snapshots_are_restored_and_deleted_with_the_present_credentials(bool usesFinalizer)
+    {
+        WatchedDeletions.Define(Site.Api);
+        Site.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
+        if (!usesFinalizer)
+            Site.StartWatching();
+        V1KvSnapshot old = Site.Only;
+        _world.Rename("new");
+        Assert.Null(await _world.TryRestoreAsync(old));
+        _world.SetPassword("access", "revoked");
+        await _world.StepAsync();
+        Assert.Null(await _world.TryRestoreAsync(old));
+
+        Site.Delete(old.Name());
+        await _world.StepAsync();
+
+        Assert.DoesNotContain(old.Status.Location!, Site.Kept.Keys);
+    }
+
+    [Fact]
+    public async Task Credentials_never_go_to_another_endpoint()
+    {
+        _world.Rename("new");
+        _world.Edit(spec => spec.Destination.S3!.Endpoint = "https://s3.example");
+
+        Assert.Equal("The Secret access does not exist in this namespace.", await _world.TryRestoreAsync(Site.Only));
+    }
+
+    [Fact]
+    public async Task A_failed_run_is_retried_ever_less_often_and_at_once_after_a_correction()
+    {
+        _world.SetPassword("access", "mistyped");
+        await _world.StepAsync(after: Day);
+        for (int minute = 0; minute < 10; minute++)
+            await _world.StepAsync(4, TimeSpan.FromMinutes(1));
+        Assert.Equal((4, "ChangeFailed"), (CountOf("take"), _world.ReasonOf("BackupReady")));
+
+        _world.SetPassword("access", "bucket");
+        await _world.StepAsync();
+
+        Assert.Equal((("Recent", "HashMatches"), 2), (Reasons, _world.Good.Length));
+    }
+
+    [Fact]
+    public async Task Credentials_that_are_renewed_often_get_one_snapshot_between_two_runs()
+    {
+        for (int number = 0; number < 3; number++)
+        {
+            _world.SetPassword("access", $"bucket-{number}");
+            await _world.StepAsync();
+        }
+
+        Assert.Equal((("Recent", "HashMatches"), 2, 4), (Reasons, CountOf("take"), CountOf("check")));
+    }
+
+    [Fact]
+    public async Task A_claim_that_is_replaced_gets_a_new_snapshot()
+    {
+        using var site = new SnapshotHarness(
+            new SnapshotScheduleSpec { Schedule = "0 * * * *", Destination = SnapshotHarness.ToClaim() });
+        site.AddClaim();
+        await site.HoursAsync(1);
+
+        site.AddClaim();
+        await site.StepAsync();
+
+        Assert.Equal(2, site.Written.Count);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Neither_an_earlier_operators_status_nor_other_words_repeat_any_work(bool isEarlier)
+    {
+        using var site = new SnapshotHarness();
+        site.AddSecret();
+        site.Form("u-1");
+        site.Schedule(keepLast: 2);
+        site.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Snapshots!.ImportExisting = true);
+        await site.HoursAsync(1);
+        site.Ran.Clear();
+        site.Api.Change<V1KvSnapshot>(site.Only.Name(), snapshot => snapshot.Status.AccessHash = null);
+        site.Api.Change<V1KvCluster>("demo", cluster =>
+        {
+            KvScheduleStatus now = cluster.Status.Snapshots!;
+            if (isEarlier)
+                cluster.Status.Snapshots = new() { Since = now.Since, LastRun = now.LastRun, AccessChecked = ["old"] };
+            else
+                cluster.Status.Conditions!.ToList().ForEach(each => each.Message = "Other words.");
+        });
+
+        await site.StepAsync();
+
+        Assert.Equal(isEarlier ? ["check"] : [], site.Ran.Select(CommandOf));
+        Assert.Equal("Recent", site.ConditionOf("BackupReady")!.Reason);
+    }
+
+    [Fact]
+    public void The_hash_of_a_Secret_cannot_be_computed_from_its_name_and_data()
+    {
+        string first = _world.Find("access")!.Fingerprint();
+        Site.Api.Remove<V1Secret>("access");
+        _world.SetPassword("access", "bucket");
+
+        Assert.NotEqual(first, _world.Find("access")!.Fingerprint());
+    }
+
+    public async ValueTask InitializeAsync() => await _world.StepAsync();
+
+    public ValueTask DisposeAsync()
+    {
+        _world.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private static string CommandOf(V1Job job) => job.Spec.Template.Spec!.Containers![0].Args![1];
+
+    private int CountOf(string command) => Site.Ran.Count(job => CommandOf(job) == command);
+}
