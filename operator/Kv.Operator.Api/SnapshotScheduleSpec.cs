@@ -132,8 +132,8 @@ public sealed class KvScheduleStatus : ApiModel
     public IList<string>? AccessChecked { get; set; }
 
     [ItemsMaximum(2)]
-    [Description("Hashes of the destinations' settings whose last access test failed.")]
-    public IList<string>? AccessFailed { get; set; }
+    [Description("Hashes of the destinations' settings for which the conditions show the result of an access test.")]
+    public IList<string>? AccessReported { get; set; }
 
     [ItemsMaximum(KvOldKeyStatus.CountMax)]
     [Description("The keys that were removed from the recipients, but that existing KvSnapshots still need.")]

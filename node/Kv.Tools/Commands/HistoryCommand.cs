@@ -60,6 +60,8 @@ internal sealed class HistoryCommand(
                 isSound &= await SearchAsync(history, window, since, replay, token);
             return isSound;
         });
+        if (history is { Changes.Count: 0, MissingKey: { } unread })
+            throw unread; // An empty list would say that nothing has changed.
         if (history.Omitted > 0)
             await error.WriteLineAsync($"{history.Omitted} earlier changes are not listed. Raise --limit to see them.");
         int exit = print(parsed, TableOf(history.Changes));

@@ -6,8 +6,8 @@ using Kv.Operator.Objects;
 namespace Kv.Operator.Snapshots;
 
 /// <summary>Tests the permissions in a schedule's destinations when they or their Secrets change, so that a mistake is
-/// reported at once and not at the first scheduled run. A failed test is repeated. Snapshots never wait for the
-/// test.</summary>
+/// reported at once and not at the first scheduled run. The test is repeated if it or a snapshot fails. Snapshots never
+/// wait for it.</summary>
 internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = "DestinationReady";
@@ -15,39 +15,48 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
 
     private readonly FolderJobs _jobs = new(client, clock);
 
-    /// <summary>Records which settings need no further test, and which have failed one.</summary>
+    /// <summary>Records which settings need no further test, and which have a result.</summary>
     public static void Record(KvScheduleStatus status, AccessTest[] tests)
     {
-        string[] settled = [.. tests.Where(test => test.Step.Recheck is null).Select(test => test.Hash)];
-        string[] failed = [.. tests.Where(test => test.Step.Condition?.Status == "False").Select(test => test.Hash)];
+        string[] settled = [.. tests.Where(test => test.Step.Recheck is null).Select(test => test.Attempt)];
+        string[] judged =
+            [.. tests.Where(test => test.Step.Condition?.Reason != "Checking").Select(test => test.Hash)];
         status.AccessChecked = settled.Length > 0 ? settled : null;
-        status.AccessFailed = failed.Length > 0 ? failed : null;
+        status.AccessReported = judged.Length > 0 ? judged : null;
     }
 
     /// <returns>The test of the destination, followed by that of the copies' destination if there is one.</returns>
-    public async Task<AccessTest[]> CheckAsync(ClusterLayout layout, CancellationToken token)
+    public async Task<AccessTest[]> CheckAsync(ClusterLayout layout, ClusterSnapshots found, CancellationToken token)
     {
         SnapshotScheduleSpec spec = layout.Spec.Snapshots!;
-        AccessTest first = await CheckAsync(layout, ConditionType, spec.Destination, token);
-        return spec.CopyTo is null ? [first] : [first, await CheckAsync(layout, CopyConditionType, spec.CopyTo, token)];
+        AccessTest first = await CheckAsync(layout, ConditionType, spec.Destination, found.Scheduled, token);
+        return spec.CopyTo is null
+            ? [first]
+            : [first, await CheckAsync(layout, CopyConditionType, spec.CopyTo, found.Copies, token)];
     }
 
     private async Task<AccessTest> CheckAsync(
-        ClusterLayout layout, string type, SnapshotDestination destination, CancellationToken token)
+        ClusterLayout layout,
+        string type,
+        SnapshotDestination destination,
+        V1KvSnapshot[] snapshots,
+        CancellationToken token)
     {
         DestinationState target = await DestinationState.ReadAsync(client, new(layout, destination), token);
         KvScheduleStatus? before = layout.Cluster.Status?.Snapshots;
         V1Condition? known = StatusWriter.ConditionOf(layout.Cluster, type);
         string hash = ShortHash.Of(string.Join(
             '\n', type, target.AccessHash, layout.Spec.Snapshots!.Retention is null, layout.Images.ForJobs));
-        FolderStep step = known is not null && before?.AccessChecked?.Contains(hash) == true
+        string attempt = ShortHash.Of(
+            hash + snapshots.Where(each => each.Status?.Phase == SnapshotReport.Failed).MaxBy(Retention.TimeOf)?.Uid());
+        FolderStep step = known is not null && before?.AccessChecked?.Contains(attempt) == true
             ? new FolderStep(known)
-            : ToStep(layout, type, destination, await _jobs.RunAsync(layout, destination, hash, ["check"], token));
+            : ToStep(layout, type, destination, await _jobs.RunAsync(layout, destination, attempt, ["check"], token));
 
-        // A known problem stays visible while the test is repeated.
-        if (step.Condition?.Reason == "Checking" && known is not null && before?.AccessFailed?.Contains(hash) == true)
+        // The result for the same settings stays visible while the test is repeated.
+        if (step.Condition?.Reason == "Checking" && known is not null && before?.AccessReported?.Contains(hash) == true)
             step = step with { Condition = known };
-        return new AccessTest(target with { Access = step.Condition }, hash, step);
+        return new AccessTest(target with { Access = step.Condition }, hash, attempt, step);
     }
 
     private FolderStep ToStep(
@@ -84,4 +93,5 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
 }
 
 /// <param name="Hash">Covers all that the result depends on.</param>
-internal sealed record AccessTest(DestinationState Target, string Hash, FolderStep Step);
+/// <param name="Attempt">Also changes with each failed snapshot.</param>
+internal sealed record AccessTest(DestinationState Target, string Hash, string Attempt, FolderStep Step);

@@ -38,7 +38,7 @@ public sealed class ScheduleReconciler(
         var snapshots = ClusterSnapshots.Of(
             layout, await client.ListAsync<V1KvSnapshot>(@namespace, cancellationToken: cancellationToken));
         BackupKeys keys = await BackupKeys.ReadAsync(client, @namespace, layout.IdentitySecret, cancellationToken);
-        AccessTest[] tests = await _access.CheckAsync(layout, cancellationToken);
+        AccessTest[] tests = await _access.CheckAsync(layout, snapshots, cancellationToken);
         DestinationState target = tests[0].Target;
         var plan = SchedulePlan.Make(cluster, snapshots, target, keys, clock.GetUtcNow());
         DestinationAccess.Record(plan.Status, tests);

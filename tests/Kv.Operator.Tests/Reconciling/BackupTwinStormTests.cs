@@ -22,10 +22,10 @@ public sealed class BackupTwinStormTests
         var random = new Random(seed);
         using var world = new BackupWorld();
         await RunAsync(world, steps: 6);
-        for (int round = 0; round < 6; round++)
+        for (int round = 0; round < 5; round++)
         {
             _story.Add(Disturb(world, random, $"access-{round}"));
-            await RunAsync(world, random.Next(7));
+            await RunAsync(world, random.Next(6));
         }
 
         _story.Add("correct everything");

@@ -67,8 +67,6 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
     [InlineData(false)]
     public async Task Old_snapshots_are_restored_and_deleted_with_the_present_credentials(bool usesFinalizer)
     {
-        WatchedDeletions.Define(Site.Api);
-        Site.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
         if (!usesFinalizer)
             Site.StartWatching();
         V1KvSnapshot old = Site.Only;
@@ -106,6 +104,21 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
         await _world.StepAsync();
 
         Assert.Equal((("Recent", "HashMatches"), 2), (Reasons, _world.Good.Length));
+    }
+
+    [Fact]
+    public async Task A_failed_run_has_the_access_tested_again_and_is_retried_when_that_passes()
+    {
+        Site.DoJobsFail = true;
+        await _world.StepAsync(after: Day);
+        for (int hour = 0; hour < 3; hour++)
+            await _world.StepAsync(6, TimeSpan.FromHours(1));
+        Assert.Equal("JobFailed", _world.ReasonOf("DestinationReady"));
+
+        Site.DoJobsFail = false;
+        await _world.StepAsync(after: TimeSpan.FromMinutes(6));
+
+        Assert.Equal(2, _world.Good.Length);
     }
 
     [Fact]
@@ -172,7 +185,12 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
         Assert.NotEqual(first, _world.Find("access")!.Fingerprint());
     }
 
-    public async ValueTask InitializeAsync() => await _world.StepAsync();
+    public async ValueTask InitializeAsync()
+    {
+        WatchedDeletions.Define(Site.Api);
+        Site.Api.Add(new V1Namespace { Metadata = new() { Name = "default" } });
+        await _world.StepAsync();
+    }
 
     public ValueTask DisposeAsync()
     {

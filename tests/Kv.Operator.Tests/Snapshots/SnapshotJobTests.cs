@@ -193,6 +193,7 @@ public sealed class SnapshotJobTests : IDisposable
                 {
                     Phase = SnapshotReport.Running,
                     Message = SnapshotReport.Troubled(new V1Job(), "connection refused"),
+                    JobProblem = "connection refused",
                 });
             }
 
