@@ -26,7 +26,7 @@ internal sealed record ClusterSnapshots(
     }
 
     /// <summary>The newest snapshot of each group that the keys can decrypt. Retention spares them, because later ones
-    /// may be encrypted for a key that nobody has.</summary>
+    /// may be encrypted for a key that is lost.</summary>
     public IEnumerable<V1KvSnapshot> LastReadable(BackupKeys keys) => new[] { Scheduled, Upgrades, Copies }
         .Select(group => BackupCondition.FindNewest(group.Where(each => !keys.Lack(BackupKeys.RecipientsOf(each)))))
         .OfType<V1KvSnapshot>();
