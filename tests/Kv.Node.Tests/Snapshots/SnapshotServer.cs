@@ -34,6 +34,9 @@ internal sealed class SnapshotServer : Etcdserverpb.Maintenance.MaintenanceBase,
 
     public int BreakCount { get; set; }
 
+    /// <summary>The number of Status calls that will get no answer.</summary>
+    public int SilenceCount { get; set; }
+
     public int SnapshotCount { get; private set; }
 
     public Uri Address => new($"http://127.0.0.1:{((IPEndPoint)_server.EndPoints[0]).Port}");
@@ -45,7 +48,9 @@ internal sealed class SnapshotServer : Etcdserverpb.Maintenance.MaintenanceBase,
     }
 
     public override Task<StatusResponse> Status(StatusRequest request, ServerCallContext context) =>
-        Task.FromResult(Told);
+        SilenceCount-- > 0
+            ? new TaskCompletionSource<StatusResponse>().Task.WaitAsync(context.CancellationToken)
+            : Task.FromResult(Told);
 
     public override Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context) =>
         HashAnswer is null || (IsAlwaysCompacting && request.Revision > 0)

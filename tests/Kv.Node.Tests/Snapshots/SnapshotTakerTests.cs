@@ -234,6 +234,25 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_is_asked_again_after_a_timeout()
+    {
+        _member.SilenceCount = 1;
+        var options = new TakeOptions
+        {
+            Endpoints = [_member.Address],
+            AnswerTimeout = TimeSpan.FromSeconds(1),
+            OwnerUid = "me",
+            ScratchFolder = _folder.Path,
+            Log = TextWriter.Null,
+        };
+
+        using SnapshotSourceSelector choice =
+            await SnapshotSourceSelector.AskAsync(options, TestContext.Current.CancellationToken);
+
+        Assert.Single(choice.Fit);
+    }
+
+    [Fact]
     public void Unreachable_endpoints_are_reported()
     {
         (int exit, _, string error) = NodeCommandsTests.Run(

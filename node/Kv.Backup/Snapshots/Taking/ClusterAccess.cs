@@ -24,6 +24,16 @@ public record ClusterAccess
 
     public UserLogin? Login { get; init; }
 
+    /// <summary>How long the first attempt to reach the members may take.</summary>
+    public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The limits of all attempts. A command runs at a low priority, so on a busy machine its own start can
+    /// use up a limit. Only a timeout is worth another attempt.</summary>
+    internal TimeSpan[] AnswerTimeouts => [AnswerTimeout, AnswerTimeout * 2, AnswerTimeout * 4, AnswerTimeout * 8];
+
+    internal static bool IsTimeout(RpcException fault) => fault.StatusCode == StatusCode.DeadlineExceeded ||
+        fault.Status.DebugException?.InnerException is TimeoutException;
+
     /// <summary>Reads the TLS files again each time.</summary>
     internal ClientChannel Connect(Uri endpoint)
     {

@@ -23,15 +23,17 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
         ClusterAccess access, CancellationToken cancellationToken)
     {
         List<string> faults = [];
-        foreach (Uri endpoint in access.Endpoints)
+        var waiting = new Queue<(Uri, int)>(access.Endpoints.Select(each => (each, 0)));
+        while (waiting.Count > 0)
         {
+            (Uri endpoint, int attempt) = waiting.Dequeue();
             var session = new MemberSession(endpoint, access);
             try
             {
                 var request = new RangeRequest { Key = Google.Protobuf.ByteString.CopyFrom(0), CountOnly = true };
                 ResponseHeader header = (await session.CallAsync(
                     call => new KV.KVClient(session.Channel).RangeAsync(request, call),
-                    TimeSpan.FromSeconds(30), // On a busy machine, the first call also waits for the compiler.
+                    access.AnswerTimeouts[attempt],
                     cancellationToken)).Header;
                 if (access.ClusterId == 0 || header.ClusterId == access.ClusterId)
                     return (session, header);
@@ -39,7 +41,10 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
             }
             catch (RpcException fault) when (!cancellationToken.IsCancellationRequested)
             {
-                faults.Add(session.Describe(fault));
+                if (ClusterAccess.IsTimeout(fault) && attempt + 1 < access.AnswerTimeouts.Length)
+                    waiting.Enqueue((endpoint, attempt + 1));
+                else
+                    faults.Add(session.Describe(fault));
             }
 
             session.Dispose();
@@ -65,7 +70,7 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
         if (access.Login is not null &&
             await LoginCheck.AskAsync(Channel.CreateCallInvoker(), Options()) is { Answer: LoginCheck.Due })
         {
-            _headers = await UserLogin.HeadersAsync(access.Login, Channel, cancellationToken);
+            _headers = await UserLogin.HeadersAsync(access.Login, Channel, limit, cancellationToken);
         }
 
         try
@@ -74,7 +79,7 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
         }
         catch (RpcException refused) when (access.Login is not null && Logins.IsRefused(refused))
         {
-            _headers = await UserLogin.HeadersAsync(access.Login, Channel, cancellationToken);
+            _headers = await UserLogin.HeadersAsync(access.Login, Channel, limit, cancellationToken);
             return await call(Options());
         }
     }

@@ -6,10 +6,8 @@ namespace Kv.Backup;
 
 /// <summary>A connection to a member that could provide a snapshot, with the status that it reported.</summary>
 internal sealed class SnapshotSourceMember(
-    Uri endpoint, ClientChannel channel, StatusResponse status, UserLogin? login) : IDisposable
+    Uri endpoint, ClientChannel channel, StatusResponse status, TakeOptions options) : IDisposable
 {
-    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>How many entries a member's applied index may lag behind the highest known commit index.</summary>
     private const ulong LagMax = 1000;
 
@@ -25,24 +23,28 @@ internal sealed class SnapshotSourceMember(
 
     public ulong AppliedIndex => status.RaftAppliedIndex;
 
-    /// <summary>Connects to a member and fetches its status. Returns null if it does not respond.</summary>
-    public static async Task<SnapshotSourceMember?> AskAsync(
-        Uri endpoint, TakeOptions options, CancellationToken cancellationToken)
+    /// <summary>Connects to a member and fetches its status. The member is null if it does not respond.</summary>
+    public static async Task<(SnapshotSourceMember? Member, bool HasTimedOut)> AskAsync(
+        Uri endpoint, TakeOptions options, TimeSpan timeout, CancellationToken cancellationToken)
     {
         ClientChannel channel = options.Connect(endpoint);
         try
         {
-            DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + StatusTimeout;
+            DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + timeout;
             var limit = new CallOptions(
-                await UserLogin.HeadersAsync(options.Login, channel, cancellationToken), end, cancellationToken);
+                await UserLogin.HeadersAsync(options.Login, channel, timeout, cancellationToken),
+                end,
+                cancellationToken);
             StatusResponse status =
                 await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), limit);
-            return new SnapshotSourceMember(endpoint, channel, status, options.Login);
+            return (new SnapshotSourceMember(endpoint, channel, status, options), false);
         }
         catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {
             channel.Dispose();
-            return Logins.IsDenied(refused) ? throw UserLogin.Denial(endpoint, refused) : null;
+            return Logins.IsDenied(refused)
+                ? throw UserLogin.Denial(endpoint, refused)
+                : (null, ClusterAccess.IsTimeout(refused));
         }
     }
 
@@ -65,7 +67,7 @@ internal sealed class SnapshotSourceMember(
     }
 
     public Task<global::Grpc.Core.Metadata?> LogInAsync(CancellationToken cancellationToken) =>
-        UserLogin.HeadersAsync(login, channel, cancellationToken);
+        UserLogin.HeadersAsync(options.Login, channel, options.WaitTimeout, cancellationToken);
 
     public void Dispose() => channel.Dispose();
 }

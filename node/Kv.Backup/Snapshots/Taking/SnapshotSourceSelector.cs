@@ -21,21 +21,24 @@ internal sealed class SnapshotSourceSelector : IDisposable
     /// </exception>
     public static async Task<SnapshotSourceSelector> AskAsync(TakeOptions options, CancellationToken cancellationToken)
     {
-        SnapshotSourceMember[] members =
-        [
-            .. (await Task.WhenAll(
-                options.Endpoints.Select(each => SnapshotSourceMember.AskAsync(each, options, cancellationToken))))
-                .OfType<SnapshotSourceMember>(),
-        ];
-        try
+        var timeouts = new Queue<TimeSpan>(options.AnswerTimeouts);
+        while (true)
         {
-            return new SnapshotSourceSelector(members, Choose(members, options));
-        }
-        catch (CommandFailedException)
-        {
-            foreach (SnapshotSourceMember member in members)
-                member.Dispose();
-            throw;
+            TimeSpan timeout = timeouts.Dequeue();
+            (SnapshotSourceMember? Member, bool HasTimedOut)[] answers = await Task.WhenAll(options.Endpoints
+                .Select(each => SnapshotSourceMember.AskAsync(each, options, timeout, cancellationToken)));
+            SnapshotSourceMember[] members = [.. answers.Select(each => each.Member).OfType<SnapshotSourceMember>()];
+            try
+            {
+                return new SnapshotSourceSelector(members, Choose(members, options));
+            }
+            catch (CommandFailedException)
+            {
+                foreach (SnapshotSourceMember member in members)
+                    member.Dispose();
+                if (timeouts.Count == 0 || !answers.Any(each => each.HasTimedOut))
+                    throw;
+            }
         }
     }
 

@@ -8,7 +8,7 @@ namespace Kv.Backup;
 /// <summary>The user credentials for taking a snapshot, read from etcdctl's environment variables.</summary>
 public sealed class UserLogin(string user, string password)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LimitMin = TimeSpan.FromSeconds(10);
 
     /// <summary>Reads <c>ETCDCTL_USER</c> and <c>ETCDCTL_PASSWORD</c>, or <c>ETCDCTL_USER=name:password</c>.</summary>
     public static UserLogin? FromEnvironment()
@@ -27,11 +27,11 @@ public sealed class UserLogin(string user, string password)
     /// <summary>Gets a new token each time, because an earlier one may expire during a long transfer. Null if there is
     /// no user or if authentication is disabled.</summary>
     internal static async Task<global::Grpc.Core.Metadata?> HeadersAsync(
-        UserLogin? login, ClientChannel channel, CancellationToken cancellationToken)
+        UserLogin? login, ClientChannel channel, TimeSpan limit, CancellationToken cancellationToken)
     {
         if (login is null)
             return null;
-        DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + Limit;
+        DateTime end = TimeProvider.System.GetUtcNow().UtcDateTime + (limit > LimitMin ? limit : LimitMin);
         var options = new CallOptions(deadline: end, cancellationToken: cancellationToken);
         return await LoginCheck.AskAsync(channel.CreateCallInvoker(), options) switch
         {
