@@ -27,8 +27,8 @@ image:
 # -- Secrets used to pull the operator image, as a list of { name: ... }.
 imagePullSecrets: []
 
-# -- Number of operator pods. Use 2 in production. One is the leader; the others stand by with their caches synced.
-replicaCount: 1
+# -- Number of operator pods. One is the leader, and the others stand by. Without leader election, at most one runs.
+replicaCount: 2
 
 # -- Namespaces in which the operator manages clusters. Empty means all namespaces. If set, the operator gets a Role in
 # each listed namespace instead of access to all namespaces. Setting it is recommended.
@@ -146,7 +146,7 @@ podLabels: {}
 deploymentAnnotations: {}
 # -- Node selector of the operator pod.
 nodeSelector: {}
-# -- Tolerations of the operator pod.
+# -- Tolerations of the operator pod. Unless they say otherwise, it leaves a failed node after 30 seconds.
 tolerations: []
 # -- Affinity of the operator pod. If empty, replicas prefer to run on different nodes and zones.
 affinity: {}

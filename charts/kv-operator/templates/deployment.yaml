@@ -3,7 +3,7 @@ kind: Deployment
 metadata:
   {{- include "kv-operator.metadata" (dict "root" . "suffix" "" "annotations" .Values.deploymentAnnotations) | nindent 2 }}
 spec:
-  replicas: {{ .Values.replicaCount }}
+  replicas: {{ ternary .Values.replicaCount (min 1 .Values.replicaCount) .Values.config.leaderElection }}
   revisionHistoryLimit: {{ .Values.revisionHistoryLimit }}
   {{- if .Values.config.leaderElection }}
   # Set explicitly so that Helm owns rollingUpdate and removes it if the strategy changes to Recreate.
@@ -149,7 +149,20 @@ spec:
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.tolerations }}
+      {{- $tolerations := default list .Values.tolerations }}
+      {{- /* Without leader election, an early replacement could run beside a pod that is only cut off. */}}
+      {{- if .Values.config.leaderElection }}
+      {{- range $taint := list "node.kubernetes.io/not-ready" "node.kubernetes.io/unreachable" }}
+      {{- $isGiven := false }}
+      {{- range $.Values.tolerations }}
+      {{- if and (eq (default $taint .key) $taint) (eq (default "NoExecute" .effect) "NoExecute") }}{{ $isGiven = true }}{{ end }}
+      {{- end }}
+      {{- if not $isGiven }}
+      {{- $tolerations = append $tolerations (dict "key" $taint "operator" "Exists" "effect" "NoExecute" "tolerationSeconds" 30) }}
+      {{- end }}
+      {{- end }}
+      {{- end }}
+      {{- with $tolerations }}
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}

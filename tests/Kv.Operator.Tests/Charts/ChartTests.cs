@@ -212,6 +212,32 @@ public sealed class ChartTests : IDisposable
         Assert.Contains($" reach it at {scheme}://store.default.svc:2379,", said, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task With_authentication_the_install_notes_show_a_KvUser()
+    {
+        string said = await _helm.RunAsync(
+            "install", "store", ChartFiles.Cluster, "--dry-run=client",
+            "--set", "spec.auth.enabled=true,spec.tls.client.requireClientCertificate=true");
+
+        Assert.Contains("kind: KvUser", said, StringComparison.Ordinal);
+        Assert.DoesNotContain("store-user-tls", said, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("config.leaderElection=true", 2, 2)]
+    [InlineData("config.leaderElection=false", 1, 0)]
+    [InlineData("tolerations[0].key=node.kubernetes.io/unreachable", 2, 1)]
+    [InlineData("tolerations[0].operator=Exists", 2, 0)]
+    public async Task A_second_operator_runs_only_with_leader_election(string values, long pods, int shortTolerations)
+    {
+        JsonObject deployment = (await _helm.RenderAsync(ChartFiles.Operator, "--set", values))
+            .Single(each => each.Text("kind") == "Deployment");
+
+        Assert.Equal(pods, deployment.Number("spec", "replicas"));
+        Assert.Equal(shortTolerations, deployment.Items("spec", "template", "spec", "tolerations")
+            .Count(each => each.Number("tolerationSeconds") == 30));
+    }
+
     /// <summary>Also checks for duplicate environment variables, which the API server rejects.</summary>
     [Theory]
     [InlineData("default", "service.namespace=$(POD_NAMESPACE),k8s.namespace.name=$(POD_NAMESPACE)", false)]

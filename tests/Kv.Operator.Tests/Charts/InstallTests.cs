@@ -192,16 +192,25 @@ public sealed partial class InstallTests : IAsyncLifetime
     [GeneratedRegex("""controller_runtime_reconcile_total\{controller="kvcluster",result="\w+"\} [1-9]""")]
     private static partial Regex Passes();
 
-    /// <summary>The only operator pod that is not terminating.</summary>
+    /// <summary>Waits for a leader among the operator pods that are not terminating.</summary>
     private async Task<JsonObject> OperatorAsync()
     {
-        JsonObject list = await _sandbox.Client.GetAsync(ObjectPath.Core("pods", "kv-operator"));
-        JsonObject pod = Assert.Single(list.Items("items"), each =>
-            each.Text("metadata", "deletionTimestamp") is null
-            && each.Text("metadata", "labels", "app.kubernetes.io/name") == "kv-operator"
-            && each.Text("metadata", "labels", "pod-template-hash") is not null);
-        Assert.True(SharedSandbox.IsReady(pod));
-        return pod;
+        using var http = new HttpClient();
+        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        while (true)
+        {
+            JsonObject list = await _sandbox.Client.GetAsync(ObjectPath.Core("pods", "kv-operator"));
+            foreach (JsonObject pod in list.Items("items").Where(each => SharedSandbox.IsReady(each)
+                && each.Text("metadata", "deletionTimestamp") is null
+                && each.Text("metadata", "labels", "pod-template-hash") is not null))
+            {
+                string page = await http.GetStringAsync($"http://{pod.Text("status", "podIP")}:8080/", limit.Token);
+                if (page.Contains("This operator is the leader", StringComparison.Ordinal))
+                    return pod;
+            }
+
+            await Pause.ForAsync(TimeSpan.FromMilliseconds(50), limit.Token);
+        }
     }
 
     private async Task<string> EtcdctlAsync(params string[] words)

@@ -60,7 +60,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
             StartRegistry,
             "sha256sum --check SHA256SUMS",
             "tar -xzf kubectl-kv-*-linux-*.tar.gz -C $HOME",
-            "./install.sh $REGISTRY --insecure --set replicaCount=2",
+            "./install.sh $REGISTRY --insecure --set replicaCount=1",
             .. DocCommand.All.Where(each => each.Document == Page).Select(each =>
                 each.Text == "kubectl create namespace prod" ? $"{each.Text}\n{Restricted}" : each.Text),
             "kubectl kv ctl demo -n prod put /config/a kept",
@@ -82,7 +82,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
         Assert.Contains("another registry would restart them", output, Ordinal);
         Assert.Contains("has the CRDs of release 10.100.0", output, Ordinal);
         Assert.Contains("/config/a\nkept\n", output, Ordinal);
-        Assert.Contains($"replicas=2 {RealCluster.Gateway}:5000/kvoperator/kv-node:", output, Ordinal);
+        Assert.Contains($"replicas=1 {RealCluster.Gateway}:5000/kvoperator/kv-node:", output, Ordinal);
         Assert.Contains(_store.Objects, path => path.Contains(".db.zst.age", Ordinal));
         await MustSurviveDisasterAsync();
     }

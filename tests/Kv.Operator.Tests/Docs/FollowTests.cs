@@ -244,7 +244,7 @@ public sealed class FollowTests : IAsyncLifetime
 
     private static string In(string command) => command
         .Replace("REGISTRY", Registry, StringComparison.Ordinal)
-        .Replace("deploy/kv-operator -n NAMESPACE", "deploy/kv-operator -n kv-operator", StringComparison.Ordinal)
+        .Replace("/operator -n NAMESPACE", "/operator -n kv-operator", StringComparison.Ordinal)
         .Replace("NAMESPACE", "default", StringComparison.Ordinal)
         .Replace("MEMBER", "demo-0", StringComparison.Ordinal)
         .Replace("VERSION", Releases.Current, StringComparison.Ordinal)

@@ -54,7 +54,8 @@ public sealed class ReadmeTests : IAsyncLifetime
         Assert.Contains("kvcluster=\"store\"", pages, Ordinal);
         Assert.Contains("Recent events of default/store", pages, Ordinal);
         Assert.Contains("\"level\":\"info\"", await RunAsync("kubectl logs store-0"), Ordinal);
-        Assert.Contains("store", await RunAsync("kubectl logs deploy/kv-operator -n kv-operator"), Ordinal);
+        Assert.Contains(
+            "store", await RunAsync("kubectl logs --tail=-1 -l kvoperator.io/operator -n kv-operator"), Ordinal);
         await RunAsync("kubectl exec store-0 -- /app/kv-node probe http://store-1.store-peers:2381/health");
         string table = await RunAsync(Documented("kubectl exec store-0 -- etcdctl endpoint status --cluster"));
         Assert.Equal(3, table.Split('\n').Count(row => row.Contains("https://store-", Ordinal)));
