@@ -14,10 +14,11 @@ internal static class StatusHeaders
     private const string Writes = "kv-writes";
     private const string LastEntry = "kv-last-entry";
     private const string Checked = "kv-checked";
+    private const string Repaired = "kv-repaired";
     private const string Hashes = "kv-hashes";
     private const string Quotas = "kv-quotas";
 
-    private static readonly string[] Names = [Release, Clients, Writes, LastEntry, Checked, Hashes, Quotas];
+    private static readonly string[] Names = [Release, Clients, Writes, LastEntry, Checked, Repaired, Hashes, Quotas];
 
     public static Metadata Request(Metadata? others) =>
         [.. others ?? [], .. Names.Select(name => new Metadata.Entry(name, "?"))];
@@ -36,12 +37,16 @@ internal static class StatusHeaders
             ulong.TryParse(second, NumberStyles.None, null, out ulong index)
                 ? (term, index)
                 : null,
-        CheckedAt = uint.TryParse(headers.GetValue(Checked), NumberStyles.None, null, out uint time) && time > 0
-            ? DateTimeOffset.FromUnixTimeSeconds(time)
-            : null,
+        CheckedAt = ReadTime(headers.GetValue(Checked)),
+        RepairedAt = ReadTime(headers.GetValue(Repaired)),
         Hashes = headers.GetValue(Hashes) is { Length: <= 1000 } hashes and not "none" ? hashes : "",
         Quotas = headers.GetValue(Quotas),
     };
+
+    private static DateTimeOffset? ReadTime(string? text) =>
+        uint.TryParse(text, NumberStyles.None, null, out uint time) && time > 0
+            ? DateTimeOffset.FromUnixTimeSeconds(time)
+            : null;
 
     private static PortUser? ReadUser(string text) =>
         text.Split('/') is [var kind, var address, var absence] && IPAddress.TryParse(address, out IPAddress? parsed) &&

@@ -18,6 +18,8 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
         (SchedulePlan.ConditionType, "False", "Backup missing"),
         (ArchiveReconciler.ConditionType, "False", "Archive behind"),
         (ArchiveJobs.ConditionType, "False", "Archive unverified"),
+        (SchedulePlan.ConditionType, "Unknown", "Backup unverified"),
+        (ArchiveJobs.ConditionType, "Unknown", "Archive unverified"),
         (DeletionProtection.ConditionType, "False", "Not protected"),
         (Exposure.ConditionType, "True", "Open"),
     ];
@@ -69,8 +71,8 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
             yield return ("Snapshot failed", failed.Status.Message ?? "");
         foreach ((string type, string status, string label) in Standing)
         {
-            if (ClusterStates.ConditionOf(cluster, type) is { Reason: not ("NoneYet" or "Starting") } condition &&
-                condition.Status == status)
+            if (ClusterStates.ConditionOf(cluster, type) is { } condition && condition.Status == status &&
+                condition.Reason is not ("NoneYet" or "Starting" or "Suspended"))
             {
                 yield return (label, condition.Message);
             }

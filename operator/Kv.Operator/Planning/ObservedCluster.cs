@@ -180,6 +180,9 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
     /// <summary>Since when all checks of its data have passed; null if this process has not finished them.</summary>
     public DateTimeOffset? CheckedAt { get; init; }
 
+    /// <summary>When it replaced its damaged database; null if this process has not.</summary>
+    public DateTimeOffset? RepairedAt { get; init; }
+
     /// <summary>The hashes of its last comparison, as text with <c>ID=HASH</c> for each member; or empty.</summary>
     public string Hashes { get; init; } = "";
 

@@ -413,6 +413,7 @@ public sealed class ClusterReconciler(
         if (OpenMessageOf(status) is { } open && OpenMessageOf(layout.Cluster.Status) is null)
             events.Publish(written, isWarning: true, EventReasons.Open, open);
         AccessConditions.Publish(layout.Cluster.Status, written, events);
+        RepairEvents.Publish(layout.Cluster.Status, written, events);
         return new ClusterLayout(written, defaults) { Spec = layout.Spec };
     }
 

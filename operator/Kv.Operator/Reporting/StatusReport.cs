@@ -123,6 +123,7 @@ public static class StatusReport
         line.Release = answer.Release.Length > 0 ? answer.Release : null;
         line.DbSize = Roughly(line.DbSize, answer.StoreBytes);
         line.DbSizeInUse = Roughly(line.DbSizeInUse, answer.StoreInUseBytes);
+        line.RepairedAt = answer.RepairedAt?.UtcDateTime ?? line.RepairedAt;
 
         // A small database is checked every few minutes, which must not rewrite the status each time.
         if (answer.CheckedAt?.UtcDateTime is { } time && !((time - line.CheckedAt)?.Duration() < TimeSpan.FromHours(1)))

@@ -11,8 +11,16 @@ internal sealed record Finding(string Reason, string Message, string Advice, boo
 /// <summary>Finds what is wrong with a cluster. Most advice comes from the tables of docs/troubleshooting.md.</summary>
 internal static partial class Diagnosis
 {
+    public const string StaleStatus = "StaleStatus";
+    public const string PodsNotReady = "PodsNotReady";
+
     /// <summary>The operator renews a status every five minutes.</summary>
-    private static readonly TimeSpan StatusAgeMax = TimeSpan.FromMinutes(11);
+    private static readonly TimeSpan StatusAgeMax = TimeSpan.FromMinutes(6);
+
+    private static readonly TimeSpan RepairShownFor = TimeSpan.FromDays(7);
+
+    private static readonly string[] BackupConditions =
+        ["BackupReady", "DestinationReady", "CopyDestinationReady", "CopyReady", "ArchiveReady", "ArchiveVerified"];
 
     private const string CheckOperator = "Check that the operator runs and watches this namespace.";
 
@@ -31,10 +39,11 @@ internal static partial class Diagnosis
         ("CopyReady", "False", false, "Run kubectl kv backups NAME."),
         ("ArchiveReady", "False", false, "Read the log of the archiver's pod."),
         ("ArchiveVerified", "False", false, "Take a snapshot now, with kubectl kv snapshot NAME."),
+        .. BackupConditions.Select(type => (type, "Unknown", false, "Do not rely on this backup until this is True.")),
         ("ForeignBackups", "True", false, "If this cluster should have their data, restore one of them."),
         ("DeletionProtected", "False", false, "Install the operator's chart with deletionProtection: true."),
         ("Paused", "True", false, "The operator repairs nothing until you set spec.paused to false."),
-        ("FaultTolerant", "False", false, "Run at least three members, and spread them with spec.scheduling."),
+        ("FaultTolerant", "False", false, "Add nodes or zones, and spread the members with spec.scheduling."),
         ("Open", "True", false, "Set spec.tls.peer, and spec.tls.client.requireClientCertificate."),
     ];
 
@@ -47,11 +56,38 @@ internal static partial class Diagnosis
 
     private static readonly Lazy<Dictionary<string, string>> Manual = new(ReadManual);
 
-    public static IReadOnlyList<Finding> Of(ClusterView cluster, DateTimeOffset now) =>
-        [.. Find(cluster, now).DistinctBy(each => (each.Reason, each.Message))];
+    public static IReadOnlyList<Finding> Of(ClusterView cluster, MemberPods pods, DateTimeOffset now) =>
+        [.. OfMembers(cluster, pods, now).Concat(Find(cluster, now)).DistinctBy(each => (each.Reason, each.Message))];
+
+    public static bool DoubtsBackups(ClusterView cluster) =>
+        BackupConditions.Any(type => cluster.Condition(type) is not null && !cluster.Says(type));
 
     public static string? AdviceFor(string reason) =>
         Commands.GetValueOrDefault(reason) ?? Manual.Value.GetValueOrDefault(reason);
+
+    private static IEnumerable<Finding> OfMembers(ClusterView cluster, MemberPods pods, DateTimeOffset now)
+    {
+        if (cluster.Members.Where(pods.Contradicts).Select(each => each.Text("name")).ToArray() is [_, ..] names)
+        {
+            yield return new Finding(
+                PodsNotReady,
+                $"The status is out of date. These members have no ready pod: {string.Join(", ", names)}.",
+                $"Check their pods and nodes. {CheckOperator}",
+                true);
+        }
+
+        foreach (JsonNode member in cluster.Members)
+        {
+            if (now - member.Time("repairedAt") is not { } age || age > RepairShownFor)
+                continue;
+            yield return new Finding(
+                "MemberRepaired",
+                $"{member.Text("name")} repaired its damaged database {Screen.Age(age)} ago. Clients may have read " +
+                "wrong values from it before.",
+                "Read its log, and check its disk and its node's memory.",
+                false);
+        }
+    }
 
     private static IEnumerable<Finding> Find(ClusterView cluster, DateTimeOffset now)
     {
@@ -59,18 +95,26 @@ internal static partial class Diagnosis
         if (cluster.Status.At("phase") is null)
             yield return new Finding("NoStatus", "The operator has not seen this cluster yet.", CheckOperator, true);
         if (now - cluster.Status.Time("observedAt") is { } age && age > StatusAgeMax)
-            yield return new Finding("StaleStatus", $"This status is {Screen.Age(age)} old.", CheckOperator, true);
+            yield return new Finding(StaleStatus, $"This status is {Screen.Age(age)} old.", CheckOperator, true);
         foreach ((string type, string status, bool isFault, string advice) in Watched)
         {
             JsonNode? condition = cluster.Condition(type);
             string reason = condition.Text("reason");
             if (!cluster.Says(type, status) || reason is "Forming" or "Hibernated" or "NoneYet" or "Starting")
                 continue;
+            if (cluster.IsAsleep && reason == "Suspended")
+                continue;
 
             // Without a quorum, advice about a single member or about the number of members would be misleading.
             if (cluster.Says("Available", "False") && (type == "FaultTolerant" || reason == "MemberDown"))
                 continue;
-            string text = (AdviceFor(reason) ?? advice).Replace("NAME", cluster.Arguments, StringComparison.Ordinal);
+            string text = reason switch
+            {
+                "TooFewMembers" when cluster.Spec.Number("replicas") >= 3 =>
+                    "Wait for the missing members to join. If a pod is Pending, give it a node.",
+                "TooFewMembers" => "Run at least three members.",
+                _ => (AdviceFor(reason) ?? advice).Replace("NAME", cluster.Arguments, StringComparison.Ordinal),
+            };
             yield return new Finding(
                 isFault ? reason : $"{type}={status} ({reason})", condition.Text("message"), text, isFault);
         }

@@ -13,18 +13,20 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     /// <returns>Whether the cluster is free of faults.</returns>
     public bool Write(JsonNode? pods, JsonNode? snapshots)
     {
-        IReadOnlyList<Finding> findings = Diagnosis.Of(cluster, now);
+        var present = new MemberPods(cluster, pods);
+        IReadOnlyList<Finding> findings = Diagnosis.Of(cluster, present, now);
         bool isWell = !findings.Any(each => each.IsFault);
         long members = Math.Max(cluster.Spec.Number("replicas") ?? 0, cluster.Members.Length);
-        string ready = $"{cluster.Status.Number("readyReplicas") ?? 0} of {members} ready";
+        bool isOutdated = findings.Any(each => each.Reason is Diagnosis.StaleStatus or Diagnosis.PodsNotReady);
+        string phase = isOutdated ? "Unknown" : cluster.Status.At("phase")?.Text() ?? "Unknown";
         screen.Line(
-            $"{cluster.Namespace}/{cluster.Name}: {cluster.Status.At("phase") ?? "Unknown"}, {ready}",
-            isWell ? Tone.Good : Tone.Bad);
-        if (cluster.Status.Text("message") is var doing && findings.All(each => each.Message != doing))
+            $"{cluster.Namespace}/{cluster.Name}: {phase}, {present.ReadyCount} of {members} ready",
+            !isWell ? Tone.Bad : Diagnosis.DoubtsBackups(cluster) ? Tone.Warning : Tone.Good);
+        if (!isOutdated && cluster.Status.Text("message") is var doing && findings.All(each => each.Message != doing))
             screen.Line(doing);
         WriteFindings(findings.Where(each => each.IsFault));
         screen.Line();
-        WriteMembers(pods);
+        WriteMembers(present);
         screen.Line();
         WriteFacts();
         WriteBackups(snapshots);
@@ -36,17 +38,19 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         return isWell;
     }
 
-    public void WriteMembers(JsonNode? pods) => screen.Table(
+    public void WriteMembers(JsonNode? pods) => WriteMembers(new MemberPods(cluster, pods));
+
+    private void WriteMembers(MemberPods pods) => screen.Table(
         ["MEMBER", "ROLE", "HEALTH", IsDown ? "INDEX" : "LAG", "SIZE", "POD", "NODE", "ZONE"],
         cluster.Members.Select(member => (
             new[]
             {
-                member.Text("name"), member.Text("role"), HealthOf(member),
+                member.Text("name"), member.Text("role"), HealthOf(member, pods),
                 IsDown ? Screen.Count(member.Number("raftIndex"))
                 : member.Number("lag") is { } lag ? Screen.Count(lag) : member.IsTrue("healthy") ? "none" : "-",
-                Screen.Bytes(member.Number("dbSize")), PodOf(member, pods), member.Text("node"), member.Text("zone"),
+                Screen.Bytes(member.Number("dbSize")), pods.StateOf(member), member.Text("node"), member.Text("zone"),
             },
-            HealthOf(member) is "ok" or "asleep" or "joining" or "leaving" ? Tone.Plain : Tone.Bad)));
+            HealthOf(member, pods) is "ok" or "asleep" or "joining" or "leaving" ? Tone.Plain : Tone.Bad)));
 
     public void WriteBackups(JsonNode? snapshots)
     {
@@ -89,6 +93,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
     private void WriteFacts()
     {
         JsonNode? status = cluster.Status;
+        if (status.Time("observedAt") is { } observed)
+            screen.Fact("Observed", $"{Screen.Age(now - observed)} ago; the operator renews this every 5m");
         string release = status.Text("release") is { Length: > 0 } text ? $", release {text}" : "";
         screen.Fact("Version", status.Text("version") is { Length: > 0 } version ? $"etcd {version}{release}" : "-");
         if (status.At("tls") is { } tls)
@@ -118,25 +124,13 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         }
     }
 
-    private string HealthOf(JsonNode member) => member switch
+    private string HealthOf(JsonNode member, MemberPods pods) => member switch
     {
         _ when cluster.IsAsleep => "asleep",
         _ when member.Items("alarms") is [var alarm, ..] => alarm.Text(),
+        _ when pods.Contradicts(member) => "down",
         _ when member.IsTrue("healthy") => "ok",
         _ when member.Text("phase") is "Joining" or "Leaving" => member.Text("phase").ToLowerInvariant(),
         _ => member.Time("silentSince") is { } since ? $"down {Screen.Age(now - since)}" : "down",
     };
-
-    // Unlike the status, this is current even if the operator is not running.
-    private static string PodOf(JsonNode member, JsonNode? pods)
-    {
-        if (Array.Find(pods.Items("items"), each => each.Name() == member.Text("name")) is not { } pod)
-            return pods is null ? "?" : "none";
-        IEnumerable<string> waiting =
-            pod.Items("status.initContainerStatuses").Concat(pod.Items("status.containerStatuses"))
-            .Select(each => each.Text("state.waiting.reason")).Where(reason => reason.Length > 0);
-        return pod.At("metadata.deletionTimestamp") is null
-            ? waiting.FirstOrDefault() ?? pod.Text("status.phase")
-            : "Terminating";
-    }
 }

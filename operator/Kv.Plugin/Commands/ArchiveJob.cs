@@ -75,6 +75,12 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
             pod.Remove("nodeName");
         JsonObject labels = archiver.At("metadata.labels")!.DeepClone().AsObject();
         labels.Remove("kvoperator.io/archiver");
+        JsonObject metadata = JsonPaths.Nest("labels", labels);
+        metadata["annotations"] = new JsonObject
+        {
+            ["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false",
+            ["karpenter.sh/do-not-disrupt"] = "true",
+        };
         return new JsonObject
         {
             ["apiVersion"] = "batch/v1",
@@ -85,7 +91,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
             {
                 ["backoffLimit"] = 0,
                 ["ttlSecondsAfterFinished"] = 3600,
-                ["template"] = new JsonObject { ["metadata"] = JsonPaths.Nest("labels", labels), ["spec"] = pod },
+                ["template"] = new JsonObject { ["metadata"] = metadata, ["spec"] = pod },
             },
         };
     }

@@ -40,9 +40,11 @@ internal static class ReadingCommands
             [] => throw new PluginException("this namespace has no KvCluster. Choose another with --namespace"),
             var all => throw new PluginException($"name one of {string.Join(", ", all.Select(each => each.Name()))}"),
         };
-        Task<JsonNode?> pods = kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
         var status = new StatusScreen(run.Screen, await ClusterView.ReadAsync(kubectl, name), DateTimeOffset.UtcNow);
-        return status.Write(await pods, await snapshots) ? 0 : ExitFault;
+
+        // Only pods that are read after the status can show that it is out of date.
+        JsonNode? pods = await kubectl.FindAsync("pods", $"--selector={ClusterView.PodsOf(name)}");
+        return status.Write(pods, await snapshots) ? 0 : ExitFault;
     }
 
     private static async Task<int> BackupsAsync(Invocation run)

@@ -25,7 +25,9 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
         await AddAsync("kvcluster.json", () => Task.FromResult(_redaction.OfObjects(cluster.Json)));
         JsonNode[] snapshots =
             await AddListAsync("kvsnapshots", each => each.Text("spec.cluster") == cluster.Name, ClusterView.Snapshots);
+        int missed = _missing.Count;
         JsonNode[] members = await AddListAsync("pods", _ => true, "pods", $"-l{ClusterView.PodsOf(cluster.Name)}");
+        bool knowsPods = _missing.Count == missed;
         JsonNode[] archivers =
             await AddListAsync("archiver", _ => true, "pods", $"-lkvoperator.io/archiver={cluster.Name}");
         List<JsonNode> known = [cluster.Json, .. snapshots, .. members, .. archivers];
@@ -38,7 +40,7 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
             "events",
             each => names.Contains(each.Text("involvedObject.name")) && each.Text("involvedObject.kind") != "KvUser",
             "events");
-        await AddAsync("status.txt", () => Task.FromResult(Status(members, snapshots)));
+        await AddAsync("status.txt", () => Task.FromResult(Status(knowsPods ? members : null, snapshots)));
         foreach (JsonNode pod in members.Concat(archivers))
             await AddPodAsync(pod);
         await AddAsync("logs/operator.log", ReadOperatorLogAsync);
@@ -47,12 +49,13 @@ internal sealed class Report(Kubectl kubectl, ClusterView cluster, ZipArchive ar
         return _missing;
     }
 
-    private string Status(JsonNode[] pods, JsonNode[] snapshots)
+    private string Status(JsonNode[]? pods, JsonNode[] snapshots)
     {
         using var text = new StringWriter();
         var clean = new ClusterView(JsonNode.Parse(_redaction.OfObjects(cluster.Json))!);
         new StatusScreen(new Screen(text, TextReader.Null, 120, hasColor: false), clean, DateTimeOffset.UtcNow).Write(
-            JsonPaths.Nest("items", JsonPaths.CopyOf(pods)), JsonPaths.Nest("items", JsonPaths.CopyOf(snapshots)));
+            pods is null ? null : JsonPaths.Nest("items", JsonPaths.CopyOf(pods)),
+            JsonPaths.Nest("items", JsonPaths.CopyOf(snapshots)));
         return text.ToString();
     }
 

@@ -19,9 +19,11 @@ public sealed class DataCheckTests
     public void A_member_without_a_complete_check_has_no_time(string time, string hashes, string? day, string read)
     {
         ObservedMemberStatus status = StatusHeaders.AddTo(
-            new ObservedMemberStatus("demo-0", 1, 7), new Metadata { { "kv-checked", time }, { "kv-hashes", hashes } });
+            new ObservedMemberStatus("demo-0", 1, 7),
+            new Metadata { { "kv-checked", time }, { "kv-repaired", time }, { "kv-hashes", hashes } });
 
         Assert.Equal((day, read), (status.CheckedAt?.ToString("yyyy-MM-dd", null), status.Hashes));
+        Assert.Equal(status.CheckedAt, status.RepairedAt);
     }
 
     [Theory]

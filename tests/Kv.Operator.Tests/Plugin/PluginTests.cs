@@ -17,12 +17,43 @@ namespace Kv.Operator.Tests.Plugin;
 public sealed class PluginTests
 {
     /// <summary>The screen of <c>kubectl kv status</c>.</summary>
-    internal static string StatusOf(V1KvCluster cluster, DateTimeOffset now, int width = int.MaxValue)
+    internal static string StatusOf(
+        V1KvCluster cluster, DateTimeOffset now, int width = int.MaxValue, JsonNode? pods = null)
     {
         using var text = new StringWriter();
         var view = new ClusterView(JsonNode.Parse(KubernetesJson.Serialize(cluster))!);
-        new StatusScreen(new Screen(text, TextReader.Null, width, hasColor: false), view, now).Write(null, null);
+        new StatusScreen(new Screen(text, TextReader.Null, width, hasColor: false), view, now).Write(pods, null);
         return text.ToString();
+    }
+
+    [Theory]
+    [InlineData("True True True", 3, "Running, 3 of 3 ready.*is healthy.*Observed +3m ago")]
+    [InlineData("True True False", 2, "Running, 2 of 3 ready.*is healthy")]
+    [InlineData("True True", 3, "Unknown, 2 of 3 ready\n\nFault: PodsNotReady.*demo-2 +Voter +down")]
+    [InlineData("False False False", 3, "Unknown, 0 of 3 ready\n\nFault: PodsNotReady.* NotReady")]
+    public void The_status_is_compared_with_the_pods(string readiness, int reported, string screen)
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        (cluster.Status.ReadyReplicas, cluster.Status.ObservedAt) = (reported, DateTime.UtcNow.AddMinutes(-3));
+        IEnumerable<string> items = readiness.Split(' ').Select((ready, number) => $$"""
+            { "metadata": { "name": "demo-{{number}}" },
+              "status": { "phase": "Running", "conditions": [{ "type": "Ready", "status": "{{ready}}" }] } }
+            """);
+        var pods = JsonNode.Parse($$"""{ "items": [{{string.Join(',', items)}}] }""");
+
+        Assert.Matches($"(?s){screen}", StatusOf(cluster, DateTimeOffset.UtcNow, pods: pods));
+    }
+
+    [Theory]
+    [InlineData("ArchiveVerified", "Unknown", "Checking", "Warning: ArchiveVerified=Unknown")]
+    [InlineData("FaultTolerant", "False", "TooFewMembers", "Wait for the missing members")]
+    [InlineData("FaultTolerant", "False", "SingleZone", "Add nodes or zones")]
+    public void A_warning_fits_the_cluster(string type, string status, string reason, string text)
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Status.Conditions!.Add(new() { Type = type, Status = status, Reason = reason });
+
+        Assert.Contains(text, StatusOf(cluster, DateTimeOffset.UtcNow), Ordinal);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Kv.Operator.Planning;
 using Kv.Operator.Reporting;
+using Kv.Operator.Tests.Plugin;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -21,6 +22,23 @@ public sealed class EventReasonTests
         UnsupportedVersion UpdatePeerUrl UpgradeSnapshotFailed
         UseVolume Wait
         """;
+
+    [Fact]
+    public async Task A_members_own_repair_is_one_event_and_stays_in_the_status_after_its_restart()
+    {
+        using var world = new Harness();
+        await world.SettleAsync();
+        var now = DateTimeOffset.FromUnixTimeSeconds(world.Clock.GetUtcNow().ToUnixTimeSeconds());
+
+        world.Members.RepairedAt["demo-1"] = now;
+        await world.RunAsync(minutes: 1);
+        world.Members.RepairedAt.Clear();
+        world.Api.Remove<k8s.Models.V1Pod>("demo-1");
+        await world.SettleAsync();
+
+        Assert.Single(world.Events, each => each.StartsWith("Warning MemberRepaired", StringComparison.Ordinal));
+        Assert.Contains("demo-1 repaired", PluginTests.StatusOf(world.Cluster!, now), StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task Forming_three_members_records_only_the_decisions()

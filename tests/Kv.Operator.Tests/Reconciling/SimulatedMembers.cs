@@ -28,6 +28,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     /// <summary>The last log entry that a member reports, if it is not the same as the others'.</summary>
     public Dictionary<string, (ulong Term, ulong Index)> LastEntries { get; } = [];
 
+    public Dictionary<string, DateTimeOffset?> RepairedAt { get; } = [];
+
     /// <summary>How often the cluster's data was replaced, or cut back to one member's.</summary>
     public int Discards { get; private set; }
 
@@ -395,6 +397,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             Term = 1,
             Revision = Revision,
             LastEntry = LastEntries.GetValueOrDefault(member, (1UL, 10UL)),
+            RepairedAt = RepairedAt.GetValueOrDefault(member),
             ServesReads = serves,
             MembersSeen = serves ? ViewOf(id) : "",
             StoreBytes = StoreBytes.GetValueOrDefault(member, RoomyBytes),

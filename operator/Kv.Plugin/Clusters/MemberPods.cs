@@ -1,0 +1,37 @@
+using System.Text.Json.Nodes;
+using Kv.Plugin.Kube;
+
+namespace Kv.Plugin.Clusters;
+
+/// <summary>The members' pods. Unlike the status, they are current even if no operator runs.</summary>
+/// <param name="list">Null if the user may not list pods.</param>
+internal sealed class MemberPods(ClusterView cluster, JsonNode? list)
+{
+    /// <summary>The number of members that are ready according to both the status and their pods.</summary>
+    public long ReadyCount => list is null
+        ? Reported
+        : Math.Min(Reported, cluster.Members.Count(each => each.IsTrue("healthy") && StateOf(each) == "Running"));
+
+    private long Reported => cluster.Status.Number("readyReplicas") ?? 0;
+
+    /// <summary>Whether the status calls a member healthy although its pod is not. A new member serves shortly before
+    /// its first probe, which is no contradiction unless the status counts it as ready.</summary>
+    public bool Contradicts(JsonNode member) => list is not null && member.IsTrue("healthy") &&
+        StateOf(member) != "Running" && (ReadyCount < Reported || StateOf(member) == "none");
+
+    public string StateOf(JsonNode member)
+    {
+        if (Array.Find(list.Items("items"), each => each.Name() == member.Text("name")) is not { } pod)
+            return list is null ? "?" : "none";
+        if (pod.At("metadata.deletionTimestamp") is not null)
+            return "Terminating";
+        string? waiting = pod.Items("status.initContainerStatuses").Concat(pod.Items("status.containerStatuses"))
+            .Select(each => each.Text("state.waiting.reason")).FirstOrDefault(reason => reason.Length > 0);
+
+        // A pod on a dead node keeps its phase. Only this condition changes.
+        bool isReady =
+            pod.Items("status.conditions").Any(each => each.Text("type") == "Ready" && each.Text("status") == "True");
+        string phase = pod.Text("status.phase");
+        return waiting ?? (phase == "Running" && !isReady ? "NotReady" : phase);
+    }
+}
