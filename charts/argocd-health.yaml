@@ -1,4 +1,4 @@
-# Argo CD's health checks for KvCluster, KvSnapshot and KvUser. Merge them into the ConfigMap argocd-cm; see docs/gitops.md.
+# Argo CD's health checks for KvCluster, KvSnapshot, KvRestore and KvUser. Merge them into the ConfigMap argocd-cm; see docs/gitops.md.
 data:
   resource.customizations.health.kvoperator.io_KvCluster: |
     local status = obj.status or {}
@@ -36,6 +36,18 @@ data:
     end
     if status.phase == "Failed" then
       return { status = "Degraded", message = status.message }
+    end
+    return { status = "Progressing", message = status.message or "Waiting for the operator to read the spec." }
+  resource.customizations.health.kvoperator.io_KvRestore: |
+    local status = obj.status or {}
+    if status.phase == "Refused" or status.phase == "Failed" or status.phase == "Expired" then
+      return { status = "Degraded", message = status.message }
+    end
+    if status.phase == "Done" or status.phase == "Withdrawn" then
+      return { status = "Healthy", message = status.message }
+    end
+    if status.phase == "AwaitingConfirmation" and obj.spec.confirm == nil then
+      return { status = "Suspended", message = status.message }
     end
     return { status = "Progressing", message = status.message or "Waiting for the operator to read the spec." }
   resource.customizations.health.kvoperator.io_KvUser: |

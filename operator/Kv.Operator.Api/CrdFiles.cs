@@ -10,7 +10,7 @@ public static class CrdFiles
 {
     public static IReadOnlyList<V1CustomResourceDefinition> Definitions { get; } =
     [
-        Unobserved(CrdGenerator.Of<V1KvCluster>()), Unobserved(CrdGenerator.Of<V1KvSnapshot>()),
+        Unobserved(MemberRules.AddTo(CrdGenerator.Of<V1KvCluster>())), Unobserved(CrdGenerator.Of<V1KvSnapshot>()),
         Unobserved(CrdGenerator.Of<V1KvUser>()),
         Unobserved(CrdGenerator.Of<V1KvRestore>()),
     ];

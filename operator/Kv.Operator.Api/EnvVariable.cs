@@ -4,8 +4,9 @@ using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;
 
-/// <summary>An environment variable for the members, in the format of a container spec. Only OpenTelemetry variables
-/// are allowed; every other setting has its own spec field, so that the operator knows about it.</summary>
+/// <summary>An environment variable, in the format of a container spec. Only listed names are allowed: ETCD_* and KV_*
+/// would bypass the reserved flags, and a cloud's variables would redirect a destination or lend credentials to every
+/// KvSnapshot.</summary>
 [ValidationRule(
     "has(self.value) != has(self.valueFrom)",
     "set exactly one of value and valueFrom for each variable in spec.env")]
@@ -17,18 +18,20 @@ namespace Kv.Operator.Api;
     "spec.env: an endpoint must be an http or https URL, such as http://collector.observability:4317")]
 public sealed class EnvVariable : ApiModel
 {
-    /// <summary>The required prefix of variable names.</summary>
+    /// <summary>The prefix of the telemetry variables, which only a member's server gets.</summary>
     public const string Prefix = "OTEL_";
 
     [Required]
-    [Pattern($"^{Prefix}[A-Z0-9_]+$")]
+    [Pattern("^((OTEL|OPENSSL)_[A-Z0-9_]+|(HTTPS?|ALL|NO)_PROXY|(https?|all|no)_proxy|SSL_CERT_(FILE|DIR))$")]
     [Length(6, 128)]
-    [Description("Name of the variable, such as OTEL_EXPORTER_OTLP_ENDPOINT. Must start with OTEL_.")]
+    [Description(
+        "Name of the variable: HTTPS_PROXY, HTTP_PROXY, ALL_PROXY or NO_PROXY (also in lower case), SSL_CERT_FILE, " +
+        "SSL_CERT_DIR, or a name that starts with OTEL_ or OPENSSL_.")]
     public string Name { get; set; } = "";
 
     [Length(0, 4096)]
     [Description(
-        "Value of the variable. $(NODE_NAME), $(HOST_IP) and $(POD_IP) expand to the member's node name, node IP and " +
+        "Value of the variable. $(NODE_NAME), $(HOST_IP) and $(POD_IP) expand to the pod's node name, node IP and " +
         "pod IP.")]
     public string? Value { get; set; }
 

@@ -77,8 +77,8 @@ public sealed class KvClusterSpec : ApiModel
     [ItemsMaximum(32)]
     [XListMapKeys("name")]
     [Description(
-        "OpenTelemetry environment variables that make the members export metrics and traces. Changing them restarts " +
-        "the members one at a time.")]
+        "Environment variables for a proxy, OpenSSL and OpenTelemetry. Jobs and the archiver get them too, except " +
+        "those of OpenTelemetry. Changing them restarts the members one at a time.")]
     public IList<EnvVariable>? Env { get; set; }
 
     [Description(

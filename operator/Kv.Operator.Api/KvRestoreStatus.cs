@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using k8s.Models;
 using Kv.Kubernetes.Crds;
 using Kv.Kubernetes.Entities;
 
@@ -33,6 +34,11 @@ public sealed class KvRestoreStatus : ApiModel
     [ItemsMaximum(32)]
     [Description("The volumes that the restore has set aside. They are kept until you delete them.")]
     public IList<KvOldVolume>? OldVolumes { get; set; }
+
+    [ItemsMaximum(8)]
+    [XListMapKeys("type")]
+    [Description("The phase as the conditions Complete, Reconciling and Stalled. Flux and Helm read the last two.")]
+    public IList<V1Condition>? Conditions { get; set; }
 }
 
 public enum RestorePhase

@@ -20,6 +20,7 @@ public static class ArchiverPod
     /// <summary>The cluster must have an ID and an archive.</summary>
     public static V1Pod Build(ClusterLayout layout)
     {
+        layout = layout.Working;
         ArchiveSpec spec = layout.Spec.Archive!;
         V1PodTemplateSpec template = FolderOf(layout).Job("", Arguments(layout)).Spec.Template;
         SnapshotJob.AddLogin(template.Spec!, layout);
@@ -29,13 +30,12 @@ public static class ArchiverPod
         container.Name = Container;
         container.Resources = spec.Resources ?? DefaultResources(layout);
         container.Ports = [new V1ContainerPort { Name = "status", ContainerPort = ClusterLayout.MetricsPort }];
-        container.Env!.Add(new V1EnvVar
-        {
-            Name = "POD_IP",
-            ValueFrom = new V1EnvVarSource { FieldRef = new V1ObjectFieldSelector { FieldPath = "status.podIP" } },
-        });
+        if (container.Env!.All(each => each.Name != "POD_IP"))
+            container.Env!.Add(NodeVariables.FromField("POD_IP", "status.podIP"));
 
-        var pod = new V1Pod { Metadata = KubernetesJson.Clone(template.Metadata!), Spec = template.Spec };
+        // The archiver never ends, so a Job's protection from autoscalers would keep its node forever.
+        template.Metadata!.Annotations = layout.Spec.PodMetadata?.Annotations;
+        var pod = new V1Pod { Metadata = KubernetesJson.Clone(template.Metadata), Spec = template.Spec };
         pod.Metadata.Labels!.Remove(SnapshotNames.JobLabel);
         pod.SetLabel(Label, layout.Name);
         pod.SetAnnotation(Names.TemplateHash, ShortHash.Of(KubernetesJson.Serialize(pod)));

@@ -52,11 +52,30 @@ internal static class NodeVariables
             yield return new V1EnvVar { Name = $"{Etcdctl}ENDPOINTS", Value = layout.ClientUrlOf(member) };
     }
 
-    /// <summary>Whether the variable applies to every container that runs the kv-node image, not only to the server.
-    /// </summary>
-    public static bool IsForAll(V1EnvVar variable) =>
-        variable.ValueFrom is null && !variable.Name.StartsWith(EnvVariable.Prefix, StringComparison.Ordinal) &&
-        !variable.Name.StartsWith(Etcdctl, StringComparison.Ordinal);
+    /// <summary>The part of a server's variables that every other container of the kv-node image gets. A field of the
+    /// pod is included only if a value refers to it.</summary>
+    public static IEnumerable<V1EnvVar> ForTools(IEnumerable<V1EnvVar> ofServer)
+    {
+        V1EnvVar[] shared =
+        [
+            .. ofServer.Where(each => !each.Name.StartsWith(EnvVariable.Prefix, StringComparison.Ordinal) &&
+                !each.Name.StartsWith(Etcdctl, StringComparison.Ordinal)),
+        ];
+        return shared.Where(each => each.ValueFrom?.FieldRef is null ||
+            shared.Any(other => other.Value?.Contains($"$({each.Name})", StringComparison.Ordinal) == true));
+    }
+
+    /// <summary>A variable of the spec, with the value that a running pod has for it.</summary>
+    public static EnvVariable AsRunning(EnvVariable given, V1EnvVar running) => given.Name == ResourceAttributes
+        ? given // The pod's value also names its member.
+        : new EnvVariable
+        {
+            Name = given.Name,
+            Value = running.Value,
+            ValueFrom = running.ValueFrom?.SecretKeyRef is { } secret
+                ? new EnvSource { SecretKeyRef = { Name = secret.Name, Key = secret.Key } }
+                : null,
+        };
 
     // The names follow OpenTelemetry's semantic conventions for services and Kubernetes. For duplicates kv-node uses
     // the last value, so the user's attributes override these.
@@ -70,7 +89,7 @@ internal static class NodeVariables
         $"k8s.container.name={MemberPod.Container}",
         "k8s.node.name=$(NODE_NAME)");
 
-    private static V1EnvVar FromField(string name, string path) => new()
+    public static V1EnvVar FromField(string name, string path) => new()
     {
         Name = name,
         ValueFrom = new V1EnvVarSource { FieldRef = new V1ObjectFieldSelector { FieldPath = path } },

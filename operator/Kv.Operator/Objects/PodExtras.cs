@@ -8,23 +8,6 @@ namespace Kv.Operator.Objects;
 /// <summary>Adds spec.pod to a member's pod.</summary>
 internal static class PodExtras
 {
-    /// <summary>The container names that the operator reserves: the main container, and the init containers that only
-    /// some pods have.</summary>
-    public static readonly string[] OwnContainers =
-        [MemberPod.Container, "restore", "detach", "keep-data", "keep-log", "place-log"];
-
-    public static readonly string[] OwnVolumes = ["data", "log", "tmp", "client-tls", "peer-tls", "jwt", "snapshot"];
-
-    /// <summary>Prefixes of the flags that would lose data, or change how the operator finds and reaches members.
-    /// </summary>
-    private static readonly string[] ReservedFlags =
-    [
-        "name", "data-", "wal-dir", "listen-", "initial-cluster", "initial-advertise-", "advertise-", "discovery",
-        "force-new-cluster", "unsafe-", "config-file", "proxy", "version", "help", "strict-reconfig-check",
-        "quota-backend-bytes", "auth-token=", "cert-file", "key-file", "trusted-ca-file", "client-cert-auth",
-        "auto-tls", "peer-cert-", "peer-key-file", "peer-trusted-ca-file", "peer-client-", "peer-auto-tls",
-    ];
-
     /// <exception cref="JsonException">A part of spec.pod is invalid.</exception>
     public static void AddTo(V1PodSpec pod, PodSpec? extras)
     {
@@ -50,8 +33,9 @@ internal static class PodExtras
             part = "A container, volume or mount in spec.pod";
             IEnumerable<V1Container> containers =
                 Read<V1Container>(extras.Containers).Concat(Read<V1Container>(extras.InitContainers));
-            return ProblemOfNames("container", containers.Select(each => each.Name), OwnContainers)
-                ?? ProblemOfNames("volume", Read<V1Volume>(extras.Volumes).Select(each => each.Name), OwnVolumes)
+            List<V1Volume> volumes = Read<V1Volume>(extras.Volumes);
+            return ProblemOfNames("container", containers.Select(each => each.Name), Reserved.Containers)
+                ?? ProblemOfNames("volume", volumes.Select(each => each.Name), Reserved.Volumes)
                 ?? Read<V1VolumeMount>(extras.VolumeMounts).Select(ProblemOf).FirstOrDefault(each => each is not null)
                 ?? extras.Flags?.Select(flag => ProblemOf(layout, flag)).FirstOrDefault(each => each is not null);
         }
@@ -62,7 +46,7 @@ internal static class PodExtras
     }
 
     public static bool IsReserved(string flag) =>
-        ReservedFlags.Any(prefix => $"{flag.TrimStart('-')}=".StartsWith(prefix, StringComparison.Ordinal));
+        Reserved.Flags.Any(prefix => $"{flag.TrimStart('-')}=".StartsWith(prefix, StringComparison.Ordinal));
 
     private static string? ProblemOfNames(string kind, IEnumerable<string> names, string[] reserved) =>
         names.FirstOrDefault(reserved.Contains) is { } taken

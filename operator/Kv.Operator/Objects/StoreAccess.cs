@@ -58,7 +58,9 @@ public sealed class StoreAccess
 
     /// <param name="prefix">Prepended to each name, for the second store of a command that uses two.</param>
     public IEnumerable<string> Flags(string prefix = "") =>
-        _flags.Where(each => each.Value is not null).Select(each => $"--{prefix}{each.Flag}={each.Value}");
+        _flags.Where(each => each.Value is not null)
+            // Kubernetes would expand $(NAME), and so show a secret variable to the author of a KvSnapshot.
+            .Select(each => $"--{prefix}{each.Flag}={each.Value}".Replace("$", "$$", StringComparison.Ordinal));
 
     /// <inheritdoc cref="Flags"/>
     public IEnumerable<V1EnvVar> Variables(string prefix = "") =>

@@ -132,7 +132,7 @@ public static class VolumePreparation
             Image = node.Image,
             ImagePullPolicy = node.ImagePullPolicy,
             Args = arguments,
-            Env = [.. node.Env!.Where(NodeVariables.IsForAll)],
+            Env = [.. NodeVariables.ForTools(node.Env!)],
             Resources = node.Resources,
             SecurityContext = node.SecurityContext,
             TerminationMessagePolicy = node.TerminationMessagePolicy,

@@ -21,7 +21,8 @@ internal static class RunningSettings
             Image = node.Image,
             ImagePullPolicy = Enum.TryParse(node.ImagePullPolicy, out ImagePullPolicy policy) ? policy : default,
             ImagePullSecrets = pod.Spec.ImagePullSecrets,
-            Env = layout.Spec.Env?.Where(given => node.Env?.Any(each => each.Name == given.Name) == true).ToList(),
+            Env = layout.Spec.Env?.Join(node.Env ?? [], each => each.Name, each => each.Name, NodeVariables.AsRunning)
+                .ToList(),
             Resources = node.Resources,
             Storage = { Quota = quota?[QuotaFlag.Length..] },
             Scheduling = SchedulingOf(pod.Spec, layout.Spec.Scheduling ?? new SchedulingSpec()),
@@ -54,7 +55,7 @@ internal static class RunningSettings
         V1Container[] steps = Named(pod.InitContainers, present?.InitContainers);
         string[] mounted =
             [.. sidecars.Concat(steps).Append(node).SelectMany(each => each.VolumeMounts ?? []).Select(at => at.Name)];
-        static bool IsExtra(string volume) => volume == MemberPod.JwtVolume || !PodExtras.OwnVolumes.Contains(volume);
+        static bool IsExtra(string volume) => volume == MemberPod.JwtVolume || !Reserved.Volumes.Contains(volume);
         return new PodSpec
         {
             Containers = [.. sidecars.Select(JsonOf)],

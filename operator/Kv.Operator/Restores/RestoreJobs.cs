@@ -73,8 +73,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         if (result.HasSucceeded)
             return new JobState.Done(result.Output);
         V1JobCondition? failure = SnapshotJob.FailureOf(job);
-        bool isStuck = result.Trouble is not null &&
-            clock.GetUtcNow().UtcDateTime - job.CreationTimestamp() >= (result.HasPods ? StartMax : RejectionMax);
+        TimeSpan? waited = clock.GetUtcNow().UtcDateTime - (result.AttemptSince ?? job.CreationTimestamp());
+        bool isStuck = result.Trouble is not null && waited >= (result.HasPods ? StartMax : RejectionMax);
         return failure is not null || result.HasEnded || isStuck || SnapshotJob.IsComplete(job)
             ? new JobState.Failed(result.Trouble ?? failure?.Message ?? "the Job's result was lost")
             : new JobState.Running(result.Trouble is { } trouble ? $": {trouble.TrimEnd('.')}" : "");

@@ -93,8 +93,8 @@ public sealed class RestoreReconciler(
         await SaveAsync(restore, RestoreReader.IsOver(restore) ? null : step, [], cancellationToken);
     }
 
-    private static bool IsAtRest(V1KvRestore restore) =>
-        RestoreReader.IsOver(restore) && restore.Status.ObservedGeneration == restore.Generation();
+    private static bool IsAtRest(V1KvRestore restore) => RestoreReader.IsOver(restore) &&
+        restore.Status.Conditions is not null && restore.Status.ObservedGeneration == restore.Generation();
 
     private async Task<TimeSpan?> AdvanceAsync(
         ClusterLayout layout, PlanContext view, IReadOnlyList<V1KvRestore> restores, CancellationToken token)
@@ -219,9 +219,9 @@ public sealed class RestoreReconciler(
         V1KvRestore changed = KubernetesJson.Clone(restore);
         KvRestoreStatus status = changed.Status;
         status.ObservedGeneration = restore.Generation();
+        DateTime now = clock.GetUtcNow().UtcDateTime;
         if (step is not null)
         {
-            DateTime now = clock.GetUtcNow().UtcDateTime;
             status.Phase = step.Phase;
             status.Message = step.Message[..Math.Min(step.Message.Length, MessageLengthMax)];
             (status.Basis, status.Plan) = (step.Basis ?? status.Basis, step.Plan ?? status.Plan);
@@ -230,6 +230,7 @@ public sealed class RestoreReconciler(
             status.OldVolumes = old.Length > 0 ? old : null;
         }
 
+        status.Conditions = RestoreConditions.Of(changed, now);
         if (KubernetesJson.Serialize(status) != KubernetesJson.Serialize(restore.Status))
             await client.PatchStatusAsync(restore, changed, token);
         if (step is null || step.Phase == restore.Status.Phase)

@@ -13,12 +13,16 @@ internal static class BackupJob
     public const string MessageFile = "/dev/termination-log";
     public const string ScratchFolder = "/tmp";
 
+    /// <summary>The condition of a pod that is drained, preempted, or lost with its node.</summary>
+    public const string Disruption = "DisruptionTarget";
+
     // 4 MiB, in hexadecimal as the .NET runtime expects. By default generation 0 can grow to the size of the largest
     // CPU cache, which wastes memory on the Job's short-lived allocations.
     private const string YoungGenerationMaxBytes = "400000";
 
     /// <param name="serviceAccount">Null to use the service account of the cluster's snapshot Jobs.</param>
-    /// <returns>A Job with one attempt, and without a command.</returns>
+    /// <returns>A Job without a command. It has one attempt, and a pod that Kubernetes evicts does not count.
+    /// </returns>
     public static V1Job Build(
         ClusterLayout layout, k8s.IKubernetesObject<V1ObjectMeta> owner, string name, string? serviceAccount)
     {
@@ -42,18 +46,33 @@ internal static class BackupJob
             Spec = new V1JobSpec
             {
                 BackoffLimit = 0,
+                PodFailurePolicy = new V1PodFailurePolicy
+                {
+                    Rules =
+                    [
+                        new() { Action = "Ignore", OnPodConditions = [new() { Type = Disruption, Status = "True" }] },
+                    ],
+                },
                 Template = new V1PodTemplateSpec
                 {
                     Metadata = new V1ObjectMeta
                     {
                         Labels = labels.UnionBy(UserLabels(layout), each => each.Key).ToDictionary(),
-                        Annotations = layout.Spec.PodMetadata?.Annotations,
+                        Annotations = Annotations(layout),
                     },
                     Spec = Pod(layout, serviceAccount),
                 },
             },
         };
     }
+
+    // Node autoscalers wait for a Job, even if they may evict members. Each Job's deadline limits that wait.
+    private static Dictionary<string, string> Annotations(ClusterLayout layout) =>
+        new(layout.Spec.PodMetadata?.Annotations?.AsEnumerable() ?? [])
+        {
+            ["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false",
+            ["karpenter.sh/do-not-disrupt"] = "true",
+        };
 
     // The labels that identify members are left out, so that the Job's pod is never taken for one.
     private static IEnumerable<KeyValuePair<string, string>> UserLabels(ClusterLayout layout) =>
@@ -83,7 +102,7 @@ internal static class BackupJob
                 ImagePullPolicy = layout.PullPolicyOf(layout.Images.ForJobs),
                 Env =
                 [
-                    new V1EnvVar { Name = "DOTNET_EnableDiagnostics", Value = "0" },
+                    .. NodeVariables.ForTools(NodeVariables.Of(layout, member: "")),
                     new V1EnvVar { Name = "DOTNET_GCGen0MaxBudget", Value = YoungGenerationMaxBytes },
                 ],
                 SecurityContext = RestrictedProfile.OfContainer(),

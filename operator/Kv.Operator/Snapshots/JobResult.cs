@@ -16,10 +16,13 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
 
     public bool HasPods { get; private init; }
 
+    /// <summary>When the newest pod was created, or evicted; null without pods.</summary>
+    public DateTime? AttemptSince { get; private init; }
+
     /// <summary>The message of the container that succeeded; null if none has.</summary>
     public string? Output { get; private init; }
 
-    /// <summary>Whether our container has exited in any pod.</summary>
+    /// <summary>Whether our container has exited in any pod, except an evicted one that the Job replaces.</summary>
     public bool HasEnded { get; private init; }
 
     /// <summary>Whether kv-node ran the command and reported why it failed.</summary>
@@ -40,9 +43,13 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         V1Pod[] own = [.. pods.Where(pod => pod.IsOwnedBy(job)).OrderBy(pod => pod.CreationTimestamp())];
         V1Pod? succeeded = own.FirstOrDefault(pod => StateOf(pod)?.Terminated is { ExitCode: 0 });
         Message? result = succeeded is null ? null : Read(StateOf(succeeded)!.Terminated!.Message);
-        string? trouble = own.Length == 0
-            ? LastWarning(warnings, job.Uid(), "its pod cannot be created")
-            : own.Select(pod => TroubleOf(pod) ?? WarningOf(pod, warnings)).LastOrDefault(each => each is not null);
+        V1Pod[] counted = [.. own.Where(pod => job.Spec?.PodFailurePolicy is null || EvictionOf(pod) is null)];
+        string? trouble = (own, counted) switch
+        {
+            ([], _) => LastWarning(warnings, job.Uid(), "its pod cannot be created"),
+            (_, []) => $"its pod was evicted ({EvictionOf(own[^1])!.Reason}), and has no replacement yet",
+            _ => counted.Select(pod => TroubleOf(pod) ?? WarningOf(pod, warnings)).OfType<string>().LastOrDefault(),
+        };
         return new JobResult(result?.Revision, result?.Size, result?.Sha256, result?.Verified == true, trouble)
         {
             HasSucceeded = succeeded is not null,
@@ -50,8 +57,9 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             LockedUntil = result?.LockedUntil?.UtcDateTime,
             HasPods = own.Length > 0,
             Output = succeeded is null ? null : StateOf(succeeded)!.Terminated!.Message,
-            HasEnded = own.Any(pod => StateOf(pod)?.Terminated is not null),
-            HasReportedError = own.Any(pod => Read(StateOf(pod)?.Terminated?.Message)?.Error is not null),
+            AttemptSince = own.Max(pod => EvictionOf(pod)?.LastTransitionTime ?? pod.CreationTimestamp()),
+            HasEnded = counted.Any(pod => StateOf(pod)?.Terminated is not null),
+            HasReportedError = counted.Any(pod => Read(StateOf(pod)?.Terminated?.Message)?.Error is not null),
             LingeringPod = own.FirstOrDefault(IsLingering),
         };
     }
@@ -72,6 +80,9 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
 
     private static V1ContainerState? StateOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == SnapshotJob.Container)?.State;
+
+    private static V1PodCondition? EvictionOf(V1Pod pod) =>
+        pod.Status.Conditions?.FirstOrDefault(each => each is { Type: BackupJob.Disruption, Status: "True" });
 
     private static bool IsLingering(V1Pod pod) =>
         pod.DeletionTimestamp() is null && StateOf(pod)?.Terminated is not null &&

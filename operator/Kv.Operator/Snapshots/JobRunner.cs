@@ -48,7 +48,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     private static V1ResourceRequirements[] ChoicesOf(V1ResourceRequirements? given, ClusterLayout layout) =>
         (given ?? layout.Spec.Snapshots?.Resources) is { } set
             ? [set]
-            : JobResources.DefaultsFor(layout.Spec.Resources);
+            : JobResources.DefaultsFor(layout.Working.Spec.Resources);
 
     private async Task CreateAsync(V1Job job, V1ResourceRequirements[] choices, CancellationToken cancellationToken)
     {

@@ -163,7 +163,9 @@ public static class SnapshotJob
     private static V1Job Make(V1KvSnapshot snapshot, ClusterLayout layout, SnapshotStorage site, string name)
     {
         V1Job job = BackupJob.Build(layout, snapshot, name, snapshot.Spec.ServiceAccountName);
-        job.Spec.BackoffLimit = RetryMax;
+
+        // The retries cover evictions. With a failure policy, Kubernetes would not replace a pod on a dead node.
+        (job.Spec.BackoffLimit, job.Spec.PodFailurePolicy) = (RetryMax, null);
         site.AddTo(job.Spec.Template);
         return job;
     }

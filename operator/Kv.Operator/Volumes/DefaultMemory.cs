@@ -57,7 +57,7 @@ internal sealed class DefaultMemory(IKubernetesClient client)
     {
         V1Pod copy = KubernetesJson.Clone(pod);
         foreach (V1Container container in copy.Spec.Containers.Concat(copy.Spec.InitContainers ?? [])
-            .Where(each => PodExtras.OwnContainers.Contains(each.Name)))
+            .Where(each => Reserved.Containers.Contains(each.Name)))
         {
             V1ResourceRequirements resources = container.Resources ??= new V1ResourceRequirements();
             (resources.Requests ??= new Dictionary<string, ResourceQuantity>())[Memory] = Request;

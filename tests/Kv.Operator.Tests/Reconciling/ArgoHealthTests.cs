@@ -77,6 +77,33 @@ public sealed class ArgoHealthTests
         Assert.Equal(health, await HealthOfAsync(user));
     }
 
+    [Fact]
+    public async Task Argo_CD_and_Flux_see_how_a_restore_ends()
+    {
+        using Harness world = await Scenario.Named("replace").PrepareAsync();
+        Disasters.AddSnapshot(world);
+        async Task ExpectAsync(string name, RestorePhase phase, string health, params string[] conditions)
+        {
+            await world.Restores.UntilAsync(name, phase);
+            V1KvRestore restore = world.Restores[name];
+            Assert.StartsWith(health, await HealthOfAsync(restore), StringComparison.Ordinal);
+            Assert.Equal(
+                conditions, restore.Status.Conditions!.Where(each => each.Status == "True").Select(each => each.Type));
+        }
+
+        world.Restores.Ask("early", SimulatedRestores.Daily, confirm: "plan-a");
+        await ExpectAsync("early", RestorePhase.Refused, "Degraded", "Stalled");
+        world.Restores.Ask("good", SimulatedRestores.Daily);
+        await ExpectAsync("good", RestorePhase.AwaitingConfirmation, "Suspended");
+        world.Restores.Confirm("good");
+        await ExpectAsync("good", RestorePhase.Switching, "Progressing", "Reconciling");
+        await ExpectAsync("good", RestorePhase.Done, "Healthy", "Complete");
+        await world.SettleAsync();
+        world.Restores.Failure = "the file is damaged";
+        world.Restores.Ask("bad", SimulatedRestores.Daily);
+        await ExpectAsync("bad", RestorePhase.Failed, "Degraded", "Stalled");
+    }
+
     private static async Task<string> HealthOfAsync<TEntity>(TEntity entity)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {

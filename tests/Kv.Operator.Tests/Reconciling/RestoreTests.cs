@@ -1,6 +1,8 @@
 using k8s.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
+using Kv.Operator.Snapshots;
 using Kv.Testing;
 using static System.StringComparison;
 using static Kv.Operator.Api.RestorePhase;
@@ -36,6 +38,43 @@ public sealed class RestoreTests
             world.Restores["one"].Status.OldVolumes!.Select(each => $"{each.Name} {each.Size}"));
         Assert.True(world.Cluster.Status.LastRecovery!.Restored);
         Assert.Empty(world.Api.All<V1Job>());
+    }
+
+    [Theory]
+    [InlineData(true, AwaitingConfirmation)]
+    [InlineData(false, Failed)]
+    public async Task A_long_restore_waits_a_while_for_its_evicted_pod_to_be_replaced(bool isReplaced, RestorePhase end)
+    {
+        using Harness world = await StartAsync();
+        world.Restores.AreSlow = true;
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.RunAsync(minutes: 11);
+        V1Job job = world.Api.All<V1Job>().Single(SimulatedRestores.IsOfRestore);
+        var killed = new V1ContainerState { Terminated = new() { ExitCode = 143 } };
+        world.Api.Add(new V1Pod
+        {
+            Metadata = new V1ObjectMeta
+            {
+                Name = "evicted",
+                NamespaceProperty = "default",
+                Labels = job.Spec.Template.Metadata.Labels,
+                OwnerReferences = [job.MakeOwnerReference()],
+            },
+            Status = new V1PodStatus
+            {
+                Conditions = [new() { Type = "DisruptionTarget", Status = "True" }],
+                ContainerStatuses = [new() { Name = SnapshotJob.Container, State = killed }],
+            },
+        });
+        await world.RunAsync(minutes: 1);
+        Assert.Equal(Preparing, world.Restores["one"].Status.Phase);
+
+        world.Restores.AreSlow = false;
+        if (isReplaced)
+            world.Api.Remove<V1Pod>("evicted");
+        await world.RunAsync(minutes: isReplaced ? 1 : 10);
+
+        Assert.Equal(end, world.Restores["one"].Status.Phase);
     }
 
     [Theory]

@@ -1,0 +1,69 @@
+using k8s.Models;
+
+namespace Kv.Operator.Api;
+
+/// <summary>Makes the API server refuse settings with which no member can get a pod. Stored objects may have them, and
+/// Kubernetes 1.29 checks every rule on every write, even of the status. So each check becomes two rules: one for a new
+/// object, which alone has no status, and one for a change of the field.</summary>
+internal static class MemberRules
+{
+    public static V1CustomResourceDefinition AddTo(V1CustomResourceDefinition clusters)
+    {
+        V1JSONSchemaProps root = clusters.Spec.Versions.Single().Schema.OpenAPIV3Schema;
+        Add(
+            root,
+            "spec.resources",
+            at => $"!has({at}.requests) || !has({at}.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, " +
+                $"!(k in {at}.requests) || !(k in {at}.limits) || " +
+                $"{Quantity($"{at}.requests[k]")}.compareTo({Quantity($"{at}.limits[k]")}) <= 0)",
+            "has a request above its limit: raise the limit too");
+        string flags = string.Join('|', Reserved.Flags).Replace("=", "(=|$)", StringComparison.Ordinal);
+        Add(
+            root,
+            "spec.pod.flags",
+            at => $"{at}.all(f, !f.matches('^--({flags})'))",
+            "cannot have a flag that the operator sets or that endangers the data. Those begin with: " +
+            string.Join(", ", Reserved.Flags));
+        AddNames(root, "containers", Reserved.Containers);
+        AddNames(root, "initContainers", Reserved.Containers);
+        AddNames(root, "volumes", Reserved.Volumes);
+        return clusters;
+    }
+
+    // A quantity is a string or an integer. The estimated cost of quantity(string(x)) would have no bound.
+    private static string Quantity(string value) =>
+        $"(string({value}) == {value} ? quantity({value}) : quantity('0').add(int({value})))";
+
+    private static void AddNames(V1JSONSchemaProps root, string list, string[] reserved)
+    {
+        // A rule sees only declared fields. YAML may have made a number of a stored name.
+        var item = (V1JSONSchemaProps)root.Properties["spec"].Properties["pod"].Properties[list].Items;
+        item.Properties = new Dictionary<string, V1JSONSchemaProps>
+        {
+            ["name"] = new() { XKubernetesIntOrString = true, Description = "A name that the operator does not use." },
+        };
+        Add(
+            root,
+            $"spec.pod.{list}",
+            at => $"{at}.all(x, !has(x.name) || !(x.name in ['{string.Join("', '", reserved)}']))",
+            $"cannot use the operator's names: {string.Join(", ", reserved)}");
+    }
+
+    private static void Add(V1JSONSchemaProps root, string path, Func<string, string> isValid, string problem)
+    {
+        string[] steps = path.Split('.');
+        string IsSetIn(string whole) =>
+            string.Join(" && ", steps.Select((_, last) => $"has({whole}.{string.Join('.', steps[..(last + 1)])})"));
+        V1ValidationRule Unless(string exception) => new()
+        {
+            Rule = $"!({IsSetIn("self")}) || {exception} || {isValid($"self.{path}")}",
+            Message = $"{path} {problem}",
+        };
+        root.XKubernetesValidations =
+        [
+            .. root.XKubernetesValidations,
+            Unless("has(self.status)"),
+            Unless($"({IsSetIn("oldSelf")} && self.{path} == oldSelf.{path})"),
+        ];
+    }
+}
