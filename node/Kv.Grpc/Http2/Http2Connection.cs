@@ -111,7 +111,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 
     public void Start() => Work();
 
-    /// <summary>Sends GOAWAY. The connection closes when its calls in flight have finished.</summary>
+    /// <summary>Begins a <see cref="GracefulClose"/>, which lets the calls in flight finish.</summary>
     public void Leave()
     {
         _isLeaving = true;
@@ -340,7 +340,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         if (_isLeaving)
         {
             _isLeaving = false;
-            _session.GoAway();
+            _session.Closing.Begin();
             if (_isHangingUp)
             {
                 Send();
@@ -356,6 +356,8 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         }
 
         Send();
+        if (!_isOver && _session.Closing.TryPing())
+            Send();
     }
 
     private bool ShouldPauseReading(int more) =>

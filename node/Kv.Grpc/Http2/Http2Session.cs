@@ -64,7 +64,10 @@ internal sealed unsafe class Http2Session : IDisposable
         };
         Nghttp2.Check(Nghttp2.SubmitSettings(_session, 0, settings, 4));
         Nghttp2.Check(Nghttp2.SetWindow(_session, 0, 0, options.ConnectionWindowBytes));
+        Closing = new GracefulClose(_session);
     }
+
+    public GracefulClose Closing { get; }
 
     /// <summary>The streams that the latest input opened, in order.</summary>
     public List<Http2Stream> Begun { get; } = [];
@@ -171,10 +174,6 @@ internal sealed unsafe class Http2Session : IDisposable
     }
 
     public void Ping() => _ = Nghttp2.SubmitPing(_session, 0, null);
-
-    /// <summary>Tells the client not to open more streams. Open streams are still served.</summary>
-    public void GoAway() =>
-        _ = Nghttp2.SubmitGoAway(_session, 0, Nghttp2.LastStreamId(_session), Nghttp2.NoError, null, 0);
 
     /// <summary>Tells the client why its connection is about to be closed.</summary>
     public void Dismiss()

@@ -13,7 +13,9 @@ internal static unsafe partial class Nghttp2
 
     public const byte DataFrame = 0;
     public const byte HeadersFrame = 1;
+    public const byte PingFrame = 6;
     public const byte EndStreamFlag = 1;
+    public const byte AckFlag = 1;
 
     // SETTINGS, RFC 9113 6.5.2 and RFC 9218 2.1.
     public const int MaxConcurrentStreams = 3;
@@ -170,6 +172,9 @@ internal static unsafe partial class Nghttp2
 
     [LibraryImport(Library, EntryPoint = "nghttp2_submit_ping")]
     public static partial int SubmitPing(nint session, byte flags, byte* eightBytes);
+
+    [LibraryImport(Library, EntryPoint = "nghttp2_submit_shutdown_notice")]
+    public static partial int SubmitShutdownNotice(nint session);
 
     [LibraryImport(Library, EntryPoint = "nghttp2_submit_goaway")]
     public static partial int SubmitGoAway(

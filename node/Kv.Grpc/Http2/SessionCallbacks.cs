@@ -90,6 +90,8 @@ internal static unsafe class SessionCallbacks
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int OnFrame(nint session, Nghttp2.FrameHead* frame, nint self)
     {
+        if (frame->Type == Nghttp2.PingFrame && (frame->Flags & Nghttp2.AckFlag) != 0)
+            Of(self).Closing.OnPingAnswered();
         if (frame->Type is not (Nghttp2.DataFrame or Nghttp2.HeadersFrame))
             return 0;
         Http2Session own = Of(self);
