@@ -15,7 +15,11 @@ internal static class RestoreRevision
     {
         (PlanContext view, ClusterRecord record) = (context.View, context.View.Observed.Record);
         long recorded = Math.Max(context.KnownRevision, HighestOfSource(context, restored) ?? 0);
-        if (view.Quorum.Holds)
+
+        // A lost cluster may have been created again, empty. Its clients have seen revisions that this one never had.
+        bool isOfEarlierCluster = StatusRecord.ToTime(takenAt) <
+            StatusRecord.ToTime(context.Layout.Cluster.Metadata.CreationTimestamp);
+        if (view.Quorum.Holds && !isOfEarlierCluster)
             return RevisionFloor.Above(recorded, view.Now);
         long[] leads =
         [

@@ -52,6 +52,17 @@ public sealed class RestoreRevisionTests : IDisposable
     }
 
     [Fact]
+    public async Task A_cluster_that_was_created_again_does_not_know_what_followed_an_older_snapshot()
+    {
+        await StartAsync(1, daysOld: 1);
+        long clock = RevisionFloor.At(_world.Clock.GetUtcNow());
+
+        await RestoreAsync("one", SimulatedRestores.Daily);
+
+        Assert.InRange(_world.Members.Revision, clock, RevisionFloor.At(_world.Clock.GetUtcNow()));
+    }
+
+    [Fact]
     public async Task A_survivor_does_not_know_the_highest_revision()
     {
         await StartAsync(100);
@@ -112,7 +123,7 @@ public sealed class RestoreRevisionTests : IDisposable
     public async Task A_new_cluster_takes_the_named_revision_or_keeps_the_lead_of_its_snapshot(
         long saved, long? named, long min, long max)
     {
-        AddSnapshot(saved);
+        AddSnapshot(saved, daysOld: 1);
         _world.Change(cluster =>
             cluster.Spec.Bootstrap = new() { FromSnapshot = new() { Name = "daily", NewRevision = named } });
 
@@ -128,16 +139,16 @@ public sealed class RestoreRevisionTests : IDisposable
 
     private string? Summary(string name) => _world.Restores[name].Status.Plan!.Summary;
 
-    private void AddSnapshot(long revision)
+    private void AddSnapshot(long revision, int daysOld)
     {
         Disasters.AddSnapshot(_world);
         _world.Api.Change<V1KvSnapshot>("daily", snapshot => (snapshot.Status.Revision, snapshot.Status.StartedAt) =
-            (revision, _world.Clock.GetUtcNow().UtcDateTime.AddDays(-1)));
+            (revision, _world.Clock.GetUtcNow().UtcDateTime.AddDays(-daysOld)));
     }
 
-    private async Task StartAsync(long revision, long saved = SimulatedRestores.SourceRevision)
+    private async Task StartAsync(long revision, long saved = SimulatedRestores.SourceRevision, int daysOld = 0)
     {
-        AddSnapshot(saved);
+        AddSnapshot(saved, daysOld);
         _world.Members.Revision = revision;
         await _world.SettleAsync();
     }
