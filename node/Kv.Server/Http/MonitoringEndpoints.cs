@@ -56,7 +56,6 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
         return await ResponseCompression.ApplyAsync(request, new PlainResponse(200, PrometheusText.ContentType, text));
     }
 
-    /// <summary>The subset of Go's <c>expvar</c> output that applies to this server.</summary>
     /// <summary>The command line is shown without a login, as in etcd, but one of our own flags names keys.</summary>
     internal static IEnumerable<string> WithoutKeys(string[] arguments)
     {
@@ -67,6 +66,7 @@ public sealed class MonitoringEndpoints(HealthEndpoints health, INodeHealth node
             : each);
     }
 
+    /// <summary>The subset of Go's <c>expvar</c> output that applies to this server.</summary>
     private PlainResponse Variables()
     {
         var raft = node.Raft;

@@ -76,6 +76,18 @@ public sealed class ArchiveRestoreTests
     }
 
     [Fact]
+    public async Task The_operators_page_can_hide_the_key_in_a_refusal()
+    {
+        await using ArchiveWorld world = await StartAsync();
+
+        var refusal = await Assert.ThrowsAsync<CommandFailedException>(
+            () => world.RestoreAsync(new RestoreTarget { DeletedKey = "payroll"u8.ToArray() }));
+
+        Assert.Contains("payroll", refusal.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("payroll", Operator.Pages.PrivateNames.Hide(refusal.Message), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_deletion_is_sought_only_in_an_archive_that_has_caught_up()
     {
         await using ArchiveWorld world = await StartAsync();

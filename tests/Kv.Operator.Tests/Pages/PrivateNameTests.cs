@@ -1,11 +1,34 @@
 using Kv.Operator.Api;
 using Kv.Operator.Pages;
+using Kv.Operator.Planning;
+using Kv.Operator.Tests.Reconciling;
 using Kvoperator;
+using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Pages;
 
 public sealed class PrivateNameTests
 {
+    [Fact]
+    public async Task The_clients_that_delay_a_switch_to_tls_are_in_the_status_but_not_on_the_page()
+    {
+        const string Address = "10.9.8.7";
+        using var world = new Harness();
+        await world.SettleAsync();
+        world.Members.Clients.Add(new PortUser(Address, HasTls: false, TimeSpan.Zero));
+        world.Change(cluster => cluster.Spec.Tls = new TlsSpec { Client = new() });
+        await world.StepUntilAsync(() => $"{world.Cluster!.Status.Message}".Contains(Address, Ordinal));
+
+        string html = $"{PageView.Of(new PageData { Clusters = [world.Cluster!] }).Write()}";
+
+        Assert.DoesNotContain(Address, html, Ordinal);
+        Assert.Contains("refuse-clients", html, Ordinal);
+    }
+
+    [Fact]
+    public void The_key_in_the_flags_of_a_restore_is_hidden() => Assert.DoesNotContain(
+        "payroll", PrivateNames.Hide(new ArchiveTarget { DeletedKey = "payroll" }.Flags().Single()), Ordinal);
+
     [Theory]
     [InlineData("These still do: 10.0.0.7 (pod a/payroll), 10.0.0.8. To cut them off", "do: (hidden). To cut them")]
     [InlineData("Restoring archive?before-deletion-of=/payroll/1", "before-deletion-of=(hidden)")]
@@ -18,7 +41,7 @@ public sealed class PrivateNameTests
 
         string html = $"{PageView.Of(new PageData { Clusters = [cluster], Prefixes = _ => rows }).Write()}";
 
-        Assert.DoesNotContain("payroll", html, StringComparison.Ordinal);
-        Assert.All([shown, "/a/(hidden)", "/b/"], text => Assert.Contains(text, html, StringComparison.Ordinal));
+        Assert.DoesNotContain("payroll", html, Ordinal);
+        Assert.All([shown, "/a/(hidden)", "/b/"], text => Assert.Contains(text, html, Ordinal));
     }
 }

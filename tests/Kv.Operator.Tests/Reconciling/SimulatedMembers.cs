@@ -59,6 +59,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     /// <summary>Whether the members answer as they do to a user without the role root.</summary>
     public bool HidesClients { get; set; }
 
+    public List<PortUser> Clients { get; } = [];
+
     public string EtcdVersion { get; set; } = "3.5.30";
 
     /// <summary>The peer URL scheme of the external etcd.</summary>
@@ -405,7 +407,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             Version = isEtcd ? EtcdVersion : VersionOf(member),
             Release = isEtcd ? "" : ReleaseOf(member),
             CheckedAt = CheckedAt,
-            PortUsers = isEtcd || HidesClients ? null : [],
+            PortUsers = isEtcd || HidesClients ? null : [.. Clients],
         };
         return new MemberReport(answer, serves ? [.. Lines] : null, Alarms.Count > 0) { IsAuthEnabled = NeedsLogin };
     }
