@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
 namespace Kv.Files;
@@ -8,8 +7,6 @@ namespace Kv.Files;
 /// slow disks.</param>
 public sealed class RealDisk(bool skipsSyncs = false) : IDisk
 {
-    private const int DirectoryMode = 0x1C0; // 0700
-
     private readonly LargeFileDeleter _shredder = new();
 
     public DiskActivity Activity { get; } = new();
@@ -43,22 +40,13 @@ public sealed class RealDisk(bool skipsSyncs = false) : IDisk
     public void CreateDirectory(string path)
     {
         FollowUps.RequireMayBlock();
-        string? parent = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(path));
-        if (!string.IsNullOrEmpty(parent) && !DirectoryExists(parent))
-            CreateDirectory(parent);
-        if (PathCalls.MakeDirectory(path, DirectoryMode) == 0)
-            return;
-
-        int error = Marshal.GetLastPInvokeError();
-        if (!DirectoryExists(path))
-            throw LinuxCalls.Failure("create directory", path, error);
+        UserFile.CreateDirectory(path, UserFile.OwnerOnly | UnixFileMode.UserExecute);
     }
 
     public void Rename(string from, string to)
     {
         using DiskCalls tracked = Track("rename", from);
-        if (PathCalls.Rename(from, to) != 0)
-            throw LinuxCalls.Failure("rename", $"{from} to {to}");
+        UserFile.Rename(from, to);
     }
 
     public void DeleteFile(string path)

@@ -15,8 +15,7 @@ public static class UserFile
     public const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private const UnixFileMode Everyone = (UnixFileMode)0x1B6; // 0666, before the umask
-    private const int NotPermitted = 1; // EPERM
-    private const int NoSuchCall = 38; // ENOSYS
+    private const UnixFileMode OpenDirectory = (UnixFileMode)0x1FF; // 0777, before the umask
     private const int Writing = PathCalls.OpenWriteOnly | LinuxCalls.OpenCreate;
 
     public static FileStream OpenRead(string path)
@@ -32,8 +31,8 @@ public static class UserFile
         new(OpenHandle(path, Writing | LinuxCalls.OpenTruncate, mode), FileAccess.Write, bufferSize: 0);
 
     /// <summary>Each write goes to the end, even if another process writes or truncates the file.</summary>
-    public static FileStream Append(string path) =>
-        new(OpenHandle(path, Writing | PathCalls.OpenAppend, Everyone), FileAccess.Write, bufferSize: 0);
+    public static FileStream Append(string path, UnixFileMode mode = Everyone) =>
+        new(OpenHandle(path, Writing | PathCalls.OpenAppend, mode), FileAccess.Write, bufferSize: 0);
 
     public static byte[] ReadBytes(string path)
     {
@@ -65,6 +64,30 @@ public static class UserFile
         if (PathCalls.Unlink(path) != 0 && Marshal.GetLastPInvokeError() != LinuxCalls.NotFound)
             throw LinuxCalls.Failure("remove", path);
     }
+
+    public static void Rename(string from, string to)
+    {
+        if (PathCalls.Rename(from, to) != 0)
+            throw LinuxCalls.Failure("rename", $"{from} to {to}");
+    }
+
+    /// <summary>Creates a directory and its parents, unless they exist.</summary>
+    public static void CreateDirectory(string path, UnixFileMode mode = OpenDirectory)
+    {
+        string? parent = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(path));
+        if (!string.IsNullOrEmpty(parent) && TypeOf(parent) != PathCalls.DirectoryType)
+            CreateDirectory(parent, mode);
+        if (PathCalls.MakeDirectory(path, (int)mode) == 0)
+            return;
+
+        int error = Marshal.GetLastPInvokeError();
+        if (TypeOf(path) != PathCalls.DirectoryType)
+            throw LinuxCalls.Failure("create directory", path, error);
+    }
+
+    /// <summary>The paths of all entries in a file's directory, which is spelled as in the file's path.</summary>
+    public static IEnumerable<string> ListBeside(string path) =>
+        PathCalls.List(DirectoryOf(path)).Select(name => path[..(path.LastIndexOf('/') + 1)] + name);
 
     public static string DirectoryOf(string path) => Path.GetDirectoryName(path) is [_, ..] parent ? parent : ".";
 
@@ -98,7 +121,7 @@ public static class UserFile
             int error = Marshal.GetLastPInvokeError();
             if (error is LinuxCalls.NotFound or PathCalls.NotDirectory)
                 return null;
-            if (error is NotPermitted or NoSuchCall) // old seccomp profiles refuse statx
+            if (error is LinuxCalls.NotPermitted or LinuxCalls.NoSuchCall) // old seccomp profiles refuse statx
                 return ManagedTypeOf(new FileInfo(path), flags);
             if (error != LinuxCalls.Interrupted)
                 throw LinuxCalls.Failure("stat", path, error);

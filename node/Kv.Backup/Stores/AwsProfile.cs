@@ -1,3 +1,4 @@
+using Kv.Files;
 using Kv.Primitives;
 
 namespace Kv.Backup;
@@ -21,7 +22,7 @@ internal sealed class AwsProfile(StoreSettings settings)
     {
         string? path = settings.Variable(variable)
             ?? (settings.Variable("HOME") is { } home ? Path.Combine(home, ".aws", usualName) : null);
-        if (!File.Exists(path))
+        if (path is null || !IsVisible(path))
             return;
         bool isInside = false;
         foreach (string line in ReadLines(path))
@@ -33,15 +34,27 @@ internal sealed class AwsProfile(StoreSettings settings)
         }
     }
 
+    private static bool IsVisible(string path)
+    {
+        try
+        {
+            return UserFile.Exists(path);
+        }
+        catch (IOException)
+        {
+            return false; // HOME may be another user's, and the keys may come from elsewhere
+        }
+    }
+
     private static string[] ReadLines(string path)
     {
         try
         {
-            return File.ReadAllLines(path);
+            return UserFile.ReadText(path).Split('\r', '\n');
         }
-        catch (UnauthorizedAccessException denied)
+        catch (IOException fault)
         {
-            throw new CommandFailedException($"cannot read the AWS profile: {denied.Message}");
+            throw new CommandFailedException($"cannot read the AWS profile: {fault.Message}");
         }
     }
 }

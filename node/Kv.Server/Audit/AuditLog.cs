@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Etcdserverpb;
 using Grpc.Core;
+using Kv.Files;
 using Kv.Grpc;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
@@ -95,13 +96,18 @@ internal sealed partial class AuditLog(AuditQueue queue, AuditedKeys reads, Auth
     // A crash can leave an incomplete last line, to which the next line must not be appended.
     private static bool EndsWithinLine(string path)
     {
-        FileSystemInfo target = File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)
-            ?? new FileInfo(path);
-        if (target is not FileInfo { Exists: true, Length: > 0 and var length })
-            return false;
-        using var file = File.OpenHandle(path, share: FileShare.ReadWrite);
-        Span<byte> last = stackalloc byte[1];
-        return RandomAccess.Read(file, last, length - 1) == 1 && last[0] != '\n';
+        try
+        {
+            using FileStream file = UserFile.OpenRead(path);
+            if (!file.CanSeek || file.Length == 0)
+                return false;
+            file.Seek(-1, SeekOrigin.End);
+            return file.ReadByte() != '\n';
+        }
+        catch (IOException)
+        {
+            return false; // the member may be allowed only to write it
+        }
     }
 
     // With these statuses, the call may have ended after its entry was proposed, but before it was applied.

@@ -27,11 +27,11 @@ internal sealed class RotatingFile : ILogOutput
 
     public RotatingFile(string path, LogRotation rotation, TimeProvider time)
     {
-        _path = Path.GetFullPath(path);
+        _path = path;
         _rotation = rotation;
         _time = time;
-        Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
-        _file = Open(_path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        UserFile.CreateDirectory(UserFile.DirectoryOf(_path));
+        _file = UserFile.Append(_path, UserFile.OwnerOnly);
         Permissions = File.GetUnixFileMode(_file.SafeFileHandle);
         _cleanup = Task.Run(CleanUp);
     }
@@ -52,15 +52,15 @@ internal sealed class RotatingFile : ILogOutput
         }
 
         if (_file is null)
-            Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
-        _file ??= Open(_path, Permissions);
+            UserFile.CreateDirectory(UserFile.DirectoryOf(_path));
+        _file ??= UserFile.Append(_path, Permissions);
         long length = _file.CanSeek ? _file.Seek(0, SeekOrigin.End) : 0;
         if (length > 0 && length + line.Bytes.Length > _rotation.FileBytesMax)
         {
             _file.Dispose();
             _file = null;
             MoveToBackup();
-            _file = Open(_path, Permissions);
+            _file = UserFile.Append(_path, Permissions);
         }
 
         _file.Write(line.Bytes);
@@ -72,21 +72,12 @@ internal sealed class RotatingFile : ILogOutput
         _cleanup.Wait();
     }
 
-    private static FileStream Open(string path, UnixFileMode permissions) => new(path, new FileStreamOptions
-    {
-        Mode = FileMode.OpenOrCreate,
-        Access = FileAccess.Write,
-        Share = FileShare.ReadWrite,
-        BufferSize = 0,
-        UnixCreateMode = permissions,
-    });
-
     private void MoveToBackup()
     {
         DateTime time = Now;
-        while (File.Exists(BackupPath(time)) || File.Exists(BackupPath(time) + Gzip))
+        while (UserFile.Exists(BackupPath(time)) || UserFile.Exists(BackupPath(time) + Gzip))
             time = time.AddMilliseconds(1);
-        File.Move(_path, BackupPath(time));
+        UserFile.Rename(_path, BackupPath(time));
         _cleanup = _cleanup.ContinueWith(_ => CleanUp(), TaskScheduler.Default);
     }
 
@@ -110,17 +101,17 @@ internal sealed class RotatingFile : ILogOutput
     {
         try
         {
-            IEnumerable<DateTime> backups = Directory.GetFiles(Path.GetDirectoryName(_path)!)
+            IEnumerable<DateTime> backups = UserFile.ListBeside(_path)
                 .Select(TimeOf).OfType<DateTime>().Distinct().OrderDescending();
             foreach ((int newerCount, DateTime time) in backups.Index())
             {
                 string path = BackupPath(time);
                 if (IsExpired(newerCount, time))
                 {
-                    File.Delete(path);
-                    File.Delete(path + Gzip);
+                    UserFile.Delete(path);
+                    UserFile.Delete(path + Gzip);
                 }
-                else if (_rotation.Compresses && File.Exists(path))
+                else if (_rotation.Compresses && UserFile.Exists(path))
                 {
                     Compress(path);
                 }
@@ -138,10 +129,10 @@ internal sealed class RotatingFile : ILogOutput
 
     private void Compress(string path)
     {
-        File.Delete(path + Gzip); // left over if the process ended during compression
-        using (FileStream source = File.OpenRead(path))
-        using (var target = new GZipStream(Open(path + Gzip, Permissions), CompressionLevel.Fastest))
+        UserFile.Delete(path + Gzip); // left over if the process ended during compression
+        using (FileStream source = UserFile.OpenRead(path))
+        using (var target = new GZipStream(UserFile.Create(path + Gzip, Permissions), CompressionLevel.Fastest))
             source.CopyTo(target);
-        File.Delete(path);
+        UserFile.Delete(path);
     }
 }

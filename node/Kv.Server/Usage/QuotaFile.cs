@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Kv.Files;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Usage;
@@ -37,7 +38,7 @@ internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ow
     /// because the operator replaces it.</exception>
     public void Open()
     {
-        if ((IsUserFile || File.Exists(ownPath)) && TryLoad() is { } fault)
+        if ((IsUserFile || UserFile.Exists(ownPath)) && TryLoad() is { } fault)
         {
             if (IsUserFile)
                 throw new IOException($"--prefix-quotas-file {Path}: {fault}");
@@ -66,13 +67,13 @@ internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ow
         {
             _isUnsaved = true;
             quotas.Replace(parsed);
-            using (FileStream file = File.Create($"{ownPath}.tmp"))
+            using (FileStream file = UserFile.Create($"{ownPath}.tmp"))
             {
                 file.Write(Encoding.UTF8.GetBytes(text));
                 file.Flush(flushToDisk: true);
             }
 
-            File.Move($"{ownPath}.tmp", ownPath, overwrite: true);
+            UserFile.Rename($"{ownPath}.tmp", ownPath);
             Volatile.Write(ref _loaded, text);
             _isUnsaved = false;
             UsageLog.Loaded(log, Path, parsed.Length);
@@ -102,7 +103,7 @@ internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ow
     // Stops reading just above the length limit, so that the parser reports the file as too long.
     private string ReadText()
     {
-        using StreamReader reader = File.OpenText(Path);
+        using var reader = new StreamReader(UserFile.OpenRead(Path));
         var text = new StringBuilder();
         Span<char> piece = stackalloc char[1024];
         for (int read; text.Length <= QuotaText.LengthMax && (read = reader.Read(piece)) > 0;)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Kv.Backup;
+using Kv.Files;
 using Kv.Primitives;
 
 namespace Kv.Tools.Commands;

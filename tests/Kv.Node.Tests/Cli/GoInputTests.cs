@@ -2,7 +2,10 @@ using System.Net;
 using Kv.Client;
 using Kv.Files;
 using Kv.Primitives;
+using Kv.Server.Configuration;
+using Kv.Server.Logging;
 using Kv.Testing;
+using Microsoft.Extensions.Logging;
 
 namespace Kv.Node.Tests.Cli;
 
@@ -54,6 +57,24 @@ public sealed class GoInputTests
         disk.DeleteDirectory(folder["c"]);
         Assert.Equal(["a"], disk.List(folder.Path));
         Assert.Equal(["kept"], disk.List(folder["a/b"]));
+    }
+
+    [Fact]
+    public void A_log_is_written_and_rotated_where_the_kernel_finds_its_name()
+    {
+        using var folder = new TempDirectory();
+        Directory.CreateDirectory(folder["a/b"]);
+        File.CreateSymbolicLink(folder["link"], folder["a/b"]);
+        var rotation = new LogRotation { FileBytesMax = 1, BackupsMax = 1, Compresses = true };
+
+        using (var log = new RotatingFile(folder["link/../logs//x.log"], rotation, TimeProvider.System))
+        {
+            for (byte line = 1; line <= 3; line++)
+                log.Write(new LogLine(LogLevel.Information, [line]));
+        }
+
+        Assert.Equal([3], File.ReadAllBytes(folder["a/logs/x.log"]));
+        Assert.Equal([".gz", ".log"], new RealDisk().List(folder["a/logs"]).Select(Path.GetExtension));
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Kv.Files;
 using Kv.Primitives;
 using Kv.Testing;
 
@@ -33,6 +34,14 @@ public sealed class DataMarkerTests : IDisposable
     [Fact]
     public void An_unwritable_marker_throws() =>
         Assert.ThrowsAny<IOException>(() => DataMarker.Leave(_folder["missing/marker"]));
+
+    [Fact]
+    public void A_marker_that_cannot_be_looked_up_does_not_count_as_absent()
+    {
+        File.CreateSymbolicLink(_folder["loop"], _folder["loop"]);
+
+        Assert.Throws<IOException>(() => DataMarker.RequireNone(_folder["loop/marker"], "/data"));
+    }
 
     public void Dispose() => _folder.Dispose();
 }

@@ -143,6 +143,21 @@ public sealed class PrefixQuotaTests : IDisposable
     }
 
     [Fact]
+    public void Quotas_are_stored_in_the_data_directory_that_the_kernel_finds()
+    {
+        using var folder = new TempDirectory();
+        Directory.CreateDirectory(folder["a/data"]);
+        File.CreateSymbolicLink(folder["link"], folder["a/data"]);
+        QuotaFile Create() => new(_quotas, userPath: null, folder["link/../data/own"], NullLogger.Instance);
+        (QuotaFile before, QuotaFile after) = (Create(), Create());
+
+        before.Store("- { prefix: /a/, size: 2Ki }");
+        after.Open();
+
+        Assert.Equal(before.Fingerprint, after.Fingerprint);
+    }
+
+    [Fact]
     public void Callers_beyond_the_limit_share_a_row_until_idle_ones_make_room()
     {
         var callers = new CallerUsage();

@@ -1,4 +1,6 @@
-namespace Kv.Primitives;
+using Kv.Primitives;
+
+namespace Kv.Files;
 
 /// <summary>A file outside the data directory that records that the member has had data. Without it, a member whose
 /// volume was wiped would bootstrap again and serve, having forgotten its votes and acknowledged entries. Flags cannot
@@ -6,9 +8,10 @@ namespace Kv.Primitives;
 public static class DataMarker
 {
     /// <exception cref="BootstrapException">The marker exists, so the member has lost its data.</exception>
+    /// <exception cref="IOException">It is not known whether the marker exists.</exception>
     public static void RequireNone(string? path, string dataDirectory)
     {
-        if (path is not null && File.Exists(path))
+        if (path is not null && UserFile.Exists(path))
         {
             throw new BootstrapException(
                 $"this member's data is missing from {dataDirectory}, but the marker file {path} shows that it had "
@@ -21,9 +24,9 @@ public static class DataMarker
     /// acknowledges anything.</summary>
     public static void Leave(string? path)
     {
-        if (path is null || File.Exists(path))
+        if (path is null || UserFile.Exists(path))
             return;
-        using var file = new FileStream(path, FileMode.Create, FileAccess.Write);
+        using FileStream file = UserFile.Create(path);
         file.Flush(flushToDisk: true);
     }
 }
