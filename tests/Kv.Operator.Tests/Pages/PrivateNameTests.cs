@@ -1,7 +1,6 @@
 using Kv.Operator.Api;
 using Kv.Operator.Pages;
 using Kv.Operator.Planning;
-using Kv.Operator.Tests.Reconciling;
 using Kvoperator;
 using static System.StringComparison;
 
@@ -9,22 +8,6 @@ namespace Kv.Operator.Tests.Pages;
 
 public sealed class PrivateNameTests
 {
-    [Fact]
-    public async Task The_clients_that_delay_a_switch_to_tls_are_in_the_status_but_not_on_the_page()
-    {
-        const string Address = "10.9.8.7";
-        using var world = new Harness();
-        await world.SettleAsync();
-        world.Members.Clients.Add(new PortUser(Address, HasTls: false, TimeSpan.Zero));
-        world.Change(cluster => cluster.Spec.Tls = new TlsSpec { Client = new() });
-        await world.StepUntilAsync(() => $"{world.Cluster!.Status.Message}".Contains(Address, Ordinal));
-
-        string html = $"{PageView.Of(new PageData { Clusters = [world.Cluster!] }).Write()}";
-
-        Assert.DoesNotContain(Address, html, Ordinal);
-        Assert.Contains("refuse-clients", html, Ordinal);
-    }
-
     [Fact]
     public void The_key_in_the_flags_of_a_restore_is_hidden() => Assert.DoesNotContain(
         "payroll", PrivateNames.Hide(new ArchiveTarget { DeletedKey = "payroll" }.Flags().Single()), Ordinal);

@@ -1,6 +1,8 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Pages;
+using Kv.Operator.Planning;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
@@ -54,6 +56,22 @@ public sealed class ExposureTests
 
         harness.Members.HidesClients = false;
         await harness.SettleAsync();
+    }
+
+    [Fact]
+    public async Task The_clients_that_delay_a_switch_to_tls_are_in_the_status_but_not_on_the_page()
+    {
+        const string Address = "10.9.8.7";
+        using var world = new Harness();
+        await world.SettleAsync();
+        world.Members.Clients.Add(new PortUser(Address, HasTls: false, TimeSpan.Zero));
+        world.Change(cluster => cluster.Spec.Tls = new TlsSpec { Client = new() });
+        await world.StepUntilAsync(() => $"{world.Cluster!.Status.Message}".Contains(Address, Ordinal));
+
+        string html = $"{PageView.Of(new PageData { Clusters = [world.Cluster!] }).Write()}";
+
+        Assert.DoesNotContain(Address, html, Ordinal);
+        Assert.Contains("refuse-clients", html, Ordinal);
     }
 
     [Fact]
