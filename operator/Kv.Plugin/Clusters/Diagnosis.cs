@@ -33,7 +33,7 @@ internal static partial class Diagnosis
         ("MemberUnreachable", "True", true, "Check the NetworkPolicies, DNS and certificates between the two."),
         ("AuthorityLost", "True", false, "Give clients their new certificates, and the new CA."),
         ("StorageReady", "False", false, "Check the members' PVCs with kubectl describe pvc."),
-        ("BackupReady", "False", false, "Run kubectl kv backups NAME, then kubectl kv snapshot NAME."),
+        ("BackupReady", "False", false, "Run kubectl kv backups NAME, and correct the cause."),
         ("DestinationReady", "False", false, "Correct the destination in spec.snapshots, or its rights."),
         ("CopyDestinationReady", "False", false, "Correct spec.snapshots.copyTo, or its rights."),
         ("CopyReady", "False", false, "Run kubectl kv backups NAME."),
