@@ -168,6 +168,32 @@ spec:
                     description: The revision that the operator would have chosen. Set only if spec.newRevision is lower.
                     type: integer
                     format: int64
+              conditions:
+                description: The phase as the conditions Complete, Reconciling and Stalled. Flux and Helm read the last two.
+                type: array
+                maxItems: 8
+                items:
+                  type: object
+                  required:
+                  - type
+                  properties:
+                    lastTransitionTime:
+                      type: string
+                      format: date-time
+                    message:
+                      type: string
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                    reason:
+                      type: string
+                    status:
+                      type: string
+                    type:
+                      type: string
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
               endedAt:
                 description: Time when the restore reached a final phase.
                 type: string

@@ -287,6 +287,9 @@ spec:
             default:
               observedGeneration: 0
             properties:
+              accessHash:
+                description: Hash of the destination and the credentials with which the snapshot was started.
+                type: string
               clusterId:
                 description: ID of the cluster that the snapshot was taken of, in hexadecimal.
                 type: string
@@ -320,6 +323,9 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              jobProblem:
+                description: The last problem of the Job that is taking the snapshot, if it has had one.
+                type: string
               location:
                 description: "Where the snapshot is stored: a URL, or a path on the PersistentVolumeClaim."
                 type: string
@@ -340,6 +346,12 @@ spec:
               phase:
                 description: "Phase of the snapshot: Pending, Running, Verifying, Done or Failed."
                 type: string
+              recipients:
+                description: For a copy, the public keys for which its original was encrypted.
+                type: array
+                maxItems: 16
+                items:
+                  type: string
               restored:
                 description: True if this KvSnapshot was restored or copied, and refers to a file that an earlier one wrote.
                 type: boolean

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using Kv.Kubernetes.Crds;
 using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Api;

@@ -29,18 +29,20 @@ public sealed class OwnRefusalTests : IDisposable
         (string endpoints, string url) = ($"--endpoints={node.Url}", $"file://{_folder["archive"]}");
         await using var archiver = new ArchiverProcess([endpoints, $"--to={url}"], Login);
         await archiver.UntilAsync(revision: 1);
+        await RunAsync([], "etcdctl put first 1");
+        await archiver.UntilAsync(revision: 2); // It follows the log now, so that call does not cross the change.
 
         await RunAsync([], "etcdctl user add root:pw", "etcdctl role add root", "etcdctl user grant-role root root");
         await RunAsync([], "etcdctl auth enable");
         await RunAsync(Login, "etcdctl put a 1");
-        await archiver.UntilAsync(revision: 2);
-        await RunAsync(Login, "etcdctl role add other", "etcdctl put b 1");
         await archiver.UntilAsync(revision: 3);
+        await RunAsync(Login, "etcdctl role add other", "etcdctl put b 1");
+        await archiver.UntilAsync(revision: 4);
         await node.StopAsync();
         await using NodeProcess again = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
         await RunAsync(Login, "etcdctl del a");
-        await archiver.UntilAsync(revision: 4);
-        await RunAsync(Login, $"archive undo --from={url} --prefix=a --to-revision=2");
+        await archiver.UntilAsync(revision: 5);
+        await RunAsync(Login, $"archive undo --from={url} --prefix=a --to-revision=3");
         await MustRevealNothingAsync(again);
         await again.StopAsync();
 

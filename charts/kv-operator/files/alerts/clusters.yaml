@@ -90,8 +90,8 @@
   annotations:
     summary: "Cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has no recent snapshot: {{ $labels.reason }}."
     description: >-
-      Two scheduled runs have passed without a successful snapshot, all successful snapshots were deleted, or the
-      schedule is invalid. Check the BackupReady condition.
+      Two scheduled runs have passed without a successful snapshot, all successful snapshots were deleted, none can be
+      restored with the present settings, or the schedule is invalid. Check the BackupReady condition.
 - alert: KvClusterSnapshotFailing
   expr: max by (namespace, kvcluster) (kvcluster_snapshots_failed) > 0
   for: 10m

@@ -420,7 +420,7 @@ spec:
                     maxLength: 5
                     pattern: "^[1-9][0-9]{0,2}(Mi|Gi)$"
                   identitySecret:
-                    description: Name of the Secret whose key identity holds the private key of an encrypted archive. Defaults to the Secret for restoring snapshots. Only restores and their trials read it.
+                    description: Name of the Secret whose key identity holds the private key of an encrypted archive. Defaults to the Secret for restoring snapshots. The archiver does not get it.
                     type: string
                     minLength: 1
                     maxLength: 253
@@ -1242,7 +1242,7 @@ spec:
                     type: boolean
                     default: true
               env:
-                description: OpenTelemetry environment variables that make the members export metrics and traces. Changing them restarts the members one at a time.
+                description: Environment variables for a proxy, OpenSSL and OpenTelemetry. Jobs and the archiver get them too, except those of OpenTelemetry. Changing them restarts the members one at a time.
                 type: array
                 maxItems: 32
                 items:
@@ -1251,13 +1251,13 @@ spec:
                   - name
                   properties:
                     name:
-                      description: Name of the variable, such as OTEL_EXPORTER_OTLP_ENDPOINT. Must start with OTEL_.
+                      description: "Name of the variable: HTTPS_PROXY, HTTP_PROXY, ALL_PROXY or NO_PROXY (also in lower case), SSL_CERT_FILE, SSL_CERT_DIR, or a name that starts with OTEL_ or OPENSSL_."
                       type: string
                       minLength: 6
                       maxLength: 128
-                      pattern: "^OTEL_[A-Z0-9_]+$"
+                      pattern: "^((OTEL|OPENSSL)_[A-Z0-9_]+|(HTTPS?|ALL|NO)_PROXY|(https?|all|no)_proxy|SSL_CERT_(FILE|DIR))$"
                     value:
-                      description: "Value of the variable. $(NODE_NAME), $(HOST_IP) and $(POD_IP) expand to the member's node name, node IP and pod IP."
+                      description: "Value of the variable. $(NODE_NAME), $(HOST_IP) and $(POD_IP) expand to the pod's node name, node IP and pod IP."
                       type: string
                       maxLength: 4096
                     valueFrom:
@@ -1482,6 +1482,10 @@ spec:
                     maxItems: 8
                     items:
                       type: object
+                      properties:
+                        name:
+                          description: A name that the operator does not use.
+                          x-kubernetes-int-or-string: true
                       x-kubernetes-preserve-unknown-fields: true
                   flags:
                     description: More flags for kv-node, such as --tls-min-version=TLS1.3. Flags that the operator sets, or that endanger the data, are refused.
@@ -1497,6 +1501,10 @@ spec:
                     maxItems: 8
                     items:
                       type: object
+                      properties:
+                        name:
+                          description: A name that the operator does not use.
+                          x-kubernetes-int-or-string: true
                       x-kubernetes-preserve-unknown-fields: true
                   securityContext:
                     description: "Security context of the members, the archiver and all Jobs, as in a pod spec. It replaces the default user, group and fsGroup of 65532. Set it to {} where the platform assigns them, as OpenShift does."
@@ -1515,6 +1523,10 @@ spec:
                     maxItems: 16
                     items:
                       type: object
+                      properties:
+                        name:
+                          description: A name that the operator does not use.
+                          x-kubernetes-int-or-string: true
                       x-kubernetes-preserve-unknown-fields: true
               podMetadata:
                 description: Extra labels and annotations for the member pods.
@@ -2620,6 +2632,9 @@ spec:
                 description: State of the archive in spec.archive.
                 type: object
                 properties:
+                  destination:
+                    description: The destination that this status is about.
+                    type: string
                   dryRun:
                     description: What the restore in the kvoperator.io/recover annotation would lead to.
                     type: object
@@ -2652,7 +2667,7 @@ spec:
                           description: ID of the cluster that wrote it, in hexadecimal.
                           type: string
                         from:
-                          description: The first moment that can be restored.
+                          description: The first moment that can be restored. Unset if the identity Secret lacks the key.
                           type: string
                           format: date-time
                         fromRevision:
@@ -2683,10 +2698,36 @@ spec:
                     description: Time when archiving went on after the last gap.
                     type: string
                     format: date-time
+                  oldKeys:
+                    description: The keys that were removed from the recipients, but that older moments still need.
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: object
+                      properties:
+                        missing:
+                          description: True if the identity Secret exists, but none of its keys opens some of those backups.
+                          type: boolean
+                        neededUntil:
+                          description: Time when retention is expected to delete the last backup for this key. Unset if that is not known, as for a snapshot that only you delete. Keep the private key until this entry is gone.
+                          type: string
+                          format: date-time
+                        recipient:
+                          description: The public key.
+                          type: string
+                  reportedSettings:
+                    description: Hash of the destination, recipients and credentials with which the archiver last reported.
+                    type: string
                   timeline:
                     description: Number of the timeline that is being archived. Earlier timelines may reach further back.
                     type: integer
                     format: int32
+                  trialJob:
+                    description: Name of the Job of the trial restore in progress.
+                    type: string
+                  trialSettings:
+                    description: Hash of the destination, recipients and Secrets that the ArchiveVerified condition is about.
+                    type: string
                   triedAt:
                     description: Time when the last trial restore ended, with whatever result.
                     type: string
@@ -2925,6 +2966,10 @@ spec:
                     release:
                       description: kv-node release that the member last reported. Releases before 10.2.0 report none.
                       type: string
+                    repairedAt:
+                      description: Time when the member last found its database damaged and repaired it.
+                      type: string
+                      format: date-time
                     restartedAt:
                       description: Time when the operator last restarted the member.
                       type: string
@@ -3158,6 +3203,15 @@ spec:
                     maxItems: 2
                     items:
                       type: string
+                  accessReported:
+                    description: "Hashes of the destinations' settings for which the conditions show the result of an access test."
+                    type: array
+                    maxItems: 2
+                    items:
+                      type: string
+                  checkedDestination:
+                    description: The destination that the ForeignBackups condition is about.
+                    type: string
                   current:
                     description: Name of the KvSnapshot in progress.
                     type: string
@@ -3165,6 +3219,9 @@ spec:
                     description: Time when the destination was last checked for the snapshots of an earlier cluster.
                     type: string
                     format: date-time
+                  importedFrom:
+                    description: The destination that the SnapshotsImported condition is about.
+                    type: string
                   importedUpTo:
                     description: While existing snapshots are imported, the path of the last file that was handled.
                     type: string
@@ -3176,6 +3233,9 @@ spec:
                     description: Scheduled time of the most recently started snapshot.
                     type: string
                     format: date-time
+                  lastRunSettings:
+                    description: Hash of the destination, recipients and credentials with which that snapshot was started.
+                    type: string
                   lastSuccess:
                     description: Time when the last successful snapshot completed.
                     type: string
@@ -3184,14 +3244,45 @@ spec:
                     description: Time when the next snapshot is due.
                     type: string
                     format: date-time
+                  oldKeys:
+                    description: The keys that were removed from the recipients, but that existing KvSnapshots still need.
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: object
+                      properties:
+                        missing:
+                          description: True if the identity Secret exists, but none of its keys opens some of those backups.
+                          type: boolean
+                        neededUntil:
+                          description: Time when retention is expected to delete the last backup for this key. Unset if that is not known, as for a snapshot that only you delete. Keep the private key until this entry is gone.
+                          type: string
+                          format: date-time
+                        recipient:
+                          description: The public key.
+                          type: string
                   restoredAt:
                     description: Time when the last restore ended. Earlier snapshots do not count for BackupReady.
                     type: string
                     format: date-time
+                  retries:
+                    description: How often the last run was repeated with the same settings.
+                    type: integer
+                    format: int32
+                  schedule:
+                    description: The last valid spec.snapshots.schedule. It applies while the one in the spec is invalid.
+                    type: string
                   since:
                     description: Time when the operator first saw the schedule.
                     type: string
                     format: date-time
+                  timeZone:
+                    description: The time zone of that schedule.
+                    type: string
+                  unscheduledRuns:
+                    description: Number of snapshots that were started because one had failed or the settings had changed.
+                    type: integer
+                    format: int32
               tls:
                 description: What the client and peer ports accept. Set once the cluster has formed.
                 type: object
@@ -3277,6 +3368,26 @@ spec:
           rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || !self.spec.storage.size.matches('[0-9]$')"
         - message: spec.storage.quota needs a unit, as in 2Gi
           rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.quota) || !self.spec.storage.quota.matches('^[0-9]{1,7}([.][0-9]+)?$')"
+        - message: "spec.resources has a request above its limit: raise the limit too"
+          rule: "!(has(self.spec) && has(self.spec.resources)) || has(self.status) || !has(self.spec.resources.requests) || !has(self.spec.resources.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.spec.resources.requests) || !(k in self.spec.resources.limits) || (string(self.spec.resources.requests[k]) == self.spec.resources.requests[k] ? quantity(self.spec.resources.requests[k]) : quantity('0').add(int(self.spec.resources.requests[k]))).compareTo((string(self.spec.resources.limits[k]) == self.spec.resources.limits[k] ? quantity(self.spec.resources.limits[k]) : quantity('0').add(int(self.spec.resources.limits[k])))) <= 0)"
+        - message: "spec.resources has a request above its limit: raise the limit too"
+          rule: "!(has(self.spec) && has(self.spec.resources)) || (has(oldSelf.spec) && has(oldSelf.spec.resources) && self.spec.resources == oldSelf.spec.resources) || !has(self.spec.resources.requests) || !has(self.spec.resources.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.spec.resources.requests) || !(k in self.spec.resources.limits) || (string(self.spec.resources.requests[k]) == self.spec.resources.requests[k] ? quantity(self.spec.resources.requests[k]) : quantity('0').add(int(self.spec.resources.requests[k]))).compareTo((string(self.spec.resources.limits[k]) == self.spec.resources.limits[k] ? quantity(self.spec.resources.limits[k]) : quantity('0').add(int(self.spec.resources.limits[k])))) <= 0)"
+        - message: "spec.pod.flags cannot have a flag that the operator sets or that endangers the data. Those begin with: name, data-, wal-dir, listen-, initial-cluster, initial-advertise-, advertise-, discovery, force-new-cluster, unsafe-, config-file, proxy, version, help, strict-reconfig-check, quota-backend-bytes, auth-token=, cert-file, key-file, trusted-ca-file, client-cert-auth, auto-tls, peer-cert-, peer-key-file, peer-trusted-ca-file, peer-client-, peer-auto-tls"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.flags)) || has(self.status) || self.spec.pod.flags.all(f, !f.matches('^--(name|data-|wal-dir|listen-|initial-cluster|initial-advertise-|advertise-|discovery|force-new-cluster|unsafe-|config-file|proxy|version|help|strict-reconfig-check|quota-backend-bytes|auth-token(=|$)|cert-file|key-file|trusted-ca-file|client-cert-auth|auto-tls|peer-cert-|peer-key-file|peer-trusted-ca-file|peer-client-|peer-auto-tls)'))"
+        - message: "spec.pod.flags cannot have a flag that the operator sets or that endangers the data. Those begin with: name, data-, wal-dir, listen-, initial-cluster, initial-advertise-, advertise-, discovery, force-new-cluster, unsafe-, config-file, proxy, version, help, strict-reconfig-check, quota-backend-bytes, auth-token=, cert-file, key-file, trusted-ca-file, client-cert-auth, auto-tls, peer-cert-, peer-key-file, peer-trusted-ca-file, peer-client-, peer-auto-tls"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.flags)) || (has(oldSelf.spec) && has(oldSelf.spec.pod) && has(oldSelf.spec.pod.flags) && self.spec.pod.flags == oldSelf.spec.pod.flags) || self.spec.pod.flags.all(f, !f.matches('^--(name|data-|wal-dir|listen-|initial-cluster|initial-advertise-|advertise-|discovery|force-new-cluster|unsafe-|config-file|proxy|version|help|strict-reconfig-check|quota-backend-bytes|auth-token(=|$)|cert-file|key-file|trusted-ca-file|client-cert-auth|auto-tls|peer-cert-|peer-key-file|peer-trusted-ca-file|peer-client-|peer-auto-tls)'))"
+        - message: "spec.pod.containers cannot use the operator's names: kv-node, restore, detach, keep-data, keep-log, place-log"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.containers)) || has(self.status) || self.spec.pod.containers.all(x, !has(x.name) || !(x.name in ['kv-node', 'restore', 'detach', 'keep-data', 'keep-log', 'place-log']))"
+        - message: "spec.pod.containers cannot use the operator's names: kv-node, restore, detach, keep-data, keep-log, place-log"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.containers)) || (has(oldSelf.spec) && has(oldSelf.spec.pod) && has(oldSelf.spec.pod.containers) && self.spec.pod.containers == oldSelf.spec.pod.containers) || self.spec.pod.containers.all(x, !has(x.name) || !(x.name in ['kv-node', 'restore', 'detach', 'keep-data', 'keep-log', 'place-log']))"
+        - message: "spec.pod.initContainers cannot use the operator's names: kv-node, restore, detach, keep-data, keep-log, place-log"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.initContainers)) || has(self.status) || self.spec.pod.initContainers.all(x, !has(x.name) || !(x.name in ['kv-node', 'restore', 'detach', 'keep-data', 'keep-log', 'place-log']))"
+        - message: "spec.pod.initContainers cannot use the operator's names: kv-node, restore, detach, keep-data, keep-log, place-log"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.initContainers)) || (has(oldSelf.spec) && has(oldSelf.spec.pod) && has(oldSelf.spec.pod.initContainers) && self.spec.pod.initContainers == oldSelf.spec.pod.initContainers) || self.spec.pod.initContainers.all(x, !has(x.name) || !(x.name in ['kv-node', 'restore', 'detach', 'keep-data', 'keep-log', 'place-log']))"
+        - message: "spec.pod.volumes cannot use the operator's names: data, log, tmp, client-tls, peer-tls, jwt, snapshot"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.volumes)) || has(self.status) || self.spec.pod.volumes.all(x, !has(x.name) || !(x.name in ['data', 'log', 'tmp', 'client-tls', 'peer-tls', 'jwt', 'snapshot']))"
+        - message: "spec.pod.volumes cannot use the operator's names: data, log, tmp, client-tls, peer-tls, jwt, snapshot"
+          rule: "!(has(self.spec) && has(self.spec.pod) && has(self.spec.pod.volumes)) || (has(oldSelf.spec) && has(oldSelf.spec.pod) && has(oldSelf.spec.pod.volumes) && self.spec.pod.volumes == oldSelf.spec.pod.volumes) || self.spec.pod.volumes.all(x, !has(x.name) || !(x.name in ['data', 'log', 'tmp', 'client-tls', 'peer-tls', 'jwt', 'snapshot']))"
     served: true
     storage: true
     subresources:
