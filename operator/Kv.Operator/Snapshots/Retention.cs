@@ -23,7 +23,7 @@ public static class Retention
             return [.. failed];
 
         DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
-        V1KvSnapshot? lastKept = over.Where(IsCounted).ElementAtOrDefault(Math.Max(1, retention.KeepLast ?? 1) - 1);
+        V1KvSnapshot? lastKept = Counted(over).ElementAtOrDefault(Math.Max(1, retention.KeepLast ?? 1) - 1);
         IEnumerable<V1KvSnapshot> good = over.SkipWhile(each => each != lastKept).Skip(1).Where(SnapshotReport.IsGood)
             .Where(each => (oldest is null || TimeOf(each) < oldest) && !(each.Status.LockedUntil >= now.UtcDateTime));
         return [.. failed, .. good];
@@ -35,7 +35,7 @@ public static class Retention
         V1KvSnapshot snapshot, IEnumerable<V1KvSnapshot> group, SnapshotRetention? retention, DateTime[] runs)
     {
         DateTime taken = TimeOf(snapshot);
-        int lacking = (retention?.KeepLast ?? 1) - group.Count(each => TimeOf(each) > taken && IsCounted(each));
+        int lacking = (retention?.KeepLast ?? 1) - Counted(group).Count(each => TimeOf(each) > taken);
         if (retention is null or { KeepLast: null, KeepFor: null } || lacking > runs.Length)
             return null;
         DateTime? aged = DurationText.Parse(retention.KeepFor) is { } span ? After(taken, span) : taken;
@@ -54,6 +54,8 @@ public static class Retention
         ? new[] { snapshot.Status.CompletedAt ?? DateTime.UnixEpoch, snapshot.CreationTimestamp() }.Min()!.Value
         : snapshot.Status?.CompletedAt ?? snapshot.CreationTimestamp() ?? DateTime.UnixEpoch;
 
-    private static bool IsCounted(V1KvSnapshot snapshot) =>
-        SnapshotReport.IsProven(snapshot) && !SchedulePlan.IsExtraRun(snapshot);
+    /// <summary>A change of the settings repeats a copy. Only the first copy of each snapshot counts.</summary>
+    private static IEnumerable<V1KvSnapshot> Counted(IEnumerable<V1KvSnapshot> snapshots) => snapshots
+        .Where(each => SnapshotReport.IsProven(each) && !SchedulePlan.IsExtraRun(each))
+        .GroupBy(each => each.Spec.CopyOf ?? each.Name()).Select(same => same.MinBy(TimeOf)!);
 }

@@ -59,6 +59,20 @@ public sealed class RetentionTests
             ["s7", "s9", "s11"], Retention.Expired(all, retention: null, Now).Select(each => each.Name()));
     }
 
+    [Theory]
+    [InlineData(1, "s2 s3")]
+    [InlineData(2, "s3")]
+    public void A_repeated_copy_takes_the_place_of_no_other(int keepLast, string expired)
+    {
+        V1KvSnapshot[] copies = [.. Enumerable.Range(0, 4).Select(index => Made(index, "Done", index))];
+        foreach ((int index, V1KvSnapshot copy) in copies.Index())
+            copy.Spec = new() { CopyOf = $"original-{Math.Max(1, index)}" };
+
+        Assert.Equal(
+            expired.Split(' '),
+            Retention.Expired(copies, new() { KeepLast = keepLast }, Now).Select(each => each.Name()));
+    }
+
     private static V1KvSnapshot Any(Random random, int index)
     {
         string phase = new[] { "Done", "Done", "Failed", "Running", "Pending" }[random.Next(5)];
