@@ -74,6 +74,17 @@ internal static class Spread
         };
     }
 
+    /// <summary>Requires a node without members, apart from the admitted ones, unless the pod has such a rule.
+    /// </summary>
+    public static void AvoidMembers(V1Pod pod, ClusterLayout layout, string[] admitted)
+    {
+        V1LabelSelector others = Members(layout);
+        others.MatchExpressions = [new() { Key = Names.Member, OperatorProperty = "NotIn", Values = admitted }];
+        V1PodAntiAffinity rules = (pod.Spec.Affinity ??= new V1Affinity()).PodAntiAffinity ??= new();
+        rules.RequiredDuringSchedulingIgnoredDuringExecution ??=
+            [new V1PodAffinityTerm { LabelSelector = others, TopologyKey = HostKey }];
+    }
+
     /// <summary>Lets a new member take the node or zone of one that is leaving. Anti-affinity works in both directions,
     /// so each pod also admits the one that is labelled as its own replacement.</summary>
     public static void Overlook(V1Pod pod, ClusterLayout layout, string[] leaving)

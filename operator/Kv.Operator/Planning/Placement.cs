@@ -4,7 +4,11 @@ namespace Kv.Operator.Planning;
 public sealed record Place(string Node, string Zone);
 
 /// <summary>Comma-separated names. They are strings so that equal actions compare as equal.</summary>
-public sealed record AvoidedPlaces(string Nodes, string Zones);
+public sealed record AvoidedPlaces(string Nodes, string Zones)
+{
+    /// <summary>Whether the nodes are avoided only because of the members that stay on them.</summary>
+    public bool AreFull { get; init; }
+}
 
 /// <summary>Where the voters run, and how a move would change that.
 ///

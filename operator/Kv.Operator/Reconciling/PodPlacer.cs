@@ -11,6 +11,8 @@ namespace Kv.Operator.Reconciling;
 /// the template, so it makes no pod outdated.</summary>
 internal sealed class PodPlacer(IKubernetesClient client)
 {
+    private const string KarpenterDefinition = "nodepools.karpenter.sh";
+
     public async Task PlaceAsync(
         V1Pod pod,
         ClusterLayout layout,
@@ -18,7 +20,39 @@ internal sealed class PodPlacer(IKubernetesClient client)
         AvoidedPlaces? avoided,
         CancellationToken cancellationToken)
     {
-        Spread.Avoid(pod, avoided);
+        await FitAsync(pod, layout, observation, cancellationToken);
+        bool inspects = pod.GetAnnotation(Api.Names.Inspects) is not null;
+
+        // Karpenter adds no node for a pod that names nodes. In doubt, only the pod that may wait for days names them.
+        if (avoided is not { AreFull: true } || !(await HasKarpenterAsync(cancellationToken) ?? !inspects))
+        {
+            Spread.Avoid(pod, avoided);
+        }
+        else if (inspects)
+        {
+            string[] full = avoided.Nodes.Split(',');
+            IEnumerable<ObservedPod> elsewhere = observation.Observed.Pods.Where(each => !full.Contains(each.Node));
+            Spread.AvoidMembers(pod, layout, [pod.Name(), .. elsewhere.Select(each => each.Member)]);
+        }
+    }
+
+    /// <returns>Null if the operator may not find out.</returns>
+    private async Task<bool?> HasKarpenterAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await client.GetAsync<V1CustomResourceDefinition>(
+                KarpenterDefinition, cancellationToken: cancellationToken) is not null;
+        }
+        catch (KubernetesException refused) when (refused.IsForbidden)
+        {
+            return null;
+        }
+    }
+
+    private async Task FitAsync(
+        V1Pod pod, ClusterLayout layout, Observation observation, CancellationToken cancellationToken)
+    {
         if (layout.Spec.Scheduling is not ({ NodeSpread: Api.SpreadRule.Required } or
             { ZoneSpread: Api.SpreadRule.Required }))
         {

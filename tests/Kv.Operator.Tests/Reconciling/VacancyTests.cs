@@ -65,6 +65,27 @@ public sealed class VacancyTests
         Assert.DoesNotContain(world.Reasons, each => each.Reason == "PodUnschedulable");
     }
 
+    [Theory]
+    [InlineData(SpreadRule.Required)]
+    [InlineData(SpreadRule.Preferred)]
+    public async Task No_new_pod_names_a_node_where_Karpenter_would_ignore_it(SpreadRule rule)
+    {
+        using var world = new Harness();
+        world.Api.Add(new V1CustomResourceDefinition { Metadata = new() { Name = "nodepools.karpenter.sh" } });
+        SimulatedNodes nodes = await FormAsync(world, 3, SimulatedNodes.Zone, new() { NodeSpread = rule });
+
+        nodes.SwitchOff("node-1");
+        await world.RunAsync(minutes: 13);
+        Assert.True(world.Members.IsVoter("demo-1"));
+        nodes.Add();
+        await world.StepUntilAsync(() => world.Cluster!.Status.Phase == "Running", stepsMax: 40);
+
+        Assert.Equal("node-3", nodes.Of("demo-3"));
+        Assert.DoesNotContain(
+            world.Api.Journal.Select(change => change.Object).OfType<V1Pod>(),
+            pod => pod.Spec.Affinity?.NodeAffinity is not null);
+    }
+
     private static SchedulingSpec Strict() =>
         new() { NodeSpread = SpreadRule.Required, ZoneSpread = SpreadRule.Required };
 

@@ -45,7 +45,7 @@ public static class VacancyRules
         string nodes = string.Join(',', context.Ready.Select(member => member.Place?.Node).OfType<string>()
             .CountBy(node => node).Where(node => node.Value >= most).Select(node => node.Key)
             .Order(StringComparer.Ordinal));
-        return context.Desired.SpreadsOverNodes && nodes.Length > 0 ? new AvoidedPlaces(nodes, "") : null;
+        return context.Desired.SpreadsOverNodes && nodes.Length > 0 ? new(nodes, "") { AreFull = true } : null;
     }
 
     private static IEnumerable<MemberContext> Doubtful(PlanContext context) => context.Voters.Where(member =>
