@@ -110,12 +110,18 @@ public abstract record ClusterAction(string Why)
 
     public sealed record Join(string Member, int Serial, bool IsSeed, string Why) : ClusterAction(Why)
     {
-        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now) =>
-            record.ExpectingChange()
+        /// <summary>The template that the member tries; null for the newest that has served.</summary>
+        internal string? RollsTo { get; init; }
+
+        public override ClusterRecord RecordIntent(ClusterRecord record, DateTimeOffset now)
+        {
+            ClusterRecord joined = record.ExpectingChange()
                 .With(new MemberRecord(Member, Serial) { Since = now, IsSeed = IsSeed, Reason = Why }) with
             {
                 NextSerial = Math.Max(record.NextSerial, Serial + 1),
             };
+            return RollsTo is null ? joined : joined.Rolling(Member, RollsTo);
+        }
     }
 
     /// <summary>Restores a member that is missing from the record.</summary>

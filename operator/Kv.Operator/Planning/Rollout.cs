@@ -24,6 +24,11 @@ public sealed class Rollout(PlanContext context)
     /// <summary>Whether another attempt would be an outage, with nothing to show that it can succeed.</summary>
     public bool NeedsPerson => Failure is { ShowsInCheck: false } && context.Quorum.Voters <= 2;
 
+    /// <summary>Whether the next new member tries the desired template. The member on which it failed may have been
+    /// tied to other nodes by its volume. That is now deleted, and the member serves until it is replaced.</summary>
+    public bool TriesNewVolume => context.Members.Any(member => member.Name == Failure?.Member &&
+        member is { IsHealthy: true, Volume.IsTerminating: true } && WayBackOf(member) is { HasOtherPlacement: true });
+
     private string Desired => context.Desired.Template;
 
     /// <summary>The template for the next pod of this name; null for the desired one.</summary>
@@ -52,6 +57,8 @@ public sealed class Rollout(PlanContext context)
     {
         At = context.Now,
         Attempts = 1 + (context.Observed.Record.FailedRollout?.Attempts ?? 0),
-        ShowsInCheck = member.Pod?.Trouble == PodProblem.ImageMissing,
+
+        // Before a repeated attempt, the check has had its chance.
+        ShowsInCheck = member.Pod?.Trouble == PodProblem.ImageMissing && context.Observed.Record.FailedRollout is null,
     };
 }

@@ -25,13 +25,16 @@ public sealed class RolloutCheck
         bool isDue = failed is null
             ? context.IsRolloutDeferred && context.Rollout.Proven is { } proven && proven.BuildsAs != template
             : context.Now >= context.Rollout.RetryAt;
-        if (!isDue || _passed == (template, failed?.At) ||
-            context.Desired is not { IsPaused: false, IsDeleting: false, IsHibernated: false })
+        if (!isDue || context.Desired is not { IsPaused: false, IsDeleting: false, IsHibernated: false } ||
+            (failed is null && _passed.Template == template))
         {
             return observed;
         }
 
-        (bool isOver, string? error) = await RunAsync(client, JobOf(layout, template), context.Now, cancellationToken);
+        // The pass that saw the Job succeed may have saved nothing.
+        (bool isOver, string? error) = _passed == (template, failed?.At)
+            ? (true, null)
+            : await RunAsync(client, JobOf(layout, template), context.Now, cancellationToken);
         if (!isOver)
             return observed with { AwaitsCheck = true };
         if (error is not null)
@@ -40,8 +43,8 @@ public sealed class RolloutCheck
         }
         else
         {
-            failed = failed is { Attempts: 0 } ? null : failed;
             _passed = (template, failed?.At);
+            failed = failed is { Attempts: 0 } ? null : failed;
         }
 
         return observed with { Record = observed.Record with { FailedRollout = failed } };

@@ -118,6 +118,63 @@ public sealed class WayBackTests : IAsyncLifetime
         Assert.Equal(_world.Cluster!.Spec.Image, Status.Image);
     }
 
+    /// <summary>With a cache, each action is planned twice, and only the second plan is saved.</summary>
+    [Fact]
+    public async Task A_rollout_begins_once_its_failed_check_passes_in_the_window()
+    {
+        using var world = new Harness(isCacheBehind: true);
+        await world.SettleAsync();
+        world.Change(cluster => cluster.Spec.RolloutWindows = Mistakes.Window());
+        world.Change(cluster => Mistakes.All["image"](cluster.Spec));
+        await world.StepUntilAsync(() => world.Cluster!.Status.FailedRollout is not null, stepsMax: 20);
+
+        world.Kubelet.ProblemOf = _ => PodProblem.None;
+        world.Change(cluster => cluster.Spec.RolloutWindows = null);
+        world.Clock.Advance(TimeSpan.FromMinutes(5));
+        world.Api.Forbids = made =>
+        {
+            if (made is V1Job job)
+                world.Api.Remove<V1Pod>(job.Name()); // The pod of the Job before it is already gone.
+            return null;
+        };
+
+        await world.SettleAsync(stepsMax: 100);
+    }
+
+    [Fact]
+    public async Task A_sole_member_is_not_stopped_a_third_time_for_an_error_that_the_check_has_missed()
+    {
+        Edit(spec => spec.Replicas = 1);
+        await _world.SettleAsync();
+        _world.Api.Forbids = made => made is V1Job ? "exceeded quota" : null;
+        await FailAsync("image");
+
+        for (int day = 0; day < 2; day++)
+        {
+            _world.Clock.Advance(TimeSpan.FromDays(1));
+            await _world.RunAsync(minutes: 2);
+        }
+
+        Assert.Equal((1, 2), (Status.ReadyReplicas, Status.FailedRollout!.Attempts));
+    }
+
+    [Theory]
+    [InlineData("node-4", "node-4")]
+    [InlineData("mistyped", "node-3")]
+    public async Task A_replacement_tries_the_nodes_that_the_old_volume_could_not_reach(string wanted, string reached)
+    {
+        _nodes.Add();
+        _nodes.Add();
+        Edit(spec => spec.Scheduling =
+            new() { NodeSelector = new Dictionary<string, string> { [SimulatedNodes.Host] = wanted } });
+        await _world.RunAsync(minutes: 12);
+
+        _world.Api.MarkDeleted<V1PersistentVolumeClaim>($"data-{Status.FailedRollout!.Member}");
+        await _world.StepUntilAsync(() => _world.Members.IsVoter("demo-3"), stepsMax: 400);
+
+        Assert.Equal((reached, 4), (_nodes.Of("demo-3"), _world.Members.VoterCount));
+    }
+
     [Fact]
     public async Task A_sole_member_is_not_stopped_again_for_a_change_that_no_check_can_judge()
     {

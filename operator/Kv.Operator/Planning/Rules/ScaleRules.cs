@@ -40,7 +40,10 @@ public static class ScaleRules
             context.Desired.MemberName(serial),
             serial,
             IsSeed: false,
-            $"spec.replicas is {context.Desired.Replicas}, and the member count is {context.StayingCount}.");
+            $"spec.replicas is {context.Desired.Replicas}, and the member count is {context.StayingCount}.")
+        {
+            RollsTo = context.Rollout.TriesNewVolume ? context.Desired.Template : null,
+        };
     }
 
     private static ClusterAction? Shrink(PlanContext context)
