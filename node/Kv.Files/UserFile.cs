@@ -91,6 +91,25 @@ public static class UserFile
 
     public static string DirectoryOf(string path) => Path.GetDirectoryName(path) is [_, ..] parent ? parent : ".";
 
+    /// <summary>Resolves ".." as text, also after a link. etcd does that when it appends to its data directory.
+    /// </summary>
+    public static string Clean(string path)
+    {
+        string[] names = path.Split('/');
+        if (!names.Contains(".."))
+            return path;
+        List<string> kept = [];
+        foreach (string name in names.Where(name => name is not ("" or ".")))
+        {
+            if (name == ".." && kept is [.., not ".."])
+                kept.RemoveAt(kept.Count - 1);
+            else
+                kept.Add(name);
+        }
+
+        return path[0] == '/' ? $"/{string.Join('/', kept)}" : string.Join('/', kept.DefaultIfEmpty("."));
+    }
+
     /// <summary>Returns a path that ends in the directory's own name, so that a suffix makes it a sibling.</summary>
     public static string ToNamedDirectory(string path) => Path.GetFileName(path.TrimEnd('/')) is "" or "." or ".."
         ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(path))

@@ -125,14 +125,19 @@ internal sealed class ClusterClient(ClientSettings settings, Terminal terminal) 
         }
     }
 
+    /// <summary>When etcd with TLS stops, it ends its streams without a status.</summary>
+    internal static bool IsDown(Status status) => status
+        is { StatusCode: StatusCode.Unavailable or StatusCode.Cancelled }
+        or { DebugException: IOException or HttpRequestException }
+        or { Detail: "server closed the stream without sending trailers" };
+
     /// <summary>Returns if the call should be retried, and throws otherwise.</summary>
     private void OnFailed(MemberConnection member, Status status, CallPolicy policy)
     {
         if (IsIdentityStale(status.Detail))
             return;
         bool isLearner = status.Detail == "etcdserver: rpc not supported for learner";
-        bool isDown = status.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled
-            || status.DebugException is IOException or HttpRequestException;
+        bool isDown = IsDown(status);
         bool wasNotSent = status.DebugException is HttpRequestException
         {
             HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError

@@ -18,16 +18,16 @@ namespace Kv.Replication;
 /// </code></summary>
 public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
 {
-    public string Root => dataDirectory;
+    public string Root { get; } = UserFile.Clean(dataDirectory);
 
-    public string Log { get; } =
-        walDirectory.Length > 0 ? WithParent(walDirectory) : Path.Combine(dataDirectory, "member", "wal");
+    public string Log =>
+        walDirectory.Length > 0 ? WithParent(UserFile.Clean(walDirectory)) : Path.Combine(Member, "wal");
 
-    public string Snapshots { get; } = Path.Combine(dataDirectory, "member", "snap");
+    public string Snapshots => Path.Combine(Member, "snap");
 
     public string PageFile => Path.Combine(Snapshots, "db");
 
-    public string Member => Path.Combine(dataDirectory, "member");
+    public string Member => Path.Combine(Root, "member");
 
     public string PrefixQuotas => Path.Combine(Member, "prefix-quotas");
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kv.Files;
 using Kv.Primitives;
 using Microsoft.Extensions.Logging;
 
@@ -111,8 +112,8 @@ internal static class SettingsBinder
 
     public static StorageSettings Storage(Settings settings)
     {
-        string directory = settings.Text("data-dir");
-        string walDirectory = settings.Text("wal-dir");
+        string directory = UserFile.Clean(settings.Text("data-dir"));
+        string walDirectory = UserFile.Clean(settings.Text("wal-dir"));
         long quota = settings.Integer("quota-backend-bytes");
         var interval = settings.Duration("backend-batch-interval");
         int operations = settings.Count("backend-batch-limit");

@@ -66,7 +66,7 @@ internal sealed class MemberOptions(Func<string, string?> variables)
             Members = RestoreOptions.ReadMembers(
                 parsed.GetRequiredValue(_members), self, parsed.GetRequiredValue(_urls)),
             Token = parsed.GetRequiredValue(_token),
-            DataDirectory = parsed.GetValue(_data) is { Length: > 0 } directory ? directory : $"{self}.etcd",
+            DataDirectory = parsed.GetValue(_data) is [_, ..] directory ? UserFile.Clean(directory) : $"{self}.etcd",
             WalDirectory = parsed.GetRequiredValue(_wal),
             SkipsHashCheck = false,
             BumpRevision = raise,

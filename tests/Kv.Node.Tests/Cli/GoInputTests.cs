@@ -2,6 +2,7 @@ using System.Net;
 using Kv.Client;
 using Kv.Files;
 using Kv.Primitives;
+using Kv.Replication;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
 using Kv.Testing;
@@ -84,6 +85,14 @@ public sealed class GoInputTests
         Directory.CreateDirectory(folder["\uFFFD/member"]);
         Assert.True(new RealDisk().DirectoryExists(folder[$"{RawText.Decode([0xff])}/member"]));
     }
+
+    [Theory]
+    [InlineData("/srv/current/../data", "/srv/data")]
+    [InlineData("../a/./../../data/", "../../data")]
+    [InlineData("link/..", ".")]
+    [InlineData("./a..b", "./a..b")]
+    public void A_data_directory_is_where_etcd_has_put_it(string given, string found) =>
+        Assert.Equal($"{found}/member/snap/db", new MemberFiles(given).PageFile);
 
     [Fact]
     public void A_draft_replaces_a_leftover_but_not_one_in_use()

@@ -2,6 +2,7 @@ using System.Net;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Client;
+using Kv.Ctl.Connections;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 
@@ -121,6 +122,7 @@ public sealed class ClientChannelTests
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(async () => await client.EchoAsync(new Note()));
         Assert.Equal(StatusCode.Internal, thrown.StatusCode);
         Assert.Equal("server closed the stream without sending trailers", thrown.Status.Detail);
+        Assert.True(ClusterClient.IsDown(thrown.Status));
 
         using AsyncServerStreamingCall<Note> call = client.Count(new Note());
         Assert.True(await call.ResponseStream.MoveNext());
