@@ -36,6 +36,20 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
             return null;
         }
 
+        if (await DryRunAsync(layout, cancellationToken) is not { } refused)
+            return null;
+
+        // A policy that also rejects the present template, for example for lack of the default memory, proves nothing.
+        bool isInvalid = refused.IsInvalid && (layout.WithTemplate(known.LastOrDefault()?.Spec) is not { } present ||
+            await DryRunAsync(present, cancellationToken) is not { IsInvalid: true });
+        bool wasRefused = settings.Refused == true && settings.ObservedGeneration == layout.Cluster.Generation();
+        return isInvalid || (wasRefused && !refused.IsRefusal)
+            ? $"The API server rejected an object of this cluster: {refused.Status.Message}"
+            : null;
+    }
+
+    private async Task<KubernetesException?> DryRunAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    {
         try
         {
             V1Pod pod = MemberPod.Build(layout, $"{layout.Name}-trial", PodStart.Resume, "", isServing: false);
@@ -45,10 +59,7 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
         }
         catch (KubernetesException refused)
         {
-            bool wasRefused = settings.Refused == true && settings.ObservedGeneration == layout.Cluster.Generation();
-            return refused.IsInvalid || (wasRefused && !refused.IsForbidden)
-                ? $"The API server rejected an object of this cluster: {refused.Status.Message}"
-                : null;
+            return refused;
         }
     }
 }

@@ -28,6 +28,10 @@ public sealed class ScheduleReconciler(
         V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(name, @namespace, cancellationToken);
         if (cluster is null || cluster.DeletionTimestamp() is not null)
             return null;
+
+        // A status that a backup tool has restored describes the original, until the cluster's controller discards it.
+        if (cluster.Status?.ObservedUid is { } writtenFor && writtenFor != cluster.Uid())
+            return TimeSpan.FromSeconds(1);
         if (cluster.Spec.Snapshots is null)
         {
             await WriteAsync(cluster, status: null, [], cancellationToken);

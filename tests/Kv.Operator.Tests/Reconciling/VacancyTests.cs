@@ -21,13 +21,15 @@ public sealed class VacancyTests
         nodes.SwitchOff("node-1");
         await world.RunAsync(minutes: 13);
         nodes.Evict("node-2"); // Its node is free for a moment.
+        world.Change(cluster => cluster.Spec.Storage.Size = "1025Mi");
         await world.RunAsync(minutes: 2);
+        Assert.Equal(1025 << 20, world.ClaimOf("demo-0")!.Status.Capacity["storage"].ToInt64());
         Assert.Contains("demo-1 keeps its vote", world.Cluster!.Status.Message, StringComparison.Ordinal);
         if (returns)
             nodes.Restore("node-1");
         else
             nodes.Add();
-        await world.StepUntilAsync(() => world.Cluster!.Status.Phase == "Running", stepsMax: 40);
+        await world.StepUntilAsync(() => world.Cluster!.Status.Phase == "Running", stepsMax: 80);
 
         Assert.Equal((returns, 3), (world.Members.IsVoter("demo-1"), world.Members.VoterCount));
         Assert.Equal(returns, world.ClaimOf("demo-3") is null);

@@ -110,17 +110,19 @@ public static class TemplateRules
     private static TimeSpan PatienceWith(PlanContext context, ObservedPod pod)
     {
         (ClusterRecord record, PlanTimeouts times) = (context.Observed.Record, context.Desired.Times);
+
+        // If a rollout has stopped the member, its old settings are known to work. Otherwise a slow start may finish.
+        bool wasServing = record.MembersBeforeRoll.Length > 0;
+        if (pod is { AwaitsStart: false, Trouble: PodProblem.None })
+            return wasServing || context.Quorum.Holds ? times.RollDeadline : times.LearnerDeadline;
         if (context.Quorum.Holds || context.Members.Count < 3)
             return Exits(pod) ? times.FailingBeforeChange : times.RollDeadline;
 
-        // The others wait for this member's vote. If a rollout has stopped it, its old settings are known to work.
-        bool wasServing = record.MembersBeforeRoll.Length > 0;
+        // The others wait for this member's vote.
         if (Exits(pod) || pod.Trouble == PodProblem.Unschedulable)
             return wasServing ? TimeSpan.Zero : times.FailingBeforeChange;
-        if (!pod.AwaitsStart)
-            return times.RollDeadline;
 
-        // Otherwise a slow pull or mount must not defeat every attempt.
+        // A slow pull or mount must not defeat every attempt.
         return times.FailingBeforeChange * (wasServing ? 1 : 2 * (1 + (record.FailedRollout?.Attempts ?? 0)));
     }
 
@@ -131,7 +133,8 @@ public static class TemplateRules
             return false;
         if (member.Record.Phase == MemberPhase.Joining && !member.IsVoter && pod.Trouble != PodProblem.None)
             return true;
-        return member.FailingFor >= (Exits(pod) ? times.FailingBeforeChange : times.SilentBeforeRestart);
+        return member.FailingFor >=
+            (Exits(pod) ? times.FailingBeforeChange : pod.AwaitsStart ? times.SilentBeforeRestart : times.RollDeadline);
     }
 
     /// <summary>Whether the pod would lack a node with either template, as during a drain.</summary>

@@ -21,9 +21,10 @@ public static class VacancyRules
             context.Desired.MemberName(serial), serial, IsSeed: false, $"It is to replace {failed.Name}.");
     }
 
+    /// <summary>The wait can take days, so the volumes of the other members still grow.</summary>
     public static ClusterAction? Await(PlanContext context) =>
         Doubtful(context).FirstOrDefault(member => AwaitsPlace(context, member)) is { } failed
-            ? context.Wait(
+            ? (ClusterAction?)(VolumeRules.Grow(context) as ClusterAction.GrowVolume) ?? context.Wait(
                 $"a place for the replacement of {failed.Name}{context.Joiner?.ProblemSuffix}. Until then " +
                 $"{failed.Name} keeps its vote. Bring its node back, or add a node")
             : null;
