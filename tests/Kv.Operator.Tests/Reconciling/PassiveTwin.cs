@@ -15,6 +15,14 @@ internal sealed class PassiveTwin(Harness world, SimulatedNodes nodes)
         {
             if (nodes.Of(voter) is not { } node)
                 continue;
+
+            // A member that takes the node of an absent one gains no vote by that.
+            if (_nodes.TryGetValue(voter, out string? left) &&
+                _nodes.Keys.FirstOrDefault(name => _nodes[name] == node && nodes.Of(name) is null) is { } displaced)
+            {
+                _nodes[displaced] = left;
+            }
+
             string? removed = _nodes.Keys.FirstOrDefault(name => !world.Members.IsVoter(name));
             bool hasOwnNode = !_nodes.Any(each => each.Key != removed && each.Value == node);
             if (_nodes.ContainsKey(voter) || (removed is not null && hasOwnNode && _nodes.Remove(removed)))
