@@ -9,7 +9,7 @@ public sealed class VolumeTests(VolumeServer server) : StoreTests<VolumeServer>(
 {
     [Theory]
     [InlineData("size=2m", "No space left on device")]
-    [InlineData("ro", "Read-only file system")]
+    [InlineData("ro", "read-only file system")]
     public async Task A_full_or_failing_volume_is_named_and_keeps_no_file(string options, string cause)
     {
         await using BackupTool tool = await StartAsync(Server, mebibytes: 4);
