@@ -110,7 +110,8 @@ public sealed class ArchiveCommands
                 point = await archive.ReplayAsync(target, replay, token);
                 return Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
             });
-            return ($"{folder.Url}, timeline {point!.Timeline}, entry {point.Index}", "");
+            string name = $"{folder.Url}, timeline {point!.Timeline}, entry {point.Index}";
+            return (name, "", (string?)SnapshotJson.Of(point));
         }));
         if (point is not null)
             return SnapshotJson.Of(point);
@@ -118,7 +119,7 @@ public sealed class ArchiveCommands
         // The directory exists. A pod, which passes --data-marker, runs this at every start, so that is no error. A
         // manual run must fail, or the user would mistake the old directory for the restored one.
         return _member.HasMarkerFlag(parsed)
-            ? $"{options.DataDirectory} already exists: nothing to restore"
+            ? staged.FindResult() ?? $"{options.DataDirectory} already exists: nothing to restore"
             : throw new CommandFailedException($"data-dir \"{options.DataDirectory}\" not empty");
     }
 

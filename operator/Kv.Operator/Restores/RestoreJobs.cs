@@ -72,6 +72,15 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         JobResult result = await _runner.ReadAsync(job, cancellationToken);
         if (result.HasSucceeded)
             return new JobState.Done(result.Output);
+
+        // A drain also removes pods that have ended. The next Job finds the data, and gives the same result.
+        if (SnapshotJob.IsComplete(job) &&
+            clock.GetUtcNow().UtcDateTime < context.Restore.CreationTimestamp()?.AddSeconds(DeadlineSeconds))
+        {
+            await client.DeleteAsync(job, "Background", cancellationToken);
+            return new JobState.Running("");
+        }
+
         V1JobCondition? failure = SnapshotJob.FailureOf(job);
         TimeSpan? waited = clock.GetUtcNow().UtcDateTime - (result.AttemptSince ?? job.CreationTimestamp());
         bool isStuck = result.Trouble is not null && waited >= (result.HasPods ? StartMax : RejectionMax);

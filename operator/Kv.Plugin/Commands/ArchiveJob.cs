@@ -17,6 +17,8 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
     /// counts the previous Job.</summary>
     private const int RefusalsMax = 3;
 
+    private const int AttemptsMax = 3;
+
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan RefusedMax = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan WithoutPodMax = TimeSpan.FromSeconds(45);
@@ -101,6 +103,21 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
     /// <returns>The log, and why it is not complete.</returns>
     public async Task<(string Log, string? Failure)> RunAsync(string[] flags, Func<string, bool> isComplete)
     {
+        // A repeated undo would report its own writes as conflicts.
+        bool writes = flags.Any(flag => flag.StartsWith("--apply=", StringComparison.Ordinal));
+        for (int attempt = 1; ; attempt++)
+        {
+            if (await TryRunAsync(flags, isComplete) is { } result)
+                return result;
+            if (writes || attempt == AttemptsMax)
+                return ("", "its pod was evicted or deleted");
+            await Console.Error.WriteLineAsync("The Job's pod was evicted or deleted. Trying again.");
+        }
+    }
+
+    /// <returns>Null if the pod was taken away.</returns>
+    private async Task<(string Log, string? Failure)?> TryRunAsync(string[] flags, Func<string, bool> isComplete)
+    {
         string name = (await run.Kubectl.CreateAsync(Build(flags))).Name();
         string? refusal;
         try
@@ -120,10 +137,10 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         // Retry with the archiver's own memory limit, which the namespace is known to admit.
         run.Screen.Line($"The pod was refused: {refusal}. Trying again with the archiver's memory limit.");
         _memoryBytes = null;
-        return await RunAsync(flags, isComplete);
+        return await TryRunAsync(flags, isComplete);
     }
 
-    /// <returns>Why the Job cannot create its pod; null once the pod has started.</returns>
+    /// <returns>Why the Job cannot create its pod; null once the pod has started or is lost.</returns>
     private async Task<string?> WaitForPodAsync(string name)
     {
         var clock = Stopwatch.StartNew();
@@ -138,28 +155,33 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
                 continue;
             }
 
+            if ((await run.Kubectl.FindAsync($"job/{name}")).Number("status.failed") > 0)
+                return null;
             JsonNode[] refusals = (await run.Kubectl.FindAsync(
                 "events", $"--field-selector=involvedObject.name={name},reason=FailedCreate")).Items("items");
             bool isLasting = refusals.Sum(each => each.Number("count") ?? 1) >= RefusalsMax;
             if (refusals is [.., var last] && (isLasting || clock.Elapsed > RefusedMax))
                 return last.Text("message").TrimEnd('.');
-            if (clock.Elapsed > WithoutPodMax && await HasNoPodAsync(name))
+            if (clock.Elapsed > WithoutPodMax && await GetPodAsync(name) is null)
                 return "no event says why. Check the namespace's LimitRanges, quotas and admission policies";
         }
 
         throw new PluginException($"the pod of job/{name} has not started within --wait-minutes");
     }
 
-    private async Task<(string Log, string? Failure)> FinishAsync(string name, Func<string, bool> isComplete)
+    private async Task<(string Log, string? Failure)?> FinishAsync(string name, Func<string, bool> isComplete)
     {
         await run.Change.FollowAsync(
             $"job/{name}",
             each => each.Number("status.succeeded") > 0 || each.Number("status.failed") > 0,
             "status.message");
+        JsonNode? pod = await GetPodAsync(name);
+        if (pod is null || pod.At("metadata.deletionTimestamp") is not null || pod.Text("status.reason") == "Evicted")
+            return null;
         string output = await run.Kubectl.RunAsync("logs", $"job/{name}");
         if (isComplete(output))
             return (output, null);
-        JsonNode? ended = (await FindPodAsync(name)).Items("status.containerStatuses")
+        JsonNode? ended = pod.Items("status.containerStatuses")
             .FirstOrDefault(each => each.Text("name") == "archiver").At("state.terminated");
         string error = UndoOutput.TryParse(ended.Text("message")).At("error")?.Text()
             ?? new UndoOutput(output).OtherText;
@@ -177,8 +199,8 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         (await run.Kubectl.FindAsync("pods", $"--selector=job-name={name}")).Items("items").FirstOrDefault();
 
     // Unlike FindPodAsync, this throws if the API server is unreachable, so an outage is not reported as a rejection.
-    private async Task<bool> HasNoPodAsync(string name) =>
-        (await run.Kubectl.GetAsync("pods", $"--selector=job-name={name}")).Items("items").Length == 0;
+    private async Task<JsonNode?> GetPodAsync(string name) =>
+        (await run.Kubectl.GetAsync("pods", $"--selector=job-name={name}")).Items("items").FirstOrDefault();
 
     private static string? ObstacleOf(JsonNode pod) => pod.Items("status.conditions")
         .Where(each => each.Text("type") == "PodScheduled").Select(each => each.Text("message"))

@@ -183,8 +183,10 @@ public sealed class ArchiveCommandTests : IDisposable
             "restore", "--timeline=1", $"--to-index={index}", $"--data-dir={settings.DataDirectory}", "--name=m1",
             $"--initial-cluster=m1={settings.PeerUrl}", $"--initial-advertise-peer-urls={settings.PeerUrl}",
         ];
-        (await RunAsync(restore)).MustSucceed();
+        ProgramRun first = await RunAsync(restore);
+        first.MustSucceed();
         MustFail(await RunAsync(restore), "not empty");
+        Assert.Equal(first.Output, (await RunAsync([.. restore, $"--data-marker={_folder["marker"]}"])).Output);
 
         await using NodeProcess etcd = await NodeProcess.StartAsync(NodeProgram.Etcd35, settings);
         using var client = new ApiClient(etcd.Url);

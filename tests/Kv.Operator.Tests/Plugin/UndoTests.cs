@@ -104,6 +104,20 @@ public sealed class UndoTests : IDisposable
     }
 
     [Fact]
+    public async Task An_evicted_job_is_repeated_unless_it_may_have_written()
+    {
+        const string Evicted = """{"items":[{"status":{"phase":"Failed","reason":"Evicted"}}]}""";
+        Write("pods1", Evicted);
+        Finish(2, """{"comparedRevision":9,"written":false,"counts":{"create":1}}""");
+        Write("pods3", Evicted);
+
+        (_, _, string error) = await UndoAsync();
+
+        Assert.Contains("perhaps after it wrote some keys: its pod was evicted", error, Ordinal);
+        Assert.False(File.Exists(_folder["job4"]));
+    }
+
+    [Fact]
     public async Task A_missing_key_is_explained_without_a_flag_of_the_node()
     {
         Finish(1, "Error: base is encrypted; give the private key with --identity");

@@ -77,6 +77,24 @@ public sealed class RestoreTests
         Assert.Equal(end, world.Restores["one"].Status.Phase);
     }
 
+    [Fact]
+    public async Task A_job_is_repeated_if_its_pod_is_removed_with_the_result()
+    {
+        using Harness world = await StartAsync();
+        world.Restores.AreSlow = true;
+        world.Restores.Ask("one", SimulatedRestores.Daily);
+        await world.RunAsync(minutes: 1);
+
+        world.Api.Change<V1Job>(
+            world.Api.All<V1Job>().Single(SimulatedRestores.IsOfRestore).Name(),
+            job => job.Status = new() { Conditions = [new() { Type = "Complete", Status = "True" }] });
+        await world.RunAsync(minutes: 1);
+        world.Restores.AreSlow = false;
+        await world.RunAsync(minutes: 1);
+
+        Assert.Equal(AwaitingConfirmation, world.Restores["one"].Status.Phase);
+    }
+
     [Theory]
     [InlineData(31)]
     [InlineData(-600)]

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Kv.Files;
 using Kv.Primitives;
@@ -27,6 +28,8 @@ public sealed class StagedRestore(
     /// <summary>Disk space for the WAL, which preallocates the current segment and the next one.</summary>
     private const long LogBytes = 2 * 64_000_000;
 
+    private const int MarkerBytesMax = 16 << 10;
+
     private readonly string _data = UserFile.ToNamedDirectory(options.DataDirectory);
 
     private string Partial => _data + ".partial";
@@ -49,7 +52,7 @@ public sealed class StagedRestore(
                 await using Stream plain = await decoding.OpenAsync(hashed, source.Name, cancellationToken);
                 string hash = await restore.RunAsync(plain, source.Name, cancellationToken);
                 RequireExpectedHash(source, sha256);
-                return (source.Name, hash);
+                return (source.Name, hash, null);
             }
         });
 
@@ -60,9 +63,10 @@ public sealed class StagedRestore(
         DiskSpaceCheck.Require(freeBytesAt(parent), bytes + LogBytes, parent);
     }
 
-    /// <param name="fill">Runs the restore, and returns the name and the hash of its source.</param>
+    /// <param name="fill">Runs the restore, and returns the name and the hash of its source, and a text for
+    /// <see cref="FindResult"/>.</param>
     /// <returns>That name; null if the data directory already exists.</returns>
-    public async Task<string?> BuildAsync(Func<SnapshotRestore, Task<(string Name, string Hash)>> fill)
+    public async Task<string?> BuildAsync(Func<SnapshotRestore, Task<(string Name, string Hash, string? Result)>> fill)
     {
         if (options.WalDirectory.Length > 0)
             throw new CommandFailedException("--wal-dir cannot be used with --from");
@@ -74,8 +78,9 @@ public sealed class StagedRestore(
         if (disk.DirectoryExists(Partial))
             disk.DeleteDirectory(Partial);
 
-        (string name, string hash) = await fill(new SnapshotRestore(disk, options with { DataDirectory = Partial }));
-        WriteMarker(name, hash);
+        (string name, string hash, string? result) =
+            await fill(new SnapshotRestore(disk, options with { DataDirectory = Partial }));
+        WriteMarker(name, hash, result);
         var files = new MemberFiles(Partial);
         foreach (string directory in new[]
             { files.Log, files.Snapshots, Path.GetDirectoryName(files.Snapshots)!, Partial })
@@ -90,6 +95,21 @@ public sealed class StagedRestore(
         return name;
     }
 
+    /// <summary>What the restore that made the directory has reported; null if that is not known.</summary>
+    public string? FindResult()
+    {
+        try
+        {
+            using IFile marker = disk.Open(Path.Combine(_data, MarkerName), FileAccessMode.Read);
+            byte[] text = new byte[MarkerBytesMax];
+            return (JsonNode.Parse(text.AsSpan(0, marker.Read(0, text))) as JsonObject)?["result"]?.ToString();
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or JsonException)
+        {
+            return null; // A member's start must not depend on this file.
+        }
+    }
+
     /// <summary>Checks that this is the requested snapshot. The embedded checksum cannot prove that, because the file
     /// may have been replaced by another valid snapshot.</summary>
     private static void RequireExpectedHash(SnapshotSource source, string sha256)
@@ -101,7 +121,7 @@ public sealed class StagedRestore(
         }
     }
 
-    private void WriteMarker(string from, string hash)
+    private void WriteMarker(string from, string hash, string? result)
     {
         var text = new JsonObject
         {
@@ -109,6 +129,8 @@ public sealed class StagedRestore(
             ["sha256"] = hash,
             ["bumpRevision"] = options.BumpRevision.ToString(CultureInfo.InvariantCulture),
         };
+        if (result is not null)
+            text["result"] = result;
         using IFile marker = disk.Open(Path.Combine(Partial, MarkerName), FileAccessMode.Create);
         marker.Write(0, Encoding.UTF8.GetBytes(text.ToJsonString() + "\n"));
         marker.Sync();
