@@ -63,6 +63,9 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
     {
         if (target.Reaches(FindNewest(snapshots, schedule.RestoredAt)!))
         {
+            // The access test alone also fails for credentials that merely may not delete.
+            if (target.Access is { Status: "False" } lost && FindFailure(snapshots) is not null)
+                return Say("False", "AccessLost", $"The last snapshot has failed. {lost.Message}");
             string advice = target.Recipients.Count > 0 && keys.Held is null
                 ? $" To restore it, first create the Secret {keys.Secret} with the private key."
                 : "";

@@ -9,7 +9,8 @@ namespace Kv.Operator.Snapshots;
 /// <summary>Chooses the credentials for a file that already exists. A KvSnapshot's destination is immutable, so the
 /// Secret that it names may be revoked or gone. The choice is the first Secret that is complete: the one with which the
 /// cluster now writes to that folder, the KvSnapshot's own, or another that the spec names for the same bucket.
-/// Credentials never go to another bucket or endpoint.</summary>
+/// The cluster's comes after the own one while it is known to fail. Credentials never go to another bucket or
+/// endpoint.</summary>
 internal static class BucketCredentials
 {
     /// <param name="reader">The spec of a cluster that restores the snapshot.</param>
@@ -21,10 +22,10 @@ internal static class BucketCredentials
         var store = StoreAccess.Of(own);
         if (store.Root is null)
             return snapshot;
-        KvClusterSpec? spec =
-            (await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), token))?.Spec;
+        V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(snapshot.Spec.Cluster, snapshot.Namespace(), token);
+        KvClusterSpec? spec = cluster?.Spec;
         IEnumerable<SnapshotDestination> successors = WrittenBy(spec)
-            .Where(each => snapshot.Spec.ServiceAccountName is null &&
+            .Where(each => snapshot.Spec.ServiceAccountName is null && !IsFailing(cluster!, each) &&
                 AllowedDestinations.FolderOf(each) == AllowedDestinations.FolderOf(own))
             .OrderBy(each => StoreAccess.Of(each).Secret != store.Secret);
         IEnumerable<string?> names = successors.Append(own).Concat(NamedBy(spec)).Concat(NamedBy(reader))
@@ -39,6 +40,17 @@ internal static class BucketCredentials
         }
 
         return snapshot;
+    }
+
+    // The access test alone also fails for credentials that merely may not delete.
+    private static bool IsFailing(V1KvCluster cluster, SnapshotDestination destination)
+    {
+        bool Fails(SnapshotDestination? tested, string access, string result) =>
+            ReferenceEquals(tested, destination) && StatusWriter.ConditionOf(cluster, access)?.Status == "False" &&
+            StatusWriter.ConditionOf(cluster, result)?.Status != "True";
+        SnapshotScheduleSpec? spec = cluster.Spec.Snapshots;
+        return Fails(spec?.Destination, DestinationAccess.ConditionType, SchedulePlan.ConditionType) ||
+            Fails(spec?.CopyTo, DestinationAccess.CopyConditionType, ScheduledCopies.ConditionType);
     }
 
     private static IEnumerable<SnapshotDestination> WrittenBy(KvClusterSpec? spec) =>

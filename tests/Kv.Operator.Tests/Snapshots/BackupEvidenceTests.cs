@@ -83,6 +83,17 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_mistyped_new_password_does_not_displace_a_snapshots_own()
+    {
+        V1KvSnapshot old = Site.Only;
+        _world.SetPassword("new", "mistyped");
+        _world.Edit(spec => spec.Destination.S3!.CredentialsSecret = "new");
+        await _world.StepAsync();
+
+        Assert.Null(await _world.TryRestoreAsync(old));
+    }
+
+    [Fact]
     public async Task Credentials_never_go_to_another_endpoint()
     {
         _world.Rename("new");
@@ -114,6 +125,7 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
         for (int hour = 0; hour < 3; hour++)
             await _world.StepAsync(6, TimeSpan.FromHours(1));
         Assert.Equal("JobFailed", _world.ReasonOf("DestinationReady"));
+        Assert.Equal("AccessLost", _world.ReasonOf("BackupReady"));
 
         Site.DoJobsFail = false;
         await _world.StepAsync(after: TimeSpan.FromMinutes(6));
