@@ -162,7 +162,7 @@ public sealed class ClusterReconciler(
             AwaitsAliases = awaitsAliases,
             AwaitedAuth = AwaitedAuthOf(layout),
         };
-        observed = await state.Check.AddAsync(client, layout, new PlanContext(desired, observed), cancellationToken);
+        observed = await state.Check.AddAsync(client, clock, layout, new(desired, observed), cancellationToken);
         state.View = new PlanContext(desired, observed);
         Step step =
             AccessReport.Add(PlanStep(desired, observed, obstacle, certificates is null), observation, isLockedOut);

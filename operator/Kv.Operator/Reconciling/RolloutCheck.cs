@@ -9,7 +9,7 @@ namespace Kv.Operator.Reconciling;
 
 /// <summary>Tries the desired image and flags in a Job: while a rollout waits for its window, and before one that has
 /// failed is repeated. kv-node reads all its flags before it answers --version, so each release judges its own. A check
-/// that cannot run holds up nothing, because the rollout has its own way back.</summary>
+/// that cannot run begins no failure, because the rollout has its own way back, and ends none.</summary>
 public sealed class RolloutCheck
 {
     private const int DeadlineSeconds = 300;
@@ -18,7 +18,11 @@ public sealed class RolloutCheck
 
     /// <returns>The observation with the check's result in its record.</returns>
     public async Task<ObservedCluster> AddAsync(
-        IKubernetesClient client, ClusterLayout layout, PlanContext context, CancellationToken cancellationToken)
+        IKubernetesClient client,
+        TimeProvider clock,
+        ClusterLayout layout,
+        PlanContext context,
+        CancellationToken cancellationToken)
     {
         (ObservedCluster observed, string template) = (context.Observed, context.Desired.Template);
         FailedRollout? failed = context.Rollout.Failure;
@@ -32,11 +36,12 @@ public sealed class RolloutCheck
         }
 
         // The pass that saw the Job succeed may have saved nothing.
-        (bool isOver, string? error) = _passed == (template, failed?.At)
-            ? (true, null)
-            : await RunAsync(client, JobOf(layout, template), context.Now, cancellationToken);
-        if (!isOver)
+        Result? result = _passed == (template, failed?.At)
+            ? new Result(HasPassed: true)
+            : await RunAsync(client, clock, layout, template, cancellationToken);
+        if (result is null)
             return observed with { AwaitsCheck = true };
+        string? error = result.Error ?? (!result.HasPassed && failed is { ShowsInCheck: true } ? failed.Error : null);
         if (error is not null)
         {
             failed = (failed ?? new(template, "", error)) with { Error = error, At = context.Now, ShowsInCheck = true };
@@ -50,36 +55,42 @@ public sealed class RolloutCheck
         return observed with { Record = observed.Record with { FailedRollout = failed } };
     }
 
-    private static async Task<(bool IsOver, string? Error)> RunAsync(
-        IKubernetesClient client, V1Job wanted, DateTimeOffset now, CancellationToken cancellationToken)
+    /// <returns>Null while the check runs.</returns>
+    private static async Task<Result?> RunAsync(
+        IKubernetesClient client, TimeProvider clock, ClusterLayout layout, string template, CancellationToken token)
     {
+        V1Job wanted = JobOf(layout, template);
+        (string name, string space) = (wanted.Name(), wanted.Namespace());
         try
         {
-            (string name, string space) = (wanted.Name(), wanted.Namespace());
-            V1Job job = await client.GetAsync<V1Job>(name, space, cancellationToken) ??
-                await client.CreateAsync(wanted, cancellationToken);
-            V1Pod? pod = (await client.ListAsync<V1Pod>(space, $"{SnapshotNames.JobLabel}={name}", cancellationToken))
-                .FirstOrDefault(each => each.DeletionTimestamp() is null);
-            string? error = pod is not null && ObservedStateReader.Read(pod, name, "") is
-            { Trouble: PodProblem.Crashing or PodProblem.ImageMissing } found
-                ? found.ProblemText
-                : null;
-            bool isOver = error is not null ||
-                pod?.Status.ContainerStatuses?.Any(
-                    each => each is { Name: MemberPod.Container, State.Terminated: not null }) == true ||
-                (now - ObservedStateReader.TimeOf(job.CreationTimestamp())).TotalSeconds >= DeadlineSeconds;
-            if (isOver)
+            if (await client.GetAsync<V1Job>(name, space, token) is not { } job)
             {
-                await client.DeleteAsync<V1Job>(
-                    name, space, new V1DeleteOptions { PropagationPolicy = "Background" }, cancellationToken);
+                await new JobRunner(client, clock).StartAsync(wanted, layout, token);
+                return null;
             }
 
-            return (isOver, error);
+            Result? result = (await client.ListAsync<V1Pod>(space, $"{SnapshotNames.JobLabel}={name}", token))
+                .Where(pod => pod.IsOwnedBy(job) && pod.DeletionTimestamp() is null)
+                .Where(pod => JobResult.EvictionOf(pod) is null).Select(ResultOf).FirstOrDefault();
+            if (clock.GetUtcNow() >= ObservedStateReader.TimeOf(job.CreationTimestamp()).AddSeconds(DeadlineSeconds))
+                result ??= new Result(HasPassed: false);
+            if (result is not null)
+                await client.DeleteAsync(job, "Background", token);
+            return result;
         }
         catch (KubernetesException refused)
         {
-            return (refused.IsRefusal, null);
+            return refused.IsRefusal ? new Result(HasPassed: false) : null;
         }
+    }
+
+    private static Result? ResultOf(V1Pod pod)
+    {
+        ObservedPod found = ObservedStateReader.Read(pod, pod.Name(), "");
+        if (found.Trouble is PodProblem.Crashing or PodProblem.ImageMissing)
+            return new Result(HasPassed: false, found.ProblemText);
+        return pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == MemberPod.Container)
+            ?.State?.Terminated is { } ended ? new Result(ended.ExitCode == 0) : null;
     }
 
     private static V1Job JobOf(ClusterLayout layout, string template)
@@ -94,7 +105,9 @@ public sealed class RolloutCheck
         (V1Container check, V1Container node) = (job.Spec.Template.Spec.Containers[0], member.Containers[0]);
         (check.Name, check.Image, check.ImagePullPolicy) = (node.Name, node.Image, node.ImagePullPolicy);
         (check.Args, check.Env) = ([.. node.Args, "--version"], node.Env);
-        check.Resources = layout.Spec.Snapshots?.Resources ?? JobResources.DefaultsFor(layout.Spec.Resources)[0];
         return job;
     }
+
+    /// <param name="Error">Null also if the check could not run.</param>
+    private sealed record Result(bool HasPassed, string? Error = null);
 }

@@ -81,7 +81,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
     private static V1ContainerState? StateOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == SnapshotJob.Container)?.State;
 
-    private static V1PodCondition? EvictionOf(V1Pod pod) =>
+    internal static V1PodCondition? EvictionOf(V1Pod pod) =>
         pod.Status.Conditions?.FirstOrDefault(each => each is { Type: BackupJob.Disruption, Status: "True" });
 
     private static bool IsLingering(V1Pod pod) =>

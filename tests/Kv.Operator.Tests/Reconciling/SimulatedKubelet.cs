@@ -1,4 +1,5 @@
 using k8s.Models;
+using Kv.Kubernetes.Entities;
 using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
@@ -40,6 +41,8 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
 
     /// <summary>Whether the image has the command that inspects a volume.</summary>
     public bool CanInspect { get; set; } = true;
+
+    public bool EvictsChecks { get; set; }
 
     /// <summary>Takes down the node of a member: its pod turns unready and never ends.</summary>
     public void LoseNodeOf(string member)
@@ -102,9 +105,19 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
                 status.State = new() { Terminated = new() };
             api.Add(new V1Pod
             {
-                Metadata = new() { Name = job.Name(), NamespaceProperty = "default", Labels = job.Labels() },
+                Metadata = new V1ObjectMeta
+                {
+                    Name = job.Name(),
+                    NamespaceProperty = "default",
+                    Labels = job.Labels(),
+                    OwnerReferences = [job.MakeOwnerReference()],
+                },
                 Spec = job.Spec.Template.Spec,
-                Status = new() { ContainerStatuses = [status] },
+                Status = new V1PodStatus
+                {
+                    ContainerStatuses = [status],
+                    Conditions = EvictsChecks ? [new() { Type = "DisruptionTarget", Status = "True" }] : null,
+                },
             });
         }
     }

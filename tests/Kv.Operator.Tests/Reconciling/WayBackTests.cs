@@ -131,18 +131,12 @@ public sealed class WayBackTests : IAsyncLifetime
         world.Kubelet.ProblemOf = _ => PodProblem.None;
         world.Change(cluster => cluster.Spec.RolloutWindows = null);
         world.Clock.Advance(TimeSpan.FromMinutes(5));
-        world.Api.Forbids = made =>
-        {
-            if (made is V1Job job)
-                world.Api.Remove<V1Pod>(job.Name()); // The pod of the Job before it is already gone.
-            return null;
-        };
 
         await world.SettleAsync(stepsMax: 100);
     }
 
     [Fact]
-    public async Task A_sole_member_is_not_stopped_a_third_time_for_an_error_that_the_check_has_missed()
+    public async Task A_sole_member_is_not_stopped_again_while_the_check_cannot_run()
     {
         Edit(spec => spec.Replicas = 1);
         await _world.SettleAsync();
@@ -155,7 +149,33 @@ public sealed class WayBackTests : IAsyncLifetime
             await _world.RunAsync(minutes: 2);
         }
 
-        Assert.Equal((1, 2), (Status.ReadyReplicas, Status.FailedRollout!.Attempts));
+        Assert.Equal((1, 1), (Status.ReadyReplicas, Status.FailedRollout!.Attempts));
+    }
+
+    [Fact]
+    public async Task A_failed_check_stands_while_no_other_can_run()
+    {
+        string[] before = Uids;
+        Edit(spec => spec.RolloutWindows = Mistakes.Window());
+        await FailAsync("flag");
+
+        _world.Api.Forbids = made => made is V1Job ? "exceeded quota" : null;
+        Edit(spec => spec.RolloutWindows = null);
+        await _world.RunAsync(minutes: 7);
+
+        Assert.Equal(before, Uids);
+    }
+
+    [Fact]
+    public async Task An_evicted_check_says_nothing_about_the_change()
+    {
+        _world.Kubelet.EvictsChecks = true;
+        Edit(Mistakes.All["flag"] + (spec => spec.RolloutWindows = Mistakes.Window()));
+
+        await _world.RunAsync(minutes: 1);
+
+        Assert.Null(Status.FailedRollout);
+        Assert.Single(_world.Api.All<V1Job>());
     }
 
     [Theory]
