@@ -1,4 +1,5 @@
 using k8s.Models;
+using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Planning;
 using Kv.Testing;
@@ -150,6 +151,21 @@ public sealed class WayBackTests : IAsyncLifetime
         }
 
         Assert.Equal((1, 1), (Status.ReadyReplicas, Status.FailedRollout!.Attempts));
+    }
+
+    [Theory]
+    [InlineData(false, "False")]
+    [InlineData(true, "True")]
+    public async Task A_policy_makes_a_spec_invalid_only_if_it_admits_the_old_one(bool refusesOld, string isValid)
+    {
+        _world.Api.Forbids = made => made is V1Pod pod && (refusesOld || pod.Spec.PriorityClassName is not null)
+            ? throw new KubernetesException(new V1Status { Code = 422, Reason = "Invalid", Message = "no" }, "policy")
+            : null;
+        Edit(spec => (spec.Scheduling, spec.RolloutWindows) = (new() { PriorityClassName = "a" }, Mistakes.Window()));
+
+        await _world.RunAsync(minutes: 1);
+
+        Assert.Equal(isValid, Status.Conditions!.Single(each => each.Type == "SpecValid").Status);
     }
 
     [Fact]
