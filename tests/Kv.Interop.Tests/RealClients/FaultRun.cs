@@ -9,6 +9,9 @@ namespace Kv.Interop.Tests.RealClients;
 /// <summary>Takes all clients through each fault once, on one cluster. The seed decides the order.</summary>
 internal sealed class FaultRun(TestCluster cluster, RootSession root, RunningClient[] clients, Random random)
 {
+    /// <summary>A paused client renews nothing, so a long pause would cost its lease with any server.</summary>
+    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(4);
+
     private readonly List<string> _written = [];
     private long _revision;
 
@@ -71,10 +74,11 @@ internal sealed class FaultRun(TestCluster cluster, RootSession root, RunningCli
     {
         long received = _revision;
         int interruption = _written.Count + random.Next(100, 200);
-        await SignalAsync("STOP");
-        await WriteAsync(380, "slow", valueBytes: 10_000);
-        await CompactAsync(received);
-        await SignalAsync("CONT");
+        await PauseClientsForAsync(async () =>
+        {
+            await WriteAsync(380, "slow", valueBytes: 10_000);
+            await CompactAsync(received);
+        });
         await ExpectAsync(_written[interruption], "a pause");
         await cluster.RestartAllAsync(end);
     }
@@ -114,12 +118,19 @@ internal sealed class FaultRun(TestCluster cluster, RootSession root, RunningCli
     }
 
     // etcd buffers this many responses for a stream, so its watchers survive.
-    private async Task CompactPastReadersAsync()
+    private Task CompactPastReadersAsync() => PauseClientsForAsync(async () =>
     {
-        await SignalAsync("STOP");
         await WriteAsync(100, valueBytes: 5_000);
         await CompactAsync(_revision);
+    });
+
+    private async Task PauseClientsForAsync(Func<Task> work)
+    {
+        await SignalAsync("STOP");
+        Task working = work();
+        await working.WaitAsync(PauseMax).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await SignalAsync("CONT");
+        await working;
     }
 
     // A reply shows that the client's watch has caught up, and that its login works.
