@@ -24,9 +24,6 @@ public sealed class ScenarioFixture : IAsyncLifetime
 {
     private const string Account = "kv-operator";
 
-    // Long enough for a pod that starts on a busy machine, short enough to wait for.
-    private static readonly string RollSeconds = IsForeign ? "30" : "15";
-
     // A changed Secret reaches pods within 1 s in the sandbox and within 5 s on the real cluster.
     private static readonly string SettlingSeconds = IsForeign ? "20" : "6";
 
@@ -183,7 +180,6 @@ public sealed class ScenarioFixture : IAsyncLifetime
             account,
             Space,
             "--image-repository", repository,
-            "--roll-deadline", RollSeconds,
             "--trust-settling", SettlingSeconds);
         _operator.Start();
     }

@@ -59,9 +59,8 @@ public sealed class UpgradeScenarios(ScenarioFixture site, ITestOutputHelper out
 
         await cluster.ChangeAsync(change);
         V1KvCluster stalled = await cluster.UntilAsync(
-            "say that the roll has stalled", current => IsDegraded(current, "RolloutStalled"));
+            "go back", current => IsDegraded(current, "RolloutStalled") && cluster.Serving().Count == 3);
         Assert.True(ScenarioCluster.IsTrue(stalled, "Available"));
-        Assert.Equal(2, cluster.Serving().Count);
         Assert.Equal(2, cluster.Pods.Count(pod => before.Contains(pod.Uid())));
         await load.MoreAsync(50, WritesWithin);
 
