@@ -11,6 +11,8 @@ namespace Kv.Operator.Objects;
 /// older settings cannot reopen a port or bring back a CA.</summary>
 internal static class MemberSettings
 {
+    private const string FromPod = "fromPod";
+
     private static readonly string[] PodFields =
     [
         "image", "version", "imagePullPolicy", "imagePullSecrets", "options", "env", "compaction", "resources",
@@ -30,7 +32,12 @@ internal static class MemberSettings
         return template.ToJsonString();
     }
 
-    public static string TemplateOf(KvClusterSpec spec) => Copy(PodFields, NodeOf(spec), []).ToJsonString();
+    /// <summary>The template for settings that were read from a pod.</summary>
+    public static string TemplateOf(KvClusterSpec running) =>
+        Copy(PodFields, NodeOf(running), new JsonObject { [FromPod] = true }).ToJsonString();
+
+    /// <summary>Such a template includes defaults, so its differences are not what a user has changed.</summary>
+    public static bool IsFromPod(string template) => JsonNode.Parse(template)?[FromPod] is not null;
 
     /// <summary>The fields that an invalid spec leaves as they were.</summary>
     public static string CheckedPartOf(KvClusterSpec spec) => Copy(CheckedFields, NodeOf(spec), []).ToJsonString();

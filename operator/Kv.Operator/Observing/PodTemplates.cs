@@ -62,7 +62,7 @@ internal static class PodTemplates
         return new PodTemplate(hash, settings)
         {
             BuildsAs = MemberPod.HashOf(earlier),
-            Changes = string.Join(", ", changes.Select(
+            Changes = MemberSettings.IsFromPod(settings) ? "" : string.Join(", ", changes.Select(
                 field => field == "spec.image" && layout.Spec.Version is not null ? "spec.version" : field)),
             HasOtherPlacement = changes.Any(
                 change => PlacementFields.Any(field => change.StartsWith(field, StringComparison.Ordinal))),

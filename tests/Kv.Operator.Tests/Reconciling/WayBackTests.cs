@@ -285,6 +285,7 @@ public sealed class WayBackTests : IAsyncLifetime
         _world.Change(cluster => cluster.Status.Members!.ToList().ForEach(line => line.Served = null));
         await _world.RunAsync(minutes: 2);
         Assert.Equal(2, before.Intersect(Uids).Count());
+        Assert.StartsWith("The change of the spec failed", Status.Message, StringComparison.Ordinal);
         _nodes.Names.ToList().ForEach(_nodes.Evict);
         await _world.RunAsync(minutes: 1);
 
