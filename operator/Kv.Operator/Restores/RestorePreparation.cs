@@ -92,7 +92,8 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         switch (await _jobs.FindAsync(context, member, token))
         {
             case JobState.Failed failed:
-                return RestoreStep.Fail($"The data could not be restored: {failed.Cause}");
+                return RestoreStep.Fail(
+                    $"The data could not be restored: {failed.Cause}{await KeyAdviceAsync(context, snapshot, token)}");
             case JobState.Done when context.From.Snapshot is not null:
                 return RestorePlans.OfSnapshot(context, snapshot);
             case JobState.Done done:
@@ -115,6 +116,15 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         source = source with { NewRevision = context.Restore.Status.Basis!.NewRevision ?? 0 };
         await _jobs.StartAsync(RestoreJobs.Fill(context, member, source, account), context.Layout, token);
         return Filling(member, "");
+    }
+
+    private async Task<string> KeyAdviceAsync(RestoreContext context, V1KvSnapshot? snapshot, CancellationToken token)
+    {
+        if (snapshot is null || BackupKeys.RecipientsOf(snapshot) is not [_, ..] needed)
+            return "";
+        BackupKeys keys =
+            await BackupKeys.ReadAsync(client, context.Layout.Namespace, context.Layout.IdentitySecret, token);
+        return keys.Lack(needed) ? $". Add the private key of {needed[0]} to the Secret {keys.Secret}" : "";
     }
 
     private static RestoreStep Filling(string member, string suffix) =>

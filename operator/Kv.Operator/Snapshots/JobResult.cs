@@ -9,6 +9,8 @@ namespace Kv.Operator.Snapshots;
 /// <param name="Trouble">Why the Job is stuck or has failed; null if no problem is known.</param>
 public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool IsVerified, string? Trouble)
 {
+    private const string ErrorPrefix = "Error: ";
+
     private static readonly JsonSerializerOptions Form = new() { PropertyNameCaseInsensitive = true };
 
     /// <summary>Whether our container exited with code 0. With a sidecar, the Job never completes.</summary>
@@ -111,7 +113,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         if (state?.Terminated is { ExitCode: not 0 } ended)
         {
             return ContainerError.Of(ended.Message) is { Length: > 0 } text
-                ? text
+                ? text[(text.StartsWith(ErrorPrefix, StringComparison.Ordinal) ? ErrorPrefix.Length : 0)..]
                 : $"its container exited with code {ended.ExitCode} ({ended.Reason})";
         }
 

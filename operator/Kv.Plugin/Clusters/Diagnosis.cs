@@ -57,7 +57,10 @@ internal static partial class Diagnosis
     private static readonly Lazy<Dictionary<string, string>> Manual = new(ReadManual);
 
     public static IReadOnlyList<Finding> Of(ClusterView cluster, MemberPods pods, DateTimeOffset now) =>
-        [.. OfMembers(cluster, pods, now).Concat(Find(cluster, now)).DistinctBy(each => (each.Reason, each.Message))];
+    [
+        .. OfMembers(cluster, pods, now).Concat(Find(cluster, now)).Concat(OldKeys.Find(cluster))
+            .DistinctBy(each => (each.Reason, each.Message)),
+    ];
 
     public static bool DoubtsBackups(ClusterView cluster) =>
         BackupConditions.Any(type => cluster.Condition(type) is not null && !cluster.Says(type));

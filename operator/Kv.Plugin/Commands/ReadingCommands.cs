@@ -58,6 +58,8 @@ internal static class ReadingCommands
             throw new PluginException($"found neither a KvCluster {run.Name} nor snapshots of one");
         DateTimeOffset now = DateTimeOffset.UtcNow;
         new StatusScreen(run.Screen, cluster, now).WriteBackups(list);
+        foreach (Finding missing in OldKeys.Find(cluster))
+            run.Screen.Line($"{missing.Message} {missing.Advice}", Tone.Warning);
         if (snapshots.Length == 0)
             return 0;
         run.Screen.Line();
@@ -66,7 +68,7 @@ internal static class ReadingCommands
             snapshots.Select(each => (
                 new[]
                 {
-                    each.Name(), each.Text("status.phase"),
+                    each.Name(), each.Text("status.phase") + (OldKeys.Lock(cluster, each) ? ",NoKey" : ""),
                     Screen.Age(now - (each.Time("status.completedAt") ?? each.Time("metadata.creationTimestamp"))),
                     each.Text("status.revision"), Screen.Bytes(each.Number("status.size")),
                     each.Text(ClusterView.IsGood(each) ? "status.location" : "status.message"),

@@ -57,6 +57,19 @@ public sealed class PluginTests
     }
 
     [Fact]
+    public void An_old_key_is_a_warning_only_if_it_is_missing()
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Status.Snapshots =
+            new() { OldKeys = [new() { Recipient = "age1gone", Missing = true }, new() { Recipient = "age1held" }] };
+
+        string screen = StatusOf(cluster, DateTimeOffset.UtcNow);
+
+        Assert.Matches("(?s)Warning: BackupKeyMissing.*age1gone", screen);
+        Assert.DoesNotContain("age1held", screen, Ordinal);
+    }
+
+    [Fact]
     public void The_status_fits_a_narrow_terminal_and_passes_on_no_control_code()
     {
         V1KvCluster cluster = PageSamples.WithoutQuorum(PageSamples.Healthy("demo"));
