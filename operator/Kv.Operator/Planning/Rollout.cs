@@ -14,8 +14,13 @@ public sealed class Rollout(PlanContext context)
     public PodTemplate? Proven => context.Observed.Templates.LastOrDefault(
         each => !each.IsTooOld && context.Members.Any(member => member.Record.Served == each.Hash));
 
+    /// <summary>Whether the member that failed has been removed. The fault may have been its own, so the check alone
+    /// decides, unless another attempt would be an outage.</summary>
+    public bool IsInDoubt => Failure is { Member: [_, ..] name } && context.Observed.Record.Find(name) is null &&
+        context.Desired.Replicas > 2;
+
     /// <summary>The delay grows with each attempt, unless there is no quorum to lose.</summary>
-    public DateTimeOffset? RetryAt => Failure?.At + (context.Desired.Times.BetweenRollouts *
+    public DateTimeOffset? RetryAt => IsInDoubt ? context.Now : Failure?.At + (context.Desired.Times.BetweenRollouts *
         Math.Pow(4, context.Quorum.Holds ? Math.Clamp((Failure?.Attempts ?? 0) - 1, 0, BackoffStepsMax) : 0));
 
     /// <summary>Whether a member that is down may be given the desired template.</summary>
@@ -40,6 +45,9 @@ public sealed class Rollout(PlanContext context)
         // The first member of a restored cluster. The spec may have been changed to give it a place.
         return Failure is not null || context.IsRolloutDeferred ? Proven : null;
     }
+
+    /// <summary>The hash that the next pod of this name gets.</summary>
+    public string HashFor(string name) => NextFor(name)?.BuildsAs ?? Desired;
 
     /// <summary>The template with which the member last served; null if that is the desired one, or unknown. It gets
     /// the newest proven one instead if it is new, or if its own would admit what another member already refuses.

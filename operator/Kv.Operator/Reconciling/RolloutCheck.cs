@@ -41,6 +41,8 @@ public sealed class RolloutCheck
             : await RunAsync(client, clock, layout, template, cancellationToken);
         if (result is null)
             return observed with { AwaitsCheck = true };
+        if (context.Rollout.IsInDoubt)
+            failed = failed! with { Member = "", Attempts = 0 };
         string? error = result.Error ?? (!result.HasPassed && failed is { ShowsInCheck: true } ? failed.Error : null);
         if (error is not null)
         {

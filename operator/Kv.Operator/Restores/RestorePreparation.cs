@@ -39,24 +39,28 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     }
 
     /// <summary>Creates the new member's pod in a dry run. If the API server rejects member pods, the old members could
-    /// not restart either once they are stopped. A quota rejection is ignored unless a member's pod is outdated,
+    /// not restart either once they are stopped. A quota rejection is ignored unless a member's pod differs,
     /// because stopping the old members frees enough quota for a pod like theirs.</summary>
     /// <returns>Null if the pod would be accepted.</returns>
     public async Task<RestoreStep?> TryPodAsync(RestoreContext context, string member, CancellationToken token)
     {
-        V1Pod trial = MemberPod.Build(context.Layout, member, PodStart.Succeed, "", isServing: false);
+        Rollout rollout = context.View.Rollout;
+        ClusterLayout layout = context.Layout.WithTemplate(rollout.NextFor(member)?.Settings) ?? context.Layout;
+        V1Pod trial = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false);
         (trial.Metadata.Name, trial.Metadata.GenerateName) = (null, member + "-");
         try
         {
             IReadOnlyList<ObservedVolume> volumes = context.View.Observed.Volumes;
-            trial = await new DefaultMemory(client).AddAsync(trial, context.Layout, volumes, token);
+            trial = await new DefaultMemory(client).AddAsync(trial, layout, volumes, token);
             await client.CreateAsync(
                 trial, new WriteOptions { DryRun = true, FieldManager = Names.FieldManager }, token);
             return null;
         }
         catch (KubernetesException refused) when (refused.IsRefusal)
         {
-            return refused.IsOverQuota && !context.View.Members.Any(each => each.IsOutdated) ? null : Rejected(refused);
+            bool differs = context.View.Members.Any(
+                each => each.Pod is { IsTerminating: false } pod && pod.Template != rollout.HashFor(member));
+            return refused.IsOverQuota && !differs ? null : Rejected(refused);
         }
     }
 

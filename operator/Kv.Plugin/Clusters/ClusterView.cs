@@ -36,6 +36,11 @@ internal sealed class ClusterView(JsonNode json)
     /// <summary>Whether the status was written for the present spec.</summary>
     public bool IsObserved => Status.Number("observedGeneration") >= json.Number("metadata.generation");
 
+    /// <summary>Whether all members serve. A refused or failed change keeps such a cluster from being Ready.</summary>
+    public bool IsUp => Says("Ready") ||
+        (Says("Available") && Status.Number("readyReplicas") >= Spec.Number("replicas") &&
+            (Says("SpecValid", "False") || Status.At("failedRollout") is not null));
+
     public bool IsAsleep => Status.Text("hibernation.step") == "Asleep";
 
     public bool UsesTls => Status.Text("tls.client.mode") is { Length: > 0 } mode

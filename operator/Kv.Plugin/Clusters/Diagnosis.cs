@@ -113,6 +113,8 @@ internal static partial class Diagnosis
                 continue;
             string text = reason switch
             {
+                "QuorumLost" when cluster.Status.At("recovery") is not null =>
+                    "A restore has stopped the members. Follow it with kubectl get kvr.",
                 "TooFewMembers" when cluster.Spec.Number("replicas") >= 3 =>
                     "Wait for the missing members to join. If a pod is Pending, give it a node.",
                 "TooFewMembers" => "Run at least three members.",

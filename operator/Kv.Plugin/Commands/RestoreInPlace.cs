@@ -35,7 +35,7 @@ internal static class RestoreInPlace
         if (restore.Text("status.phase") != "Done")
             throw new PluginException(restore.Text("status.message"));
         run.Screen.Line(restore.Text("status.message"), Tone.Strong);
-        ClusterView cluster = await run.Change.FollowAsync(each => each.Says("Ready") || each.IsAsleep);
+        ClusterView cluster = await run.Change.FollowAsync(each => each.IsUp || each.IsAsleep);
         new StatusScreen(run.Screen, cluster, DateTimeOffset.UtcNow).WriteOldVolumes();
         run.Screen.Line($"{run.Name} is {(cluster.IsAsleep ? "restored, and hibernates" : "ready")}.", Tone.Good);
         return 0;

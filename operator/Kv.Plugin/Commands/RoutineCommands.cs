@@ -114,7 +114,7 @@ internal static class RoutineCommands
         if ((await run.Change.ReadUnpausedAsync()).Annotation(SkipsSnapshot).Length > 0)
             await run.Change.AnnotateAsync(SkipsSnapshot, null);
         await run.Change.PatchAsync(JsonPaths.Nest("spec.hibernated", null));
-        await run.Change.FollowAsync(each => each.IsObserved && each.Says("Ready"));
+        await run.Change.FollowAsync(each => each.IsObserved && each.IsUp);
         run.Screen.Line($"{run.Name} is ready.", Tone.Good);
         return 0;
     }

@@ -70,6 +70,15 @@ public sealed class PluginTests
     }
 
     [Fact]
+    public void A_restore_is_not_taken_for_a_loss_of_nodes()
+    {
+        V1KvCluster cluster = PageSamples.WithoutQuorum(PageSamples.Healthy("demo"));
+        cluster.Status.Recovery = new KvRecoveryStatus { Number = 1 };
+
+        Assert.Contains("A restore has stopped the members", StatusOf(cluster, DateTimeOffset.UtcNow), Ordinal);
+    }
+
+    [Fact]
     public void The_status_fits_a_narrow_terminal_and_passes_on_no_control_code()
     {
         V1KvCluster cluster = PageSamples.WithoutQuorum(PageSamples.Healthy("demo"));

@@ -127,7 +127,8 @@ internal static class CopyRules
         if (pod is { IsOurs: false, IsLeftOver: false })
             return FormationRules.RefuseForeignPod(pod);
         bool isCurrent = pod is { IsOurs: true, IsTerminating: false } && pod.Inspection?.ClaimUid == volume.Uid &&
-            (pod.Inspection.Contents is not null || (pod.Template == context.Desired.Template && !pod.IsFinished));
+            (pod.Inspection.Contents is not null ||
+                (pod.Template == context.Rollout.HashFor(pod.Member) && !pod.IsFinished));
         return isCurrent ? null : Stop(context, pod, "Its volume must be inspected first.");
     }
 

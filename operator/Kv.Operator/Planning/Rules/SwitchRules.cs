@@ -53,6 +53,8 @@ internal static class SwitchRules
             {
                 Phase = MemberPhase.Ready,
                 IsSeed = true,
+                Served = context.Observed.Pods.FirstOrDefault(pod => pod.Member == recovery.Member)?.Template ??
+                    context.Rollout.NextFor(recovery.Member)?.Hash ?? "",
                 Since = context.Now,
                 Reason = why,
             },
@@ -83,7 +85,7 @@ internal static class SwitchRules
     {
         if (pod is null)
             return new ClusterAction.CreatePod(recovery.Member, PodStart.Succeed, "", "It has the restored data.");
-        bool isDead = pod.IsFinished || (pod.ReadySince is null && pod.Template != context.Desired.Template);
+        bool isDead = pod.IsFinished || (pod.ReadySince is null && pod.Template != context.Rollout.HashFor(pod.Member));
         return pod is { IsOurs: true, IsTerminating: false } && isDead
             ? RecoveryRules.DeletePod(pod, "The pod has stopped, or its settings are outdated.")
             : null;

@@ -84,12 +84,10 @@ public static class TemplateRules
         };
     }
 
-    /// <summary>A failure ends with the change, when the template has worked after all, or when its member has been
-    /// removed, because the fault may have been its own.</summary>
+    /// <summary>A failure ends with the change, or when the template has worked after all.</summary>
     internal static FailedRollout? FailureToKeep(PlanContext context) =>
         context.Observed.Record.FailedRollout is { } failed && failed.Template == context.Desired.Template &&
-        context.Members.Any(member => member.Record.Served != failed.Template) &&
-        (failed.Member.Length == 0 || context.Observed.Record.Find(failed.Member) is not null)
+        context.Members.Any(member => member.Record.Served != failed.Template)
             ? failed
             : null;
 
