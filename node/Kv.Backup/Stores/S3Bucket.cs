@@ -97,7 +97,8 @@ internal sealed class S3Bucket : IDisposable
         AmazonS3Exception { ErrorCode: "RequestTimeTooSkewed" } => $"{fault.Message} (check this machine's clock)",
         AmazonS3Exception failed when failed.Message.Contains("No further error", StringComparison.Ordinal)
             || failed.Message.Contains("Response Body", StringComparison.Ordinal) =>
-            $"HTTP status {(int)failed.StatusCode} without an S3 error; check the endpoint, and whether it needs https",
+            $"HTTP status {(int)failed.StatusCode} without an S3 error; check the endpoint, and whether it needs https"
+                + " or another proxy",
         HttpRequestException { InnerException: { } inner }
             when !fault.Message.Contains(inner.Message, StringComparison.Ordinal) =>
             $"{fault.Message} {inner.Message}",

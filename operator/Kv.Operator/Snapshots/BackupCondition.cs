@@ -73,7 +73,8 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
                 advice + keys.Describe(schedule.OldKeys));
         }
 
-        const string Changed = "No snapshot has succeeded with the present destination, recipients and credentials.";
+        const string Changed =
+            "No scheduled snapshot has succeeded with the present destination, recipients and credentials.";
         if (target.Access is { Status: "False" } denied)
             return Say("False", "ChangeFailed", $"{Changed} {denied.Message}");
         return FindFailure(snapshots) is { } failed && (schedule.Current is null || schedule.Retries > 0)
@@ -81,15 +82,16 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
             : Say("Unknown", "SettingsChanged", Changed + CauseOf(snapshots));
     }
 
-    /// <summary>The newest snapshot's message if it is pending or failed, formatted as a message suffix.</summary>
+    /// <summary>The newest snapshot's message if it is pending, stuck or failed, as a message suffix.</summary>
     private static string CauseOf(IEnumerable<V1KvSnapshot> snapshots)
     {
         V1KvSnapshot? last = snapshots.Where(each => each.DeletionTimestamp() is null)
             .OrderBy(each => each.Status?.Restored == true ? Retention.TimeOf(each) : each.CreationTimestamp())
             .ThenBy(each => each.Name(), StringComparer.Ordinal)
             .LastOrDefault();
-        return last?.Status is { Phase: SnapshotReport.Pending or SnapshotReport.Failed, Message.Length: > 0 } status
-            ? $" The KvSnapshot {last.Name()} is in phase {status.Phase}: {status.Message}"
+        return last?.Status is { Phase: SnapshotReport.Pending or SnapshotReport.Failed, Message.Length: > 0 }
+            or { Phase: SnapshotReport.Running, JobProblem: not null }
+            ? $" The KvSnapshot {last.Name()} is in phase {last.Status.Phase}: {last.Status.Message}"
             : "";
     }
 

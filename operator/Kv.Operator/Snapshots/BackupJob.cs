@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
@@ -65,6 +66,10 @@ internal static class BackupJob
             },
         };
     }
+
+    /// <summary>Covers all that a Job's pod takes from the members' settings.</summary>
+    public static string SettingsOf(ClusterLayout layout) =>
+        ShortHash.Of(KubernetesJson.Serialize(Pod(layout.Working, serviceAccount: null)));
 
     // Node autoscalers wait for a Job, even if they may evict members. Each Job's deadline limits that wait.
     private static Dictionary<string, string> Annotations(ClusterLayout layout) =>

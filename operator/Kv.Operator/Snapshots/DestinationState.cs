@@ -41,7 +41,26 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
             : folder.ServiceAccountName ?? layout.Spec.Snapshots?.ServiceAccountName ??
                 layout.Working.Spec.Scheduling?.ServiceAccountName;
         string?[] parts = [AllowedDestinations.Describe(destination), store.Secret, version, account, .. store.Flags()];
-        return new DestinationState(destination, ShortHash.Of(string.Join('\n', parts)));
+        List<string> variables = store.Root is null ? [] : await VariablesAsync(client, layout.Working, token);
+        return new DestinationState(destination, ShortHash.Of(string.Join('\n', parts.Concat(variables))));
+    }
+
+    /// <summary>The variables that Jobs get, such as a proxy.</summary>
+    private static async Task<List<string>> VariablesAsync(
+        IKubernetesClient client, ClusterLayout layout, CancellationToken token)
+    {
+        List<string> found = [];
+        foreach (EnvVariable variable in layout.Spec.Env ?? [])
+        {
+            if (variable.Name.StartsWith(EnvVariable.Prefix, StringComparison.Ordinal))
+                continue;
+            string? value = variable.ValueFrom?.SecretKeyRef is { } from
+                ? from.Key + (await client.GetAsync<V1Secret>(from.Name, layout.Namespace, token))?.Fingerprint()
+                : variable.Value;
+            found.Add($"{variable.Name}={value}");
+        }
+
+        return found;
     }
 
     /// <summary>Whether the snapshot has this folder and these recipients.</summary>

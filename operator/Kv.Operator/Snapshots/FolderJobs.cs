@@ -41,7 +41,7 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
     public async Task<FolderOutcome> RunAsync(BackupFolder folder, V1Job job, CancellationToken token)
     {
         if (await client.GetAsync<V1Job>(job.Name(), job.Namespace(), token) is { } running)
-            return await ReadAsync(running, token);
+            return await ReadAsync(running, folder.Layout, token);
         if (await _obstacles.FindAsync(folder, token) is { } obstacle)
             return new FolderOutcome { Failure = obstacle };
         return await JobRunner.RefusalOfAsync(_jobs.StartAsync(job, folder.Layout, token)) is { } refusal
@@ -49,9 +49,11 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
             : new FolderOutcome();
     }
 
-    private async Task<FolderOutcome> ReadAsync(V1Job job, CancellationToken cancellationToken)
+    private async Task<FolderOutcome> ReadAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken)
     {
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
+        if (await _jobs.DropIfStuckAsync(job, answer, layout, cancellationToken))
+            return new FolderOutcome();
         V1JobCondition? failed = SnapshotJob.FailureOf(job);
         if (answer.Output is not null || (failed is null && !SnapshotJob.IsComplete(job) && !answer.HasEnded))
             return new FolderOutcome { Job = job, Output = answer.Output };

@@ -18,6 +18,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
 
     public bool HasPods { get; private init; }
 
+    public bool HasStarted { get; private init; }
+
     /// <summary>When the newest pod was created, or evicted; null without pods.</summary>
     public DateTime? AttemptSince { get; private init; }
 
@@ -58,6 +60,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             IsLocked = result?.Locked == true,
             LockedUntil = result?.LockedUntil?.UtcDateTime,
             HasPods = own.Length > 0,
+            HasStarted = own.Any(pod => StateOf(pod) is { Running: not null } or { Terminated: not null }),
             Output = succeeded is null ? null : StateOf(succeeded)!.Terminated!.Message,
             AttemptSince = own.Max(pod => EvictionOf(pod)?.LastTransitionTime ?? pod.CreationTimestamp()),
             HasEnded = counted.Any(pod => StateOf(pod)?.Terminated is not null),

@@ -19,6 +19,8 @@ namespace Kv.Operator.Snapshots;
 /// or reports a failure.</remarks>
 internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
 {
+    private const string Settings = $"{Names.Group}/job-settings";
+
     /// <summary>Warnings are common while a pod starts, and most resolve themselves within this time.</summary>
     private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(20);
 
@@ -38,20 +40,22 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             ];
         }
 
-        await CreateAsync(job, choices, cancellationToken);
+        await CreateAsync(job, layout, choices, cancellationToken);
     }
 
     /// <summary>Starts a Job with the resources of the cluster's snapshots.</summary>
     public Task StartAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken) =>
-        CreateAsync(job, ChoicesOf(given: null, layout), cancellationToken);
+        CreateAsync(job, layout, ChoicesOf(given: null, layout), cancellationToken);
 
     private static V1ResourceRequirements[] ChoicesOf(V1ResourceRequirements? given, ClusterLayout layout) =>
         (given ?? layout.Spec.Snapshots?.Resources) is { } set
             ? [set]
             : JobResources.DefaultsFor(layout.Working.Spec.Resources);
 
-    private async Task CreateAsync(V1Job job, V1ResourceRequirements[] choices, CancellationToken cancellationToken)
+    private async Task CreateAsync(
+        V1Job job, ClusterLayout layout, V1ResourceRequirements[] choices, CancellationToken cancellationToken)
     {
+        job.SetAnnotation(Settings, BackupJob.SettingsOf(layout));
         job.Spec.Template.Spec!.Containers![0].Resources = choices is [var only]
             ? only
             : await ChooseResourcesAsync(job, choices, cancellationToken);
@@ -92,6 +96,16 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         IList<Corev1Event> warnings = await ListWarningsAsync(job, cancellationToken);
         bool isStarting = clock.GetUtcNow().UtcDateTime - job.CreationTimestamp() < StartGrace;
         return JobResult.Of(pods, job, isStarting ? [] : warnings);
+    }
+
+    /// <summary>Deletes a Job that cannot start and has outdated settings, so that the caller starts another.</summary>
+    public async Task<bool> DropIfStuckAsync(V1Job job, JobResult answer, ClusterLayout layout, CancellationToken token)
+    {
+        bool isStuck = answer is { Trouble: not null, HasStarted: false } &&
+            job.GetAnnotation(Settings) is { } used && used != BackupJob.SettingsOf(layout);
+        if (isStuck)
+            await client.DeleteAsync(job, "Background", token);
+        return isStuck;
     }
 
     /// <summary>Deletes a failed pod that a sidecar keeps running, so that the Job makes its next attempt.</summary>

@@ -185,6 +185,8 @@ public sealed class SnapshotReconciler(
             return null;
         }
 
+        if (cluster is not null && await _jobs.DropIfStuckAsync(job, answer, new(cluster, defaults), cancellationToken))
+            return Soon;
         if (SnapshotAdoption.OwnerIn(answer.Trouble) is { } owner)
             return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
         string? trouble = answer.Trouble ?? (answer.HasPods ? null : snapshot.Status?.JobProblem);

@@ -30,7 +30,7 @@ internal static partial class Diagnosis
         ("Available", "False", true, ""),
         ("Degraded", "True", true, ""),
         ("SpecValid", "False", true, ""),
-        ("MemberUnreachable", "True", true, "Check the NetworkPolicies, DNS and certificates between the two."),
+        ("MemberUnreachable", "True", true, "If its node runs, check the NetworkPolicies, DNS and certificates."),
         ("AuthorityLost", "True", false, "Give clients their new certificates, and the new CA."),
         ("StorageReady", "False", false, "Check the members' PVCs with kubectl describe pvc."),
         ("BackupReady", "False", false, "Run kubectl kv backups NAME, and correct the cause."),

@@ -88,6 +88,8 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>If set, Jobs get no pod.</summary>
     public bool AreJobsStuck { get; set; }
 
+    public Func<V1PodSpec, bool> CannotStart { get; set; } = _ => false;
+
     /// <summary>If set, pods get a container that never exits, so their Jobs never end.</summary>
     public bool HasSidecar { get; set; }
 
@@ -230,6 +232,14 @@ internal sealed class SnapshotHarness : IDisposable
 
     private void Run(V1Job job)
     {
+        if (CannotStart(job.Spec.Template.Spec))
+        {
+            V1Pod stuck = PodOf(job, "", fails: false);
+            stuck.Status.ContainerStatuses![0].State = new() { Waiting = new() { Reason = "CreateContainerError" } };
+            Api.Add(stuck);
+            return;
+        }
+
         IList<string> args = job.Spec.Template.Spec!.Containers![0].Args!;
         static bool IsAfter(string flag) => flag.StartsWith("--after=", StringComparison.Ordinal);
         Ran.Add(job);

@@ -94,6 +94,24 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_new_proxy_needs_new_evidence_and_its_correction_replaces_the_jobs_that_cannot_start()
+    {
+        void UseProxy(string secret) => Site.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Env =
+            [new() { Name = "HTTPS_PROXY", ValueFrom = new() { SecretKeyRef = { Name = secret, Key = "url" } } }]);
+        Site.CannotStart = pod => pod.Containers[0].Env.Any(each => each.ValueFrom?.SecretKeyRef?.Name == "typo");
+        UseProxy("typo");
+        await _world.StepAsync();
+        Assert.Equal(("SettingsChanged", "Checking"), Reasons);
+        Assert.Contains("cannot start", Site.ConditionOf("BackupReady")!.Message, StringComparison.Ordinal);
+
+        _world.Set("proxy", "url", "http://proxy");
+        UseProxy("proxy");
+        await _world.StepAsync();
+
+        Assert.Equal(("Recent", "HashMatches"), Reasons);
+    }
+
+    [Fact]
     public async Task Credentials_never_go_to_another_endpoint()
     {
         _world.Rename("new");
