@@ -30,7 +30,9 @@ internal static class Program
 
         root.Subcommands.Add(Up(directory, arguments));
         root.Subcommands.Add(Down(directory));
-        return root.Parse(arguments).InvokeAsync();
+
+        // The library would end the process two seconds after a signal, while the sandbox still cleans up.
+        return root.Parse(arguments).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
     }
 
     private static Command Up(Option<string> directory, string[] arguments)
