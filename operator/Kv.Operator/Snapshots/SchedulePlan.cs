@@ -200,6 +200,6 @@ internal sealed partial record SchedulePlan(
 
     private static DateTimeOffset Utc(DateTime time) => new(DateTime.SpecifyKind(time, DateTimeKind.Utc));
 
-    [GeneratedRegex(@"-[0-9a-f]{4}-[cr][0-9]+(-copy[0-9]*)?\z")]
+    [GeneratedRegex(@"-[0-9]{8}-[0-9]{4}-[0-9a-f]{4}-[cr][0-9]+(-copy[0-9]*)?\z")]
     private static partial Regex ExtraRunName();
 }

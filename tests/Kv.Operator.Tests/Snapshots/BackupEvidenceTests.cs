@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
 
@@ -204,6 +205,14 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
         Assert.Equal(isEarlier ? ["check"] : [], site.Ran.Select(CommandOf));
         Assert.Equal("Recent", site.ConditionOf("BackupReady")!.Reason);
     }
+
+    [Theory]
+    [InlineData("demo-20260131-0330-c118", false)]
+    [InlineData("demo-20260131-0330-c118-copy", false)]
+    [InlineData("demo-20260131-0330-c118-c1", true)]
+    [InlineData("demo-20260131-0330-0a1b-r2-copy", true)]
+    public void A_clusters_hash_never_makes_a_regular_run_look_like_an_extra_one(string name, bool isExtra) =>
+        Assert.Equal(isExtra, SchedulePlan.IsExtraRun(new V1KvSnapshot { Metadata = new() { Name = name } }));
 
     [Fact]
     public void The_hash_of_a_Secret_cannot_be_computed_from_its_name_and_data()
