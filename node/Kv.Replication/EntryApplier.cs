@@ -31,6 +31,8 @@ public sealed class EntryApplier(
 
     public ForwardedRequests Forwarded => _forwarded;
 
+    public AppliedStates States { get; } = new(store);
+
     public void Apply(RaftBatch batch) => lane.Post(() =>
     {
         if (batch.Output.Snapshot is { } snapshot)
@@ -62,6 +64,7 @@ public sealed class EntryApplier(
         snapshots.Install(snapshot, store);
         _alreadyApplied = store.Backend.ConsistentIndex;
         _lastIndex = snapshot.Id.Index;
+        States.Reset();
         _confApplier.Restore(snapshot.Conf);
         checkpoints.StartFrom(snapshot.Id.Index);
         observer?.OnInstalling(isUnderWay: false);
@@ -77,6 +80,8 @@ public sealed class EntryApplier(
         {
             ApplyEntry(entry, answered);
             bytes += entry.Bytes;
+            if (entry.Index % AppliedStates.Stride == 0)
+                States.Record();
             if (answered.ResponseBytes < UnsentBytesMax)
                 continue;
             answered.Send();
@@ -85,6 +90,7 @@ public sealed class EntryApplier(
 
         if (answered.Count > 0)
             answered.Send();
+        States.Record();
         checkpoints.OnApplied(last, bytes, _confApplier.Conf);
     }
 

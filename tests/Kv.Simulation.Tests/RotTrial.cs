@@ -32,7 +32,7 @@ internal sealed class RotTrial : IDisposable
     ];
 
     private readonly SimulatedWorld _world;
-    private readonly SimulatedRepairs _repairs;
+    private readonly CheckDriver _repairs;
     private readonly Cluster _cluster;
     private readonly ClientLink _link;
     private readonly Rot _rot;
@@ -45,7 +45,7 @@ internal sealed class RotTrial : IDisposable
     {
         _world = new SimulatedWorld(seed);
         Random random = _world.Random;
-        _repairs = new SimulatedRepairs(_world);
+        _repairs = new CheckDriver(_world);
         var options = new HostOptions(
             new LogOptions(SegmentBytes: random.Next(4, 32) * 1024),
             new CheckpointOptions((ulong)random.Next(10, 200), SegmentsMax: random.Next(1, 4), SnapFilesMax: 2),
@@ -106,7 +106,10 @@ internal sealed class RotTrial : IDisposable
         faults.Stop();
         _isStopped = compactions.IsStopped = members.IsStopped = true;
         _world.RunFor(_changesMembers ? ChangeTimeout : TimeSpan.Zero);
-        Settle(new ConvergenceCheck(_world, _cluster, members) { Quiet = TimeSpan.FromSeconds(1) });
+        var convergence = new ConvergenceCheck(_world, _cluster, members) { Quiet = TimeSpan.FromSeconds(1) };
+        Settle(convergence);
+        if (hasDamage && !_changesMembers && _world.Chance(0.3))
+            Diverge(convergence);
         return new SimulationReport(
             _world.Seed, _world.Trace.Hash, _world.Now, _world.EventCount, _requests, _log.Count,
             _cluster.Running[0].Member.Store.Kv.CurrentRevision, _cluster.Rules.LedTerms, faults.Count + _rot.Count,
@@ -150,6 +153,22 @@ internal sealed class RotTrial : IDisposable
         _cluster.Running[0].Member.Store.Kv.HashKv(0, out KeyValueHash found);
         if (HashOfLog() is var expected && found != expected)
             throw new SimulationFailedException($"all members have {found}, but the log gives {expected}");
+    }
+
+    // Neither a checksum nor the hash of the keys shows a lease or a role that only one member has.
+    private void Diverge(ConvergenceCheck convergence)
+    {
+        if (!_world.RunUntil(() => _cluster.Hosts.All(static host => !host.Marks.IsCopy), Tick, WaitTimeout))
+            throw new SimulationFailedException("a copy is never confirmed");
+        convergence.Reach();
+        MemberProcess odd = _world.Pick(_cluster.Running);
+        StoreParts store = odd.Member.Store;
+        odd.Host.IsRotten = true;
+        _ = _world.Chance(0.5) ? store.Auth.AddRole("odd") : store.Leases.Grant(id: 7, ttl: 1_000_000, out _);
+        odd.Member.States.Record();
+        if (!_world.RunUntil(() => odd.HasEnded, Tick, WaitTimeout))
+            throw new SimulationFailedException($"member {odd.Host.Id} differs, and is not found");
+        Settle(convergence);
     }
 
     private KeyValueHash HashOfLog()

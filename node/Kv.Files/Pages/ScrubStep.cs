@@ -10,6 +10,9 @@ public sealed class ScrubStep
 {
     private const int PieceBytes = 64 * 1024;
 
+    // A read that fails or differs is repeated, because only a result that repeats says something about the file.
+    private const int ReadsMax = 3;
+
     private readonly PageFile _file;
     private readonly ReadTransaction _read;
     private readonly RowCheck _check;
@@ -45,9 +48,14 @@ public sealed class ScrubStep
     {
         int pageSize = _read.State.Meta.PageSize;
         byte[] pages = new byte[pageSize + Meta.Bytes];
-        Read(default, offset: 0, pages);
-        if (!Meta.TryRead(pages, out _) && !Meta.TryRead(pages.AsSpan(pageSize), out _))
-            throw Differs(default, "neither meta page on the disk is valid");
+        for (int reads = 0; reads < ReadsMax; reads++)
+        {
+            Read(default, offset: 0, pages);
+            if (Meta.TryRead(pages, out _) || Meta.TryRead(pages.AsSpan(pageSize), out _))
+                return;
+        }
+
+        throw Differs(default, "neither meta page on the disk is valid");
     }
 
     private unsafe void Compare(PageId id)
@@ -63,10 +71,17 @@ public sealed class ScrubStep
             for (long done = 0; done < length;)
             {
                 Span<byte> stored = piece.AsSpan(0, (int)Math.Min(PieceBytes, length - done));
-                Read(id, ((long)id.Value * state.Meta.PageSize) + done, stored);
+                long offset = ((long)id.Value * state.Meta.PageSize) + done;
+                Read(id, offset, stored);
                 Page page = state.GetPage(id);
-                if (!stored.SequenceEqual(new ReadOnlySpan<byte>(page.Start + done, stored.Length)))
-                    throw Differs(id, "the page on the disk differs from the one in memory");
+                var cached = new ReadOnlySpan<byte>(page.Start + done, stored.Length);
+                for (int reads = 1; !stored.SequenceEqual(cached); reads++)
+                {
+                    if (reads == ReadsMax)
+                        throw Differs(id, "the page on the disk differs from the one in memory");
+                    Read(id, offset, stored);
+                }
+
                 (length, done) = ((long)page.Bytes, done + stored.Length);
             }
         }
@@ -76,7 +91,7 @@ public sealed class ScrubStep
         }
     }
 
-    private void Read(PageId id, long offset, Span<byte> destination)
+    private void Read(PageId id, long offset, Span<byte> destination, int reads = 1)
     {
         try
         {
@@ -86,7 +101,9 @@ public sealed class ScrubStep
         }
         catch (IOException fault) when (LinuxCalls.IsBadSector(fault))
         {
-            throw Differs(id, $"the disk cannot read the page: {fault.Message}");
+            if (reads == ReadsMax)
+                throw Differs(id, $"the disk cannot read the page: {fault.Message}");
+            Read(id, offset, destination, reads + 1);
         }
     }
 

@@ -9,14 +9,16 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Peers.Inbound;
 
-/// <summary>Handles the two requests with which members find and repair damage.
+/// <summary>Handles the requests with which members find and repair damage.
 /// <code>
 /// POST /members/check[?revision=N]    204 if this member is sound, 503 if it is damaged
+/// GET  /members/states                hashes of the state at recent applied indexes
 /// GET  /members/database?member=ID    the database file; 409 or 503 to try again, and any other error is final
 /// </code></summary>
 internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transport, IPeerRepairs repairs)
 {
     public const string CheckPath = "/members/check";
+    public const string StatesPath = "/members/states";
     public const string DatabasePath = "/members/database";
 
     private const int PieceBytes = 256 * 1024;
@@ -35,6 +37,11 @@ internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transp
             return PlainResponse.Refuse(StatusCodes.Status400BadRequest, "the revision is not a number");
         return await repairs.CheckAsync(revision, call.CancellationToken) ? PeerHttpHandler.NoContent() : Damaged();
     }
+
+    public PlainResponse ReportStates(PlainHttpCall call) => !HttpMethods.IsGet(call.Method)
+        ? PlainResponse.OnlyGet()
+        : RefuseOtherCluster(call)
+            ?? new PlainResponse(StatusCodes.Status200OK, "application/octet-stream", repairs.ReportStates().Encode());
 
     /// <summary>Returns null if the file was sent.</summary>
     public async ValueTask<PlainResponse?> SendDatabaseAsync(PlainHttpCall call)

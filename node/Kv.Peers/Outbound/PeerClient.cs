@@ -243,7 +243,7 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
             (int)response.StatusCode, error.Length > 0 ? error : response.StatusCode.ToString());
     }
 
-    private static Task<byte[]> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken) =>
+    internal static Task<byte[]> ReadAsync(HttpResponseMessage response, CancellationToken cancellationToken) =>
         MapTruncationAsync(ReadBodyAsync(response, cancellationToken));
 
     // HttpClient throws IOException for a truncated body, but HttpRequestException for truncated headers. Callers get

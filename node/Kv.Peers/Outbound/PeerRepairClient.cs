@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Net;
 using Kv.Files.Log;
+using Kv.Replication;
 
 namespace Kv.Peers.Outbound;
 
@@ -29,6 +30,16 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
             HttpStatusCode.NoContent or HttpStatusCode.NotFound => false,
             _ => throw new HttpRequestException($"the peer returned HTTP status {(int)response.StatusCode}"),
         };
+    }
+
+    /// <summary>Returns null if the peer has none, as etcd and releases before 10.4.0.</summary>
+    public async Task<StateReport?> GetStatesAsync(Uri peer, CancellationToken cancellationToken)
+    {
+        using HttpResponseMessage response = await client.SendInClusterAsync(
+            HttpMethod.Get, peer, "/members/states", self.ClusterId, null, cancellationToken);
+        return response.StatusCode == HttpStatusCode.OK
+            ? StateReport.Decode(await PeerClient.ReadAsync(response, cancellationToken))
+            : null;
     }
 
     /// <summary>Writes a peer's database file to <paramref name="file"/>.</summary>

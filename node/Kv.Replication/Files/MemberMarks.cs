@@ -4,18 +4,31 @@ using Kv.Files;
 
 namespace Kv.Replication;
 
-/// <summary>Why a member's database file must be replaced.</summary>
-/// <param name="Finding">A human-readable description of the damage.</param>
-public sealed record DatabaseDamage(string Finding)
+/// <summary>The evidence against a database file.</summary>
+public enum DamageKind
 {
-    /// <inheritdoc cref="CorruptDataException.MayBeCached"/>
-    public bool MayBeCached { get; init; }
+    /// <summary>The file is missing, or what was read from it is invalid or does not fit the WAL.</summary>
+    Rows,
 
+    /// <summary>The disk failed a read, or differed from the page cache. No wrong row has been used.</summary>
+    Disk,
+
+    /// <summary>The file passes its checks, but most voters have other data.</summary>
+    Outvoted,
+}
+
+/// <summary>Why a member's database file is out of service.</summary>
+/// <param name="Finding">A description for people. No decision depends on it.</param>
+public sealed record DatabaseDamage(string Finding, DamageKind Kind = DamageKind.Rows)
+{
     /// <summary>The IDs of the majority whose hash differs. Empty if the member detected the damage itself.</summary>
-    public IReadOnlyList<ulong> OutvotedBy { get; init; } = [];
+    public IReadOnlyList<ulong> OutvotedBy { get; private init; } = [];
 
     public static DatabaseDamage Of(CorruptDataException damage) =>
-        new(damage.Message) { MayBeCached = damage.MayBeCached };
+        new(damage.Message, damage.MayBeCached ? DamageKind.Disk : DamageKind.Rows);
+
+    public static DatabaseDamage Outvoted(string finding, IReadOnlyList<ulong> majority) =>
+        new(finding, DamageKind.Outvoted) { OutvotedBy = majority };
 }
 
 /// <summary>Marker files that record whether a member's database is damaged or an unconfirmed copy. Thread-safe.
@@ -81,9 +94,9 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
 
     public void MarkDamage(DatabaseDamage damage)
     {
-        string kind = damage.OutvotedBy.Count > 0
+        string kind = damage.Kind == DamageKind.Outvoted
             ? $"outvoted {string.Join(' ', damage.OutvotedBy.Select(id => $"{id:x}"))}"
-            : damage.MayBeCached ? "disk" : "rows";
+            : damage.Kind == DamageKind.Disk ? "disk" : "rows";
         string unfinished = files.DamageMark + ".tmp";
         using (IFile file = disk.Open(unfinished, FileAccessMode.Create))
         {
@@ -103,11 +116,10 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
         byte[] bytes = new byte[DamageBytesMax];
         string[] lines = Encoding.UTF8.GetString(bytes, 0, file.Read(0, bytes)).Split('\n', 2);
         string[] words = lines[0].Split(' ');
-        return new DatabaseDamage(lines is [_, { Length: > 0 } finding] ? finding.Trim() : "no finding is recorded")
-        {
-            MayBeCached = words[0] == "disk",
-            OutvotedBy = Array.ConvertAll(words[1..], ParseNumber),
-        };
+        string finding = lines is [_, { Length: > 0 } text] ? text.Trim() : "no finding is recorded";
+        return words.Length > 1
+            ? DatabaseDamage.Outvoted(finding, Array.ConvertAll(words[1..], ParseNumber))
+            : new DatabaseDamage(finding, words[0] == "disk" ? DamageKind.Disk : DamageKind.Rows);
     }
 
     /// <exception cref="CorruptDataException">The database file is marked as damaged.</exception>

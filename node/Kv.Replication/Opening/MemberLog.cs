@@ -1,5 +1,6 @@
 using Kv.Files;
 using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Raft;
 using Kv.Store;
 
@@ -55,7 +56,7 @@ public static class MemberLog
 
         // Do this even if the WAL is empty: failed transfers of the first snapshot may have left files behind.
         new SnapshotFiles(disk, files).Recover(log);
-        if (!isEmpty && !disk.FileExists(files.PageFile))
+        if (!isEmpty && !HasDatabase(disk, files))
             RequireWholeLog(log, files);
 
         // A member that has just joined may have voted before it received any entry.
@@ -70,6 +71,10 @@ public static class MemberLog
     {
         ulong applied = backend.ConsistentIndex;
         LogSnapshot from = StartingPoint(summary, applied, files);
+
+        // etcd and earlier releases create a blank database in place of an empty file.
+        if (applied == 0 && IsBlank(backend))
+            RequireWholeLog(summary, files);
         LogContents contents;
         LogWriter writer;
         try
@@ -86,11 +91,7 @@ public static class MemberLog
         if (applied > contents.LastIndex)
         {
             writer.Dispose();
-            CorruptDataException.Throw(
-                files.Log,
-                $"the WAL ends at index {contents.LastIndex}, but the database file {files.PageFile} contains entries "
-                + $"up to {applied}: entries {contents.LastIndex + 1} to {applied} of the WAL are missing. Put the "
-                + "missing segments back. " + IfLost(files));
+            throw LostEntries(files, contents.LastIndex, applied);
         }
 
         Entry[] entries =
@@ -108,20 +109,43 @@ public static class MemberLog
             Repair(backend, membership));
     }
 
+    internal static bool HasDatabase(IDisk disk, MemberFiles files)
+    {
+        if (!disk.FileExists(files.PageFile))
+            return false;
+        using IFile file = disk.Open(files.PageFile, FileAccessMode.Read);
+        return file.Length > 0;
+    }
+
+    internal static CorruptDataException LostEntries(MemberFiles files, ulong last, ulong applied) => new(
+        files.Log,
+        $"the WAL ends at index {last}, but the database file {files.PageFile} contains entries up to {applied}: "
+        + $"entries {last + 1} to {applied} of the WAL are missing. Put the missing segments back. " + IfLost(files));
+
+    private static bool IsBlank(Backend backend)
+    {
+        using ReadTransaction read = backend.BeginRead();
+        return !HasRows(read, "key"u8) && !HasRows(read, "members"u8);
+
+        static bool HasRows(ReadTransaction read, ReadOnlySpan<byte> name) =>
+            read.TryOpenBucket(name, out Bucket bucket) && bucket.OpenCursor().SeekFirst();
+    }
+
     // A restore beside a running cluster would make a second one.
     private static string IfLost(MemberFiles files) =>
         "If that is not possible, replace the member with a new one. Only if it has no peers, create a new data "
         + $"directory with 'kv-node snapshot restore --skip-hash-check {files.PageFile}'";
 
-    // A missing database file can be rebuilt only from a WAL that has never been truncated.
+    // A database can be rebuilt only from a WAL without snapshots. Even if entry 1 is still there, the WAL of a
+    // restored cluster lacks the restored data.
     private static void RequireWholeLog(LogSummary summary, MemberFiles files)
     {
         if (summary.Snapshots.Any(snapshot => snapshot.Index > 0))
         {
             CorruptDataException.Throw(
                 files.PageFile,
-                $"the database file is missing, but the WAL {files.Log} refers to snapshots stored in it. Put the file "
-                + "back, or restore a snapshot into a new data directory with 'kv-node snapshot restore'");
+                $"the database file is missing or empty, but the WAL {files.Log} refers to snapshots stored in it. "
+                + "Put the file back, or restore a snapshot into a new data directory with 'kv-node snapshot restore'");
         }
     }
 

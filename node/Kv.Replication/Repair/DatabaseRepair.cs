@@ -21,6 +21,7 @@ namespace Kv.Replication;
 public sealed class DatabaseRepair : IDisposable
 {
     private const int CopyBytes = 1 << 20;
+    private const int SectorBytes = 512;
 
     private readonly IDisk _disk;
     private readonly MemberFiles _files;
@@ -39,12 +40,17 @@ public sealed class DatabaseRepair : IDisposable
     public LogMetadata Identity => _summary.Metadata;
 
     /// <summary>The name under which the damaged file is kept.</summary>
-    public string SetAside => _damage.OutvotedBy.Count > 0 ? _files.OutvotedPageFile : _files.DamagedPageFile;
+    public string SetAside => IsOutvoted ? _files.OutvotedPageFile : _files.DamagedPageFile;
 
     /// <summary>Whether the repair would overwrite the file that an earlier lost hash vote set aside. That file was
     /// never proved to be damaged.</summary>
     public bool IsOutvotedAgain =>
-        _damage.OutvotedBy.Count > 0 && _disk.FileExists(_files.OutvotedPageFile) && _disk.FileExists(_files.PageFile);
+        IsOutvoted && _disk.FileExists(_files.OutvotedPageFile) && _disk.FileExists(_files.PageFile);
+
+    /// <summary>Describes the entries that <see cref="RepairStep.FindLostEntries"/> has found to be lost.</summary>
+    public CorruptDataException? Loss { get; private set; }
+
+    private bool IsOutvoted => _damage.Kind == DamageKind.Outvoted;
 
     /// <summary>Returns null if there is no WAL, and so no member to repair.</summary>
     /// <exception cref="CorruptDataException">The WAL is damaged too.</exception>
@@ -78,25 +84,134 @@ public sealed class DatabaseRepair : IDisposable
     /// <summary>Whether this peer may supply the copy. After a lost hash vote, it must belong to the
     /// majority.</summary>
     public bool MayCopyFrom(ulong member) =>
-        member != Identity.NodeId && (_damage.OutvotedBy.Count == 0 || _damage.OutvotedBy.Contains(member));
+        member != Identity.NodeId && (!IsOutvoted || _damage.OutvotedBy.Contains(member));
+
+    /// <summary>Carries out the part of a step that needs only the disk. The caller does the rest.</summary>
+    public void Run(RepairStep step)
+    {
+        switch (step)
+        {
+            case RepairStep.Verify verify:
+                verify.Result = Verify();
+                break;
+            case RepairStep.FindLostEntries evidence:
+                evidence.AreLost = AreEntriesLost();
+                break;
+            case RepairStep.Rewrite rewrite:
+                rewrite.IsDone = TryRewrite(rewrite.From == RepairSource.PageCache);
+                break;
+            case RepairStep.Fetch:
+                DeleteUnfinished();
+                break;
+            case RepairStep.MakeRoom room:
+                room.IsDone = _disk.FileExists(_files.DamagedPageFile) && _disk.FileExists(_files.PageFile);
+                if (room.IsDone)
+                    _disk.DeleteFile(_files.DamagedPageFile);
+                break;
+            case RepairStep.Reopen:
+                new MemberMarks(_disk, _files).ClearDamage();
+                break;
+        }
+    }
 
     /// <summary>Tries to repair the file without a peer, by rewriting it from the page cache or from the disk, in case
-    /// only one of the two is damaged. It is tried only for damage that the row checksum can verify.</summary>
+    /// only one of the two is damaged.</summary>
     public bool TryRewrite(bool isFromCache)
     {
-        bool isWorthTrying = _damage.MayBeCached
-            || (!isFromCache && _damage.Finding.Contains(PageFile.WrongRows, StringComparison.Ordinal));
-        if (!isWorthTrying || !_disk.FileExists(_files.PageFile))
-            return false;
-        string copy = Path.Combine(_files.Snapshots, "tmp-rewritten");
         try
         {
-            Copy(_files.PageFile, copy, isFromCache);
-            return TryReplace(copy, isFromPeer: false, out _);
+            return TryCopy(_files.PageFile, isFromCache, isFromPeer: false, out _);
         }
         catch (IOException) when (_disk.FileExists(_files.PageFile))
         {
             return false; // a page cannot be read, or the disk has no room
+        }
+    }
+
+    /// <summary>Installs a copy of a peer's database or snapshot that an administrator has brought.</summary>
+    public bool TryInstall(string path, [NotNullWhen(false)] out string? finding) =>
+        TryCopy(path, isFromCache: true, isFromPeer: true, out finding);
+
+    /// <param name="copy">A synced file in the snap directory, which is renamed if it is accepted.</param>
+    public bool TryReplace(string copy, [NotNullWhen(false)] out string? finding) =>
+        TryReplace(copy, isFromPeer: true, out finding);
+
+    public void Dispose() => _log.Dispose();
+
+    private FileCondition Verify()
+    {
+        try
+        {
+            if (!MemberLog.HasDatabase(_disk, _files))
+                return FileCondition.Missing;
+
+            // The disk is read first, because a bad sector under the mapping would kill the process with SIGBUS.
+            if (!IsDiskLikeCache())
+                return FileCondition.Differs;
+            using var pages = PageFile.Open(_disk, _files.PageFile, new PageFileOptions { ReadOnly = true });
+            using ReadTransaction read = pages.BeginRead();
+            return read.CheckRows() && pages.Verify().IsClean ? FileCondition.Sound : FileCondition.Damaged;
+        }
+        catch (CorruptDataException)
+        {
+            return FileCondition.Damaged;
+        }
+        catch (IOException)
+        {
+            return FileCondition.Unreadable;
+        }
+    }
+
+    private bool IsDiskLikeCache()
+    {
+        using IFile file = _disk.Open(_files.PageFile, FileAccessMode.Read);
+        (byte[] stored, byte[] cached) = (new byte[CopyBytes], new byte[CopyBytes]);
+        for (long offset = 0; offset < file.Length; offset += CopyBytes)
+        {
+            int length = file.ReadUncached(offset, stored);
+            if (!stored.AsSpan(0, length).SequenceEqual(cached.AsSpan(0, file.Read(offset, cached))))
+                return false;
+        }
+
+        return true;
+    }
+
+    // The index may itself be the damage. It is believed all the same, because a wrong refusal loses no write.
+    private bool? AreEntriesLost()
+    {
+        try
+        {
+            ulong applied = _disk.FileExists(_files.PageFile) ? StoreSnapshot.ReadIndex(_disk, _files.PageFile) : 0;
+            Loss = applied > _contents.LastIndex ? MemberLog.LostEntries(_files, _contents.LastIndex, applied) : null;
+            return Loss is not null;
+        }
+        catch (CorruptDataException)
+        {
+            return false;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    // A transfer that a crash has interrupted would take the room of the next.
+    private void DeleteUnfinished()
+    {
+        foreach (string name in _disk.List(_files.Snapshots))
+        {
+            if (name.StartsWith("tmp", StringComparison.Ordinal))
+                _disk.DeleteFile(Path.Combine(_files.Snapshots, name));
+        }
+    }
+
+    private bool TryCopy(string from, bool isFromCache, bool isFromPeer, [NotNullWhen(false)] out string? finding)
+    {
+        string copy = Path.Combine(_files.Snapshots, "tmp-rewritten");
+        try
+        {
+            Copy(from, copy, isFromCache);
+            return TryReplace(copy, isFromPeer, out finding);
         }
         finally
         {
@@ -104,12 +219,6 @@ public sealed class DatabaseRepair : IDisposable
                 _disk.DeleteFile(copy);
         }
     }
-
-    /// <param name="copy">A synced file in the snap directory, which is renamed if it is accepted.</param>
-    public bool TryReplace(string copy, [NotNullWhen(false)] out string? finding) =>
-        TryReplace(copy, isFromPeer: true, out finding);
-
-    public void Dispose() => _log.Dispose();
 
     private bool TryReplace(string copy, bool isFromPeer, [NotNullWhen(false)] out string? finding)
     {
@@ -123,6 +232,9 @@ public sealed class DatabaseRepair : IDisposable
             finding = damage.Finding;
         }
 
+        // Recording the copy in the WAL would hide the loss for good.
+        if (finding is null && (isFromPeer ? AreEntriesLost() == true : snapshot!.Id.Index > _contents.LastIndex))
+            finding = "this member's WAL has lost entries, so the member must be replaced";
         if (finding is not null)
             return false;
         var marks = new MemberMarks(_disk, _files);
@@ -202,7 +314,7 @@ public sealed class DatabaseRepair : IDisposable
         for (long offset = 0; offset < source.Length; offset += CopyBytes)
         {
             int length = isFromCache ? source.Read(offset, piece) : source.ReadUncached(offset, piece);
-            target.Write(offset, piece.AsSpan(0, length));
+            target.Write(offset, piece.AsSpan(0, length - (length % SectorBytes))); // without a snapshot's SHA-256
         }
 
         target.Sync();

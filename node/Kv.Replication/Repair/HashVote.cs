@@ -1,3 +1,5 @@
+using Kv.Store;
+
 namespace Kv.Replication;
 
 /// <summary>One member's part in a comparison.</summary>
@@ -17,6 +19,9 @@ public sealed class HashVote(IReadOnlyList<MemberHash> members)
     private readonly MemberHash[] _voters = [.. members.Where(static member => member.IsVoter)];
 
     public IReadOnlyList<MemberHash> Members => members;
+
+    /// <summary>What was compared, for messages.</summary>
+    public string Subject { get; init; } = "hash";
 
     public IEnumerable<MemberHash> Compared => members.Where(static member => member.Hash is not null);
 
@@ -48,6 +53,11 @@ public sealed class HashVote(IReadOnlyList<MemberHash> members)
     public bool Admits(ulong learner) => Confirms(learner) || (HashOf(learner) is { } hash
         && _voters.All(voter => voter.Hash is null || voter.Hash == hash)
         && _voters.Count(voter => voter.Hash == hash) >= WitnessesMin);
+
+    /// <summary>Each member's hash, as text for logs and the status.</summary>
+    public string Describe() => string.Join(", ", members.Select(static member =>
+        $"{MemberIds.ToText(member.Member)}={(member.Hash is { } hash ? $"{hash}" : "unknown")}"
+        + (member.IsCopy ? " (a copy)" : "")));
 
     private uint? HashOf(ulong id) => members.FirstOrDefault(member => member.Member == id)?.Hash;
 }

@@ -1,3 +1,4 @@
+using Kv.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
@@ -116,6 +117,15 @@ internal static partial class CorruptionLog
         "a member's data differs from the majority's, and it does not repair itself; remove it, then run 'etcdctl "
         + "alarm disarm'")]
     public static partial void NeedsRemoval(ILogger log, string memberId);
+
+    [LoggerMessage(LogLevel.Warning, "the members differ at one applied index")]
+    public static partial void StatesDiffer(ILogger log, string compared, string hashes);
+
+    [LoggerMessage(LogLevel.Warning, "checked the database file in place")]
+    public static partial void Verified(ILogger log, FileCondition result);
+
+    [LoggerMessage(LogLevel.Warning, "the database has passed its checks, and needs no repair; check the disk")]
+    public static partial void Cleared(ILogger log);
 
     [LoggerMessage(LogLevel.Warning, "deleted the file of an earlier repair to make room")]
     public static partial void DeletedDamaged(ILogger log, string path);

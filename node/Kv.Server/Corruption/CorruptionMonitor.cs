@@ -11,7 +11,7 @@ namespace Kv.Server.Corruption;
 /// <summary>Decides when the members' hashes are compared. The leader compares those of compactions, which is nearly
 /// free, because they are already computed. Comparing at the current revision makes every member read all its keys, so
 /// each member does that rarely, after its database has come from a peer, and when a CORRUPT alarm comes or goes.
-/// </summary>
+/// Comparing <see cref="AppliedStates"/> reads nothing, so each member does that every minute.</summary>
 internal sealed class CorruptionMonitor(
     OpenedMember member,
     CorruptionMonitor.NodeParts parts,
@@ -26,6 +26,7 @@ internal sealed class CorruptionMonitor(
 
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan StatesInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryMax = TimeSpan.FromHours(1);
 
     private readonly ILogger _log = diagnostics.Log;
@@ -37,6 +38,7 @@ internal sealed class CorruptionMonitor(
     public Task[] Start(HashComparison? initial, CancellationToken stop) =>
     [
         CheckOwnAsync(initial, stop),
+        CheckStatesAsync(stop),
         RepeatOnLeaderAsync(settings.CompactionInterval, CheckCompactionsAsync, stop),
         RepeatOnLeaderAsync(settings.CurrentInterval, CheckCurrentAsync, stop),
     ];
@@ -84,6 +86,19 @@ internal sealed class CorruptionMonitor(
             retry = isDone ? Look : TimeSpan.FromTicks(Math.Min(rest, RetryMax.Ticks));
             left = isDone || period < retry ? period : retry;
         }
+    }
+
+    // The first comparisons follow each other quickly, because a member shares no index with the others until it has
+    // caught up.
+    private async Task CheckStatesAsync(CancellationToken stop)
+    {
+        for (TimeSpan rest = Look; settings.DataCheckTime is { } most; rest = Shorter(rest * 2, StatesInterval))
+        {
+            await Task.Delay(Shorter(rest, most), time, stop);
+            await resolver.CompareStatesAsync(stop);
+        }
+
+        static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
     }
 
     private async Task CheckCurrentAsync(CancellationToken stop) =>
@@ -143,11 +158,16 @@ internal sealed class CorruptionMonitor(
     private async Task ConcludeAsync(HashComparison comparison, ulong applied, CancellationToken stop)
     {
         if (comparison.PeersCompared > 0)
-            _metrics.LastHashes = $"at revision {comparison.Own.Revision}: {comparison.Describe()}";
+            _metrics.LastHashes = $"at revision {comparison.Own.Revision}: {comparison.Vote.Describe()}";
         if (comparison.Vote.Confirms(member.MemberId))
-            member.Marks.ConfirmCopy(applied);
-        if (comparison.Vote.IsPassed)
-            DataCheckMetrics.SetToNow(_metrics.Peers, time);
+        {
+            HashVote states = await resolver.CompareStatesAsync(stop);
+            if (RepairProtocol.ConfirmsCopy(member.MemberId, comparison.Vote, states))
+                member.Marks.ConfirmCopy(applied);
+            if (comparison.Vote.IsPassed && !states.HasDifference)
+                DataCheckMetrics.SetToNow(_metrics.Peers, time);
+        }
+
         if (comparison.Vote.HasDifference)
             await resolver.ResolveAsync(comparison, stop);
     }

@@ -10,7 +10,7 @@ namespace Kv.Server.Corruption;
 /// <summary>Takes a member with a damaged database out of service. It refuses calls at once, records the damage on
 /// disk, transfers the leadership and restarts the process, which then repairs the file (<see cref="StartupRepair"/>).
 /// Any thread can find the damage and leave its work half done, so only a restart is safe.
-/// <see cref="DifferenceResolver"/> describes the whole protocol.</summary>
+/// <see cref="RepairProtocol"/> describes the whole protocol.</summary>
 /// <param name="restart">Replaces or ends the process.</param>
 internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restart, ILogger log)
 {

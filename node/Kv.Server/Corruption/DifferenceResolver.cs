@@ -12,27 +12,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Finds the damaged member when hashes differ, so that it repairs itself. The CORRUPT alarm stops all writes,
-/// so it is raised only if the difference remains: if the outvoted member is etcd, which cannot repair itself, or if no
-/// majority agrees on a hash.</summary>
-/// <remarks>Any member can start a comparison (<see cref="CorruptionMonitor"/>) by asking all peers for their hash at
-/// one revision. If the hashes differ, it first checks its own rows against its checksum. It then sends <c>POST
-/// /members/check</c> to the suspects: the outvoted members, or all compared members if there is no majority. Each
-/// suspect checks its rows and runs its own comparison. A member accepts being outvoted only after the members of the
-/// majority have passed their own checksums, because one fault can hit several members. If a peer does not answer in
-/// time, nothing is decided, and a later comparison tries again. If no suspect reports damage and a second comparison
-/// still differs, the alarm is raised. A damaged member records the damage in its data directory, and restarts
-/// (<see cref="DamageHandler"/>). The new process fetches a peer's file with <c>GET /members/database</c>
-/// (<see cref="StartupRepair"/>), verifies it, and sets the old file aside. It keeps its ID and its WAL, so no vote or
-/// committed entry is lost. After a crash, the next start repeats the repair; <c>DatabaseRepair</c> lists the steps.
-/// The new file is marked as a copy, which does not count towards a majority until a comparison confirms it, because it
-/// may share the damage of its source.</remarks>
+/// <summary>Carries out the steps of <see cref="RepairProtocol"/> for a running member.</summary>
 internal sealed class DifferenceResolver(
     OpenedMember member,
     StoreMaintenance maintenance,
     RequestProposer proposer,
     PeerHashClient peers,
     DamageHandler damage,
+    AppliedStates states,
     ILogger log) : IPeerRepairs
 {
     // etcd uses member ID 0 when the corrupt member cannot be identified.
@@ -49,32 +36,36 @@ internal sealed class DifferenceResolver(
     {
         using OneAtATime.Exit exit = await _resolving.EnterAsync(cancellationToken);
         KeyValueHash own = first.Own;
-        CorruptionLog.HashesDiffer(log, own.Revision, own.CompactRevision, first.Describe());
-        if (!await HasSoundRowsAsync(cancellationToken) || await IsOutvotedAsync(first, cancellationToken))
-            return;
-        long revision = HashComparison.RevisionToAsk(own);
-        if (!await peers.AllInsistAsync(first, SuspectsOf(first.Vote), revision, cancellationToken))
-            return;
+        CorruptionLog.HashesDiffer(log, own.Revision, own.CompactRevision, first.Vote.Describe());
+        foreach (CheckStep step in RepairProtocol.OnDifference(member.MemberId, first.Vote))
+            await RunAsync(step, own, cancellationToken);
+    }
 
-        // A suspect may have repaired itself before it was asked.
-        HashComparison second = await peers.CompareAsync(own, isPatient: true, cancellationToken);
-        bool isSame = second.Vote.Compared.SequenceEqual(first.Vote.Compared);
-        if (isSame && second.DamageOf(member.MemberId) is null)
-            await RaiseAsync(second);
+    /// <summary>Compares the members' states at one applied index, and acts if this member is outvoted.</summary>
+    public async Task<HashVote> CompareStatesAsync(CancellationToken cancellationToken)
+    {
+        HashVote vote = await peers.CompareStatesAsync(ReportStates(), cancellationToken);
+        if (vote.HasDifference)
+            CorruptionLog.StatesDiffer(log, vote.Subject, vote.Describe());
+        foreach (CheckStep step in RepairProtocol.OnVote(member.MemberId, vote))
+            await RunAsync(step, own: default, cancellationToken);
+        return vote;
     }
 
     public async Task<bool> CheckAsync(long? revision, CancellationToken cancellationToken)
     {
-        if (!await HasSoundRowsAsync(cancellationToken))
-            return false;
-        if (revision is not { } at)
-            return true;
-        using OneAtATime.Exit exit = await _comparing.EnterAsync(cancellationToken);
-        (KvError error, KeyValueHash own) = await Task.Run(
-            () => (member.Store.Kv.HashKv(at, out KeyValueHash computed), computed), cancellationToken);
-        return error != KvError.None || !await IsOutvotedAsync(
-            await peers.CompareAsync(own, isPatient: true, cancellationToken), cancellationToken);
+        foreach (CheckStep step in RepairProtocol.OnAsked(member.MemberId, compares: revision is not null))
+        {
+            if (step is CheckStep.Compare compare)
+                compare.Vote = await CompareAtAsync(revision!.Value, cancellationToken);
+            else
+                await RunAsync(step, own: default, cancellationToken);
+        }
+
+        return !damage.IsFound;
     }
+
+    public StateReport ReportStates() => states.Report(member.Marks);
 
     public async Task<StoreSnapshot?> OpenDatabaseAsync(NodeId asker)
     {
@@ -85,41 +76,65 @@ internal sealed class DifferenceResolver(
         return StoreSnapshot.Begin(member.Store.Backend);
     }
 
-    private static IEnumerable<MemberHash> SuspectsOf(HashVote vote) =>
-        vote.Majority.Count > 0 ? vote.Outvoted : vote.Compared;
+    // Only steps that compare the keys use the member's own hash.
+    private async Task RunAsync(CheckStep step, KeyValueHash own, CancellationToken cancellationToken)
+    {
+        // A member that is leaving decides nothing more.
+        if (damage.IsFound)
+            return;
+        switch (step)
+        {
+            case CheckStep.CheckRows check:
+                check.Damage = await CheckRowsAsync(cancellationToken);
+                break;
+            case CheckStep.Compare compare:
+                compare.Vote = (await peers.CompareAsync(own, isPatient: true, cancellationToken)).Vote;
+                break;
+            case CheckStep.Ask ask:
+                long? revision = ask.Compares ? HashComparison.RevisionToAsk(own) : null;
+                ask.AllInsist = await peers.AllInsistAsync(ask.Peers, revision, cancellationToken);
+                break;
+            case CheckStep.Leave leave:
+                damage.OnFound(leave.Damage);
+                break;
+            case CheckStep.RaiseAlarm alarm:
+                await RaiseAsync(own, alarm.Vote);
+                break;
+        }
+    }
 
-    private async Task<bool> HasSoundRowsAsync(CancellationToken cancellationToken)
+    private async Task<HashVote?> CompareAtAsync(long revision, CancellationToken cancellationToken)
+    {
+        using OneAtATime.Exit exit = await _comparing.EnterAsync(cancellationToken);
+        if (damage.IsFound)
+            return null;
+        (KvError error, KeyValueHash own) = await Task.Run(
+            () => (member.Store.Kv.HashKv(revision, out KeyValueHash computed), computed), cancellationToken);
+        return error == KvError.None ? (await peers.CompareAsync(own, isPatient: true, cancellationToken)).Vote : null;
+    }
+
+    private async Task<DatabaseDamage?> CheckRowsAsync(CancellationToken cancellationToken)
     {
         using OneAtATime.Exit exit = await _reading.EnterAsync(cancellationToken);
         try
         {
             await maintenance.CommitAsync().WaitAsync(cancellationToken);
             await Task.Run(member.Store.Backend.CheckRows, cancellationToken);
-            return !damage.IsFound;
+            return null;
         }
         catch (CorruptDataException found)
         {
-            damage.OnFound(DatabaseDamage.Of(found));
-            return false;
+            return DatabaseDamage.Of(found);
         }
     }
 
-    private async Task<bool> IsOutvotedAsync(HashComparison comparison, CancellationToken cancellationToken)
+    private async Task RaiseAsync(KeyValueHash own, HashVote vote)
     {
-        if (await peers.FindVerdictAsync(comparison, cancellationToken) is not { } found)
-            return false;
-        damage.OnFound(found);
-        return true;
-    }
-
-    private async Task RaiseAsync(HashComparison comparison)
-    {
-        (KeyValueHash own, HashVote vote) = (comparison.Own, comparison.Vote);
         string self = MemberIds.ToText(member.MemberId);
         if (vote.Majority.Count == 0)
         {
             CorruptionLog.NobodyKnowsWho(log, self, own.Revision, own.CompactRevision, own.Hash);
-            CorruptionLog.NeedsPerson(log, own.Revision, comparison.Describe());
+            CorruptionLog.NeedsPerson(log, own.Revision, vote.Describe());
             await RaiseAsync(UnknownMember);
         }
 

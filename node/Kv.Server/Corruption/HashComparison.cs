@@ -21,19 +21,4 @@ internal sealed record HashComparison(KeyValueHash Own, IReadOnlyList<HashReply>
             || (hash.HashRevision > 0 ? hash.HashRevision : hash.CurrentRevision) == own.Revision)
             ? hash.Hash
             : null;
-
-    /// <summary>Returns null unless the majority has another hash than this member.</summary>
-    public DatabaseDamage? DamageOf(ulong self) => Vote.Outvoted.Any(member => member.Member == self)
-        ? new DatabaseDamage(
-            $"{MemberIds.ToText(self)} found data inconsistency with peers: its hash at revision {Own.Revision} is "
-            + $"{Own.Hash}, and most voters have {Vote.Majority[0].Hash}")
-        {
-            OutvotedBy = [.. Vote.Majority.Select(member => member.Member)],
-        }
-        : null;
-
-    /// <summary>Each member's hash, as text for logs and the status.</summary>
-    public string Describe() => string.Join(", ", Vote.Members.Select(member =>
-        $"{MemberIds.ToText(member.Member)}={(member.Hash is { } hash ? $"{hash}" : "unknown")}"
-        + (member.IsCopy ? " (a copy)" : "")));
 }

@@ -35,7 +35,8 @@ internal sealed class PeerHashClient(
 
         // At a revision without keys, etcd's hash from a compaction differs from its hash on request, and so does ours.
         bool isAmbiguous = own.CompactRevision > 0 && !member.Store.Kv.HasKeyAt(own.Revision);
-        return new HashComparison(own, replies, new HashVote([.. members.Select(ToVote)]));
+        var vote = new HashVote([.. members.Select(ToVote)]) { Subject = $"hash at revision {own.Revision}" };
+        return new HashComparison(own, replies, vote);
 
         MemberHash ToVote(ClusterMember each)
         {
@@ -47,23 +48,32 @@ internal sealed class PeerHashClient(
         }
     }
 
-    /// <summary>Returns null unless a majority has another hash than this member, and none of them fails its own
-    /// checksum. The same fault can hit several members.</summary>
-    public async Task<DatabaseDamage?> FindVerdictAsync(HashComparison comparison, CancellationToken stop) =>
-        comparison.DamageOf(member.MemberId) is { } damage
-        && await AllInsistAsync(comparison, comparison.Vote.Majority, revision: null, stop)
-            ? damage
-            : null;
+    public async Task<HashVote> CompareStatesAsync(StateReport own, CancellationToken stop)
+    {
+        IReadOnlyList<ClusterMember> members = member.Store.Members.Members;
+        return own.Compare(members, await Task.WhenAll(members.Select(ReportOfAsync)));
+
+        async Task<StateReport?> ReportOfAsync(ClusterMember peer)
+        {
+            if (peer.Id == member.MemberId)
+                return own;
+            StateReport? report = null;
+            await PeerClient.TryEachUrlAsync<bool>(
+                peer.PeerUrls,
+                timeout,
+                async (url, limit) => (report = await _repairs.GetStatesAsync(url, limit)) is not null,
+                stop);
+            return report;
+        }
+    }
 
     /// <summary>Asks peers to check themselves. Returns whether all answered, and none will repair itself.</summary>
     /// <param name="revision">See <see cref="IPeerRepairs.CheckAsync"/>.</param>
-    public async Task<bool> AllInsistAsync(
-        HashComparison comparison, IEnumerable<MemberHash> asked, long? revision, CancellationToken stop)
+    public async Task<bool> AllInsistAsync(IEnumerable<MemberHash> asked, long? revision, CancellationToken stop)
     {
-        bool?[] isDamaged = await Task.WhenAll(comparison.Replies
-            .Where(reply => asked.Any(each => each.Member == reply.Member))
-            .Select(reply => PeerClient.TryEachUrlAsync<bool>(
-                reply.Urls,
+        bool?[] isDamaged = await Task.WhenAll(asked
+            .Select(peer => PeerClient.TryEachUrlAsync<bool>(
+                member.Store.Members.Members.FirstOrDefault(each => each.Id == peer.Member)?.PeerUrls ?? [],
                 4 * Patience, // it reads its store twice, and waits twice for the others
                 async (url, limit) => await _repairs.AskToCheckAsync(url, revision, limit),
                 stop)));

@@ -75,11 +75,17 @@ internal static class LineFormat
             WriteValue(writer, value);
         }
 
-        if (logEvent.Exception is null)
-            return;
-        writer.WriteString("error", logEvent.Exception.Message);
-        if (logEvent.Level >= LogLevel.Error)
-            writer.WriteString("stacktrace", logEvent.Exception.ToString());
+        if (logEvent.Exception is { } fault)
+        {
+            writer.WriteString("error", fault.Message);
+            if (logEvent.Level >= LogLevel.Error)
+                writer.WriteString("stacktrace", fault.ToString());
+        }
+
+        // It comes last, because the kubelet keeps only the end of a long line.
+        ExitReason reason = (logEvent.Exception as MemberExitException)?.Reason ?? ExitReason.Other;
+        if (logEvent.Level == LogLevel.Critical)
+            writer.WriteString("exit-reason", reason.ToString());
     }
 
     private static void WriteValue(Utf8JsonWriter writer, object? value)

@@ -32,8 +32,12 @@ internal sealed class DataChecks(
                 member, _hashes, configuration.Timing.RequestTimeout, diagnostics.Log, stop);
         }
 
-        if (_initial is not null && await _hashes.FindVerdictAsync(_initial, stop) is { } found)
+        foreach (CheckStep step in _initial is null ? [] : RepairProtocol.OnVote(member.MemberId, _initial.Vote))
         {
+            if (step is CheckStep.Ask ask)
+                ask.AllInsist = await _hashes.AllInsistAsync(ask.Peers, revision: null, stop);
+            if (step is not CheckStep.Leave { Damage: var found })
+                continue;
             CorruptionLog.FailedInitialCheck(diagnostics.Log, found.Finding);
             damage.OnFound(found);
         }
@@ -51,7 +55,7 @@ internal sealed class DataChecks(
         CancellationToken stop)
     {
         var resolver = new DifferenceResolver(
-            member, services.StoreMaintenance, services.Proposals, _hashes, damage, diagnostics.Log);
+            member, services.StoreMaintenance, services.Proposals, _hashes, damage, replicated.States, diagnostics.Log);
         _monitor = new CorruptionMonitor(
             member,
             new CorruptionMonitor.NodeParts(replicated.View, network.Snapshots),

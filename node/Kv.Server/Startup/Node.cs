@@ -119,7 +119,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             isNew = summary is null;
             if (isNew)
             {
-                DataMarker.RequireNone(configuration.Storage.DataMarker, configuration.Storage.DataDirectory);
+                ExitReasons.RequireNewMember(configuration.Storage);
                 joined = await ClusterJoin.DiscoverAsync(configuration, peers, _stop.Token);
             }
 
@@ -442,7 +442,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             return;
         try
         {
-            Log.Failed(log, new InvalidOperationException($"{what}: {fault.Message}", fault));
+            ExitReason reason = ExitReasons.Of(fault, configuration.Storage.Files);
+            Log.Failed(log, new MemberExitException(reason, $"{what}: {fault.Message}", fault));
         }
         finally
         {
@@ -454,12 +455,12 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
     private void Restart()
     {
         if (_stop.IsCancellationRequested || configuration.Bootstrap.ForcesNewCluster)
-            process.Exit(ExitFailed);
+            OnRefused(new InvalidOperationException("the database must be checked; start the member again"));
         else
             process.Restart();
     }
 
-    // The leader's snapshot was rejected, and this member cannot catch up without it.
+    // The member cannot continue, for example because it has rejected the snapshot that it needs to catch up.
     private void OnRefused(Exception reason)
     {
         Log.Failed(log, reason);

@@ -78,13 +78,15 @@ internal sealed class ReplicatedMember : IDisposable
             DiskStalled = stall => DiskLog.Stalled(diagnostics.Log, stall.Operation, stall.Path, stall.Blocked),
             DiskRecovered = stall => DiskLog.Recovered(diagnostics.Log, stall.Operation, stall.Path, stall.Blocked),
         };
-        View = replica.View;
+        (View, States) = (replica.View, applier.States);
         _loop = new ReplicaLoop(replica, Inbox, TimeProvider.System, timing.Heartbeat, onFault);
     }
 
     public Inbox Inbox { get; }
 
     public ReplicaView View { get; }
+
+    public AppliedStates States { get; }
 
     public QuotaMonitor QuotaMonitor { get; }
 

@@ -62,9 +62,11 @@ internal static class ServerMain
             return await node.RunAsync();
         }
         catch (Exception fault) when (
-            fault is CorruptDataException or BootstrapException or IOException or UnauthorizedAccessException)
+            fault is CorruptDataException or BootstrapException or IOException or UnauthorizedAccessException
+                or MemberExitException)
         {
-            Log.FailedToStart(log, fault);
+            ExitReason reason = ExitReasons.Of(fault, configuration.Storage.Files);
+            Log.FailedToStart(log, fault as MemberExitException ?? new(reason, fault.Message, fault));
             return ExitFailed;
         }
     }

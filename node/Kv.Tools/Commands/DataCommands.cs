@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Kv.Backup;
 using Kv.Files;
+using Kv.Files.Log;
 using Kv.Primitives;
 using Kv.Replication;
 using Kv.Store;
@@ -21,7 +22,30 @@ internal sealed class DataCommands(
         Description = "WAL directory, if it is outside the data directory",
     };
 
-    public Command Build() => new("data", "Manages a stopped node's data directory") { Inspect(), Detach(), Accept() };
+    public Command Build() =>
+        new("data", "Manages a stopped node's data directory") { Inspect(), Detach(), Accept(), Install() };
+
+    private Command Install()
+    {
+        var file = new Argument<string>("file") { Description = "a recent snapshot or database of another member" };
+        var command = new Command("install", "Replaces a damaged database with another member's") { file, _data, _wal };
+        command.SetAction(parsed => guard(() => Install(FilesOf(parsed), parsed.GetRequiredValue(file))));
+        return command;
+    }
+
+    private void Install(MemberFiles files, string path)
+    {
+        UserFile.RequireDatabase(disk, "open", path);
+        DatabaseDamage damage = new MemberMarks(disk, files).ReadDamage() ?? new DatabaseDamage("");
+        using DatabaseRepair repair = DatabaseRepair.Begin(disk, files, damage, new LogOptions())
+            ?? throw new CommandFailedException($"{files.Log} has no WAL; check --data-dir and --wal-dir");
+        if (repair.IsOutvotedAgain)
+            throw new CommandFailedException($"cannot keep the old database: move {repair.SetAside} away");
+        string kept = disk.FileExists(files.PageFile) ? $"; the old database is now {repair.SetAside}" : "";
+        if (!repair.TryInstall(path, out string? finding))
+            throw new CommandFailedException($"cannot install {path}: {finding}");
+        error.WriteLine($"installed {path}{kept}");
+    }
 
     private Command Accept()
     {

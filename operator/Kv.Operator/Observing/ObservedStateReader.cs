@@ -4,31 +4,17 @@ using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Primitives;
 
 namespace Kv.Operator.Observing;
 
 /// <summary>Converts pods and claims to the planner's model.</summary>
 public static class ObservedStateReader
 {
-    /// <summary>Errors that say nothing about the state of a member's data.</summary>
-    private static readonly string[] ExternalErrors =
-    [
-        "no space left", "disk quota exceeded", "out of memory", "OutOfMemory", "cannot allocate memory",
-        "invalid configuration", "configuration is wrong", "wrong in the configuration", "permission denied",
-        "is denied", "exec format error", "too many open files",
-    ];
-
-    /// <summary>Errors with which kv-node says that its data is damaged or missing.</summary>
-    private static readonly string[] DataErrors =
-        ["checksum", "is corrupt", "damaged", "data is missing", "remove this member"];
-
-    /// <summary>The member only differs from others. Earlier releases say so even if they are in the majority.
-    /// </summary>
-    private const string OutvotedError = "found data inconsistency with peers";
-
     public static ObservedPod Read(V1Pod pod, string member, string clusterUid)
     {
         (PodProblem problem, string text) = TroubleOf(pod);
+        ExitReason exit = MemberExit.ReasonOf(NodeOf(pod) is { } node ? EndOf(node) : null);
         return new ObservedPod(member, pod.Uid(), pod.ResourceVersion() ?? "")
         {
             IsOurs = pod.GetAnnotation(Names.ClusterUid) == clusterUid,
@@ -43,10 +29,12 @@ public static class ObservedStateReader
             IsOpenToClients = pod.GetLabel(Names.Serving) == "true",
             Crashes = NodeOf(pod)?.RestartCount ?? 0,
             HasExternalFault = ReadySince(pod) is null &&
-                (problem is PodProblem.InitFailing or PodProblem.ImageMissing || HasExternalFault(pod)),
+                (problem is PodProblem.InitFailing or PodProblem.ImageMissing || UnreadySidecarOf(pod) is not null ||
+                    exit is ExitReason.Environment or ExitReason.DiskFull),
             AwaitsStart = ReadySince(pod) is null && AwaitsStart(NodeOf(pod)),
             StartedAt = NodeOf(pod) is { RestartCount: 0, State.Running.StartedAt: { } at } ? TimeOf(at) : null,
-            ReportsBadData = ReportsBadData(NodeOf(pod)),
+            ReportsBadData = exit is ExitReason.DatabaseDamaged or ExitReason.LogDamaged or ExitReason.DataMissing,
+            LacksRoomToRepair = exit == ExitReason.NoRoomToRepair,
             Trouble = problem,
             ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),
             PeerPort = MemberPod.ModeOf(pod, TlsPort.Peer),
@@ -104,27 +92,12 @@ public static class ObservedStateReader
     private static bool AwaitsStart(V1ContainerStatus? node) =>
         node is null or { State: null } or { State.Waiting.Reason: "ContainerCreating" or "PodInitializing" };
 
-    private static bool ReportsBadData(V1ContainerStatus? node)
-    {
-        string error = ContainerError.Of(node is null ? null : EndOf(node)?.Message);
-        return DataErrors.Any(each => error.Contains(each, StringComparison.OrdinalIgnoreCase)) &&
-            !error.Contains(OutvotedError, StringComparison.Ordinal);
-    }
-
     private static V1ContainerStatus? NodeOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(container => container.Name == MemberPod.Container);
 
     private static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false })
         ?? pod.Status.InitContainerStatuses?.FirstOrDefault(each => !each.Ready && IsNativeSidecar(pod, each));
-
-    private static bool HasExternalFault(V1Pod pod)
-    {
-        V1ContainerStateTerminated? ended = NodeOf(pod) is { } node ? EndOf(node) : null;
-        return UnreadySidecarOf(pod) is not null ||
-            ended?.Reason is "OOMKilled" or "StartError" or "ContainerCannotRun" ||
-            ExternalErrors.Any(error => ended?.Message?.Contains(error, StringComparison.OrdinalIgnoreCase) == true);
-    }
 
     private static DateTimeOffset? ReadySince(V1Pod pod)
     {

@@ -76,6 +76,9 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether kv-node's last error says that its data is damaged or missing.</summary>
     public bool ReportsBadData { get; init; }
 
+    /// <summary>Whether kv-node has exited because its volume has no room for a second database.</summary>
+    public bool LacksRoomToRepair { get; init; }
+
     /// <summary>Since when its node, or the node that holds its volume, is down; null if it is not.</summary>
     public DateTimeOffset? NodeDownSince { get; init; }
 

@@ -80,7 +80,7 @@ public sealed class DatabaseRepairTests
     {
         using var world = new World(seed: 1, missed: 0);
         var marks = new MemberMarks(world.Disk, Files);
-        marks.MarkDamage(new DatabaseDamage("it differs") { OutvotedBy = [0x1a, 0x2b] });
+        marks.MarkDamage(DatabaseDamage.Outvoted("it differs", [0x1a, 0x2b]));
         DatabaseDamage damage = marks.ReadDamage()!;
 
         Assert.Null(world.Repair(damage));
@@ -101,7 +101,7 @@ public sealed class DatabaseRepairTests
         if (isCached)
             DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
         using DatabaseRepair repair =
-            DatabaseRepair.Begin(world.Disk, Files, Rows with { MayBeCached = true }, SteppedMember.LogOptions)!;
+            DatabaseRepair.Begin(world.Disk, Files, Rows with { Kind = DamageKind.Disk }, SteppedMember.LogOptions)!;
 
         Assert.Equal(isCached, repair.TryRewrite(isFromCache: true));
 
@@ -138,6 +138,81 @@ public sealed class DatabaseRepairTests
         Assert.True(marks.IsCopy);
         marks.ConfirmCopy(applied: 70);
         Assert.False(marks.IsCopy);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_empty_database_is_not_rebuilt_from_a_log_with_a_snapshot(bool hasBuckets)
+    {
+        using var cluster = new SteppedCluster(seed: 1, adjust: (setup, _) => setup with { SnapshotEntries = 2 });
+        SteppedMember leader = cluster.Elect();
+        cluster.Put(leader, "a", "1");
+        leader.Commit();
+        cluster.Put(leader, "b", "1");
+        ulong id = leader.Id.Value;
+        cluster.Kill(id);
+        cluster.Disk(id).Open(Files.PageFile, FileAccessMode.Create).Dispose();
+        if (hasBuckets)
+            Backend.Open(cluster.Disk(id), Files.PageFile, new() { CommitLane = new InlineLane() }).Dispose();
+
+        var found = Assert.Throws<CorruptDataException>(() => cluster.Start(id));
+
+        Assert.True(Files.IsInDatabase(found));
+        Assert.Contains("missing or empty", found.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void No_copy_replaces_a_file_that_shows_lost_entries()
+    {
+        using var world = new World(seed: 1, missed: 30);
+        var options = new BackendOptions { CommitLane = new InlineLane(), Pages = new() { AcceptsRows = true } };
+        using (var backend = Backend.Open(world.Disk, Files.PageFile, options))
+        {
+            backend.SetConsistentIndex(LogReader.Summarize(world.Disk, Files.Log).LastIndex + 1, backend.Term);
+            backend.ForceCommit();
+        }
+
+        DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-8000");
+
+        Assert.Equal(new RepairStep.Refuse(RepairObstacle.EntriesLost), world.RunAlone(Rows, peers: 2));
+        Assert.Contains("has lost entries", world.Repair(Rows), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(DamageKind.Disk, 0, 0)]
+    [InlineData(DamageKind.Disk, 0, 8)]
+    [InlineData(DamageKind.Disk, 2, 30)]
+    [InlineData(DamageKind.Rows, 0, 0)]
+    [InlineData(DamageKind.Rows, 2, 0)]
+    public void A_marked_file_that_is_sound_needs_no_room_and_no_peer(DamageKind kind, int peers, int failedReads)
+    {
+        using var world = new World(seed: 1, missed: 0);
+        DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
+        world.Disk.ChangeUncachedRead = (_, _) => _ = failedReads-- > 0 ? throw new IOException("failed", 5) : 0;
+
+        Assert.Equal(new RepairStep.Reopen(RepairSource.InPlace), world.RunAlone(Rows with { Kind = kind }, peers));
+
+        Assert.Equal("BALANCE-1000", world.Cluster.Start(world.Id).Get("account"));
+    }
+
+    [Theory]
+    [InlineData("damaged", FetchResult.Refused, RepairObstacle.NoSource)]
+    [InlineData("damaged", FetchResult.NoRoom, RepairObstacle.NoRoom)]
+    [InlineData("outvoted", FetchResult.Refused, RepairObstacle.NoSource)]
+    [InlineData("unreadable", FetchResult.Refused, RepairObstacle.Unreadable)]
+    public void A_file_that_is_not_cleared_keeps_its_mark(string file, FetchResult answer, RepairObstacle obstacle)
+    {
+        using var world = new World(seed: 1, missed: 0);
+        if (file != "damaged")
+            DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
+        if (file == "unreadable")
+            world.Disk.ChangeUncachedRead = (_, _) => throw new IOException("failed", 5);
+        DatabaseDamage damage = file == "outvoted" ? DatabaseDamage.Outvoted("it differs", [1, 2]) : Rows;
+
+        Assert.Equal(new RepairStep.Refuse(obstacle), world.RunAlone(damage, peers: 2, answer));
+
+        Assert.Equal(damage.Kind, new MemberMarks(world.Disk, Files).ReadDamage()?.Kind);
     }
 
     /// <summary>A cluster with a stopped follower whose database has a changed value, and a copy of the leader's.
@@ -182,6 +257,23 @@ public sealed class DatabaseRepairTests
             copied?.Invoke();
             repair.TryReplace(Copy, out string? finding);
             return finding;
+        }
+
+        /// <summary>Runs the protocol on a full disk, with peers that send nothing. Returns the last step.</summary>
+        public RepairStep? RunAlone(DatabaseDamage damage, int peers, FetchResult answer = FetchResult.Failed)
+        {
+            new MemberMarks(Disk, Files).MarkDamage(damage);
+            using DatabaseRepair repair = DatabaseRepair.Begin(Disk, Files, damage, SteppedMember.LogOptions)!;
+            Disk.CapacityBytes = 0;
+            RepairStep? last = null;
+            foreach (RepairStep step in RepairProtocol.AtStart(new(damage.Kind, IsMarked: true, peers)).Take(1000))
+            {
+                repair.Run(last = step);
+                (step as RepairStep.Fetch)?.Result = answer;
+            }
+
+            Disk.CapacityBytes = long.MaxValue;
+            return last;
         }
 
         public void Dispose() => Cluster.Dispose();

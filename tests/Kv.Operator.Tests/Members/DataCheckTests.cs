@@ -29,9 +29,29 @@ public sealed class DataCheckTests
     [Theory]
     [InlineData("db: the rows do not match the file's checksum", true)]
     [InlineData("db: 5b found data inconsistency with peers; remove this member from the cluster", false)]
-    public void Only_a_members_own_evidence_lets_its_volume_be_deleted(string error, bool isBad)
+    [InlineData("""the end of a stack trace","exit-reason":"LogDamaged"}""", true)]
+    [InlineData("""{"level":"fatal","error":"damaged","exit-reason":"NoRoomToRepair"}""", false)]
+    [InlineData("""{"level":"fatal","error":"damaged","exit-reason":"EntriesLost"}""", false)]
+    [InlineData("""{"level":"fatal","error":"damaged","exit-reason":"OfALaterRelease"}""", false)]
+    public void Only_a_members_own_evidence_lets_its_volume_be_deleted(string error, bool isBad) =>
+        Assert.Equal(isBad, ReadEnded(error).ReportsBadData);
+
+    [Fact]
+    public void The_last_line_of_a_killed_member_is_no_verdict() =>
+        Assert.False(ReadEnded("the database is damaged", code: 137).ReportsBadData);
+
+    [Theory]
+    [InlineData("""{"error":"no space left","exit-reason":"DiskFull"}""", true)]
+    [InlineData("""{"error":"no space left","exit-reason":"NoRoomToRepair"}""", false)]
+    [InlineData("write db: no space left on device", true)]
+    [InlineData("write tmp: no space left on device; the repair needs room for a second database file", false)]
+    public void A_full_volume_prevents_a_replacement_unless_only_the_repair_lacks_room(string error, bool isExternal) =>
+        Assert.Equal(
+            (isExternal, !isExternal), (ReadEnded(error).HasExternalFault, ReadEnded(error).LacksRoomToRepair));
+
+    private static ObservedPod ReadEnded(string error, int code = 1)
     {
-        var ended = new V1ContainerState { Terminated = new() { ExitCode = 1, Message = error } };
+        var ended = new V1ContainerState { Terminated = new() { ExitCode = code, Message = error } };
         var pod = new V1Pod
         {
             Metadata = new() { Name = "demo-0", Uid = "1" },
@@ -39,6 +59,6 @@ public sealed class DataCheckTests
             Status = new() { ContainerStatuses = [new() { Name = MemberPod.Container, State = ended }] },
         };
 
-        Assert.Equal(isBad, ObservedStateReader.Read(pod, "demo-0", "uid").ReportsBadData);
+        return ObservedStateReader.Read(pod, "demo-0", "uid");
     }
 }

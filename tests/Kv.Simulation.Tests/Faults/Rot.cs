@@ -1,10 +1,13 @@
 using Kv.Files;
+using Kv.Files.Log;
 using Kv.Simulation.Tests.Hosts;
 using Kv.Simulation.Tests.World;
+using Kv.Store;
+using Kv.Testing;
 
 namespace Kv.Simulation.Tests.Faults;
 
-/// <summary>Damages the page files of a minority, whether their members run or not.</summary>
+/// <summary>Damages the files of a minority, whether their members run or not. Reads can fail on all hosts.</summary>
 internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
 {
     private const int PageBytes = 4096;
@@ -12,6 +15,7 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
 
     // An earlier state of each file, which a lost write brings back.
     private readonly Dictionary<ulong, byte[]> _earlier = [];
+    private readonly Dictionary<ulong, Dictionary<string, byte[]>> _earlierLogs = [];
 
     private enum RotKind
     {
@@ -29,8 +33,91 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
         Host[] choices = rotten.Length >= hostsMax ? rotten : [.. cluster.Hosts];
         Host victim = choices.FirstOrDefault(static host => host.Process is { View.IsLeader: true }) is { } leader
             && world.Chance(0.5) ? leader : world.Pick(choices);
-        if (victim.Disk.FileExists(Host.Files.PageFile))
-            victim.UseDisk(() => Strike(victim));
+        if (world.Chance(0.05))
+            FailReads();
+        if (victim.PutLogBack is not null || !victim.Disk.FileExists(Host.Files.PageFile))
+            return;
+        victim.UseDisk(() => Strike(victim));
+        if (victim.Process is not { Member.Store.Backend.ConsistentIndex: > 0 })
+            return;
+        if (!_earlierLogs.TryGetValue(victim.Id, out Dictionary<string, byte[]>? log))
+            _earlierLogs[victim.Id] = ReadLog(victim.Disk);
+        else if (world.Chance(0.15))
+            LoseEntries(victim, log);
+        else if (world.Chance(0.1))
+            victim.UseDisk(() => LoseDatabase(victim));
+    }
+
+    private static Dictionary<string, byte[]> ReadLog(SimulatedDisk disk) =>
+        disk.List(Host.Files.Log).ToDictionary(static name => name, name =>
+        {
+            using IFile file = disk.Open(Path.Combine(Host.Files.Log, name), FileAccessMode.Read);
+            byte[] bytes = new byte[file.Length];
+            file.Read(0, bytes);
+            return bytes;
+        });
+
+    private static void WriteLog(SimulatedDisk disk, Dictionary<string, byte[]> log)
+    {
+        (disk.CrashAtOperation, disk.FailNextSync) = (null, false);
+        foreach (string name in disk.List(Host.Files.Log))
+            disk.DeleteFile(Path.Combine(Host.Files.Log, name));
+        foreach ((string name, byte[] bytes) in log)
+        {
+            using IFile file = disk.Open(Path.Combine(Host.Files.Log, name), FileAccessMode.Create);
+            file.Write(0, bytes);
+            file.Sync();
+        }
+
+        disk.SyncDirectory(Host.Files.Log);
+    }
+
+    // Only a loss that the database still shows can be detected, so any other is taken back.
+    private void LoseEntries(Host host, Dictionary<string, byte[]> earlier)
+    {
+        host.Crash();
+        Dictionary<string, byte[]> whole = ReadLog(host.Disk);
+        WriteLog(host.Disk, earlier);
+        ulong applied = 0;
+        if (Record.Exception(() => applied = StoreSnapshot.ReadIndex(host.Disk, Host.Files.PageFile)) is not null
+            || applied <= LogReader.Summarize(host.Disk, Host.Files.Log).LastIndex
+            || host.Disk.List(Host.Files.Snapshots).Any(name => name.EndsWith(".snap.db", StringComparison.Ordinal)))
+        {
+            WriteLog(host.Disk, whole);
+            return;
+        }
+
+        world.Trace.Note(world.Now, host.Id, TraceKind.Fault, more: "an older WAL");
+        host.IsRotten = true;
+        host.PutLogBack = () => WriteLog(host.Disk, whole);
+    }
+
+    private void LoseDatabase(Host host)
+    {
+        world.Trace.Note(world.Now, host.Id, TraceKind.Fault, more: "an empty or missing database");
+        host.Crash();
+        host.IsRotten = true;
+        _earlier.Remove(host.Id);
+        if (world.Chance(0.5))
+            host.Disk.DeleteFile(Host.Files.PageFile);
+        else
+            host.Disk.Open(Host.Files.PageFile, FileAccessMode.Create).Dispose();
+    }
+
+    private void FailReads()
+    {
+        const int InputOutput = 5;
+        foreach (Host host in cluster.Hosts.Where(static host => host.Disk.ChangeUncachedRead is null))
+        {
+            int left = world.Random.Next(1, 5);
+            host.HadReadErrors |= left > 2;
+            host.Disk.ChangeUncachedRead = (_, _) =>
+            {
+                if (left-- > 0)
+                    throw new IOException("input/output error", InputOutput);
+                host.Disk.ChangeUncachedRead = null;
+            };
+        }
     }
 
     private void Strike(Host host)

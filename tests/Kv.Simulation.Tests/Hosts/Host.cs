@@ -23,6 +23,7 @@ internal sealed class Host
 
     private readonly SimulatedWorld _world;
     private readonly SimulatedNetwork _network;
+    private RepairDriver? _repair;
     private long _failuresSeen;
 
     public Host(SimulatedWorld world, SimulatedNetwork network, ClusterRules rules, HostPlan plan)
@@ -77,23 +78,49 @@ internal sealed class Host
     /// <summary>Whether the page file has been damaged since its last repair, perhaps harmlessly.</summary>
     public bool IsRotten { get; set; }
 
+    /// <summary>Whether reads past the page cache have failed more often in a row than a member retries.</summary>
+    public bool HadReadErrors { get; set; }
+
+    /// <summary>Null unless the WAL has been replaced by an older one.</summary>
+    public Action? PutLogBack { get; set; }
+
+    public MemberMarks Marks => new(Disk, Files);
+
     public void Start() => UseDisk(() =>
     {
-        if (Process is not null || IsRetired)
+        if (Process is not null || IsRetired || _repair is { HasEnded: false })
             return;
         try
         {
             Process = MemberProcess.Start(_world, this);
         }
-        catch (CorruptDataException damage) when (Options.Repairs is { } repairs && Files.IsInDatabase(damage))
+        catch (CorruptDataException damage) when (Options.Repairs is not null && Files.IsInDatabase(damage))
         {
-            repairs.Repair(this, damage);
+            _repair = new RepairDriver(_world, this, damage);
+            return;
+        }
+        catch (CorruptDataException) when (PutLogBack is not null)
+        {
+            OnLogRefused();
             return;
         }
 
+        if (PutLogBack is not null)
+            throw new SimulationFailedException($"member {Id} runs, although it has lost entries");
         _world.Trace.Note(_world.Now, Id, TraceKind.Started, (long)Process.View.Term);
         Options.Repairs?.OnStarted(Process);
     });
+
+    /// <summary>Acts as the administrator of a member that reports lost entries. If the WAL is whole, the damage has
+    /// hit the index in the database, so that file goes.</summary>
+    public void OnLogRefused()
+    {
+        Kill();
+        if (PutLogBack is null)
+            Disk.DeleteFile(Files.PageFile);
+        PutLogBack?.Invoke();
+        PutLogBack = null;
+    }
 
     /// <summary>Runs work outside the process's lanes, during which the disk may fail.</summary>
     public void UseDisk(Action work)
@@ -220,6 +247,7 @@ internal sealed class Host
 
     private void End()
     {
+        _repair?.End();
         if (Process is not { } process)
             return;
         Process = null;

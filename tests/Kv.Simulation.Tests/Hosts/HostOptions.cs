@@ -21,7 +21,7 @@ internal sealed record HostOptions(
     public bool RefusesWhenEnded { get; init; }
 
     /// <summary>Null if members neither check nor repair their data.</summary>
-    public SimulatedRepairs? Repairs { get; init; }
+    public CheckDriver? Repairs { get; init; }
 
     /// <summary>Null if all members have the same flags and start from fresh files.</summary>
     public HostHistory? History { get; init; }

@@ -70,6 +70,8 @@ internal sealed class MemberProcess : Process
     /// <summary>How long a small step of a lane takes.</summary>
     public TimeSpan Step() => _step.Draw();
 
+    public StateReport ReportStates() => Member.States.Report(_host.Marks);
+
     public bool HasChance(double probability) => World.Chance(probability);
 
     public void OnSynced(int turns, bool hasSnapshot)

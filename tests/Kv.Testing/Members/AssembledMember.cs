@@ -33,7 +33,7 @@ public sealed class AssembledMember : IDisposable
         ILog log = plan.Lanes.Log(new RaftBatchWriter(opened.Writer, snapshots), Inbox);
         var checkpoints = new Checkpoints(snapshots, Store, log, Inbox, plan.Checkpoints);
         checkpoints.StartFrom(opened.Contents.From.Index);
-        IStateMachine store = new EntryApplier(
+        var store = new EntryApplier(
             plan.Lanes.Apply,
             Inbox,
             Store,
@@ -41,6 +41,7 @@ public sealed class AssembledMember : IDisposable
             opened.State.Conf,
             checkpoints,
             snapshots);
+        States = store.States;
         var raft = new RaftNode(plan.Raft with { Id = Id, Random = plan.Random }, opened.State);
         Ids = new RequestIds(Id.Value, plan.Time.GetUtcNow());
         Replica = new Replica(raft, plan.Network, log, wrap?.Invoke(store) ?? store, Ids, plan.Replica)
@@ -61,6 +62,8 @@ public sealed class AssembledMember : IDisposable
     public ReplicaView View => Replica.View;
 
     public StoreParts Store { get; }
+
+    public AppliedStates States { get; }
 
     public WatchHub Watches { get; }
 

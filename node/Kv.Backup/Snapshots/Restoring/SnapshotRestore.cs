@@ -86,8 +86,8 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
             CorruptDataException.Throw($"{_files.PageFile}, page {report.Faults[0].Page}", report.Faults[0].Finding);
 
         using var write = pages.BeginWrite();
-        var members = Empty(write, "members"u8);
-        Empty(write, "members_removed"u8);
+        var members = Empty(pages, write, "members"u8);
+        Empty(pages, write, "members_removed"u8);
         foreach (var member in _members)
             members.Put(Encoding.ASCII.GetBytes(MemberIds.ToText(member.Id)), MemberJson.Encode(member));
 
@@ -118,10 +118,17 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         }
     }
 
-    private static WriteBucket Empty(WriteTransaction write, ReadOnlySpan<byte> name)
+    // Deleting the bucket itself would leave the file without a checksum.
+    private static WriteBucket Empty(PageFile pages, WriteTransaction write, ReadOnlySpan<byte> name)
     {
-        write.DeleteBucket(name);
-        return write.CreateBucketIfMissing(name);
+        WriteBucket bucket = write.CreateBucketIfMissing(name);
+        using ReadTransaction read = pages.BeginRead();
+        if (!read.TryOpenBucket(name, out Bucket stored))
+            return bucket;
+        Cursor rows = stored.OpenCursor();
+        for (bool isThere = rows.SeekFirst(); isThere; isThere = rows.Next())
+            bucket.Delete(rows.Key);
+        return bucket;
     }
 
     private static void PutNumber(WriteBucket bucket, ReadOnlySpan<byte> key, ulong number)

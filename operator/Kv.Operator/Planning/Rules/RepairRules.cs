@@ -34,6 +34,10 @@ public static class RepairRules
             return OnDeadNode(context, member);
         if (member.Pod is null or { IsTerminating: true })
             return context.Wait($"pod {member.Name} to terminate and be recreated");
+        bool mayGrow = (member.Pod.HasExternalFault || member.Pod.LacksRoomToRepair) &&
+            context.Observed.ResizeRefusal is null;
+        if (mayGrow && VolumeRules.GrowFirst(context, member) is { } growing)
+            return growing;
         if (CrashesAlone(context, member))
         {
             return ReplaceIfAllowed(
@@ -43,9 +47,6 @@ public static class RepairRules
                 $"It keeps crashing while other members run with the same settings{member.ProblemSuffix}.");
         }
 
-        bool mayGrow = member.Pod.HasExternalFault && context.Observed.ResizeRefusal is null;
-        if (mayGrow && VolumeRules.GrowFirst(context, member) is { } growing)
-            return growing;
         if (IsCanary(context, member))
             return Canary(context, member);
 
