@@ -67,7 +67,8 @@ public sealed class NetworkPolicySpec : ApiModel
     public IList<NetworkSource>? ClientsFrom { get; set; }
 
     [ItemsMaximum(32)]
-    [Description("Sources that can reach the metrics port, besides the members. If unset, all sources can.")]
+    [Description(
+        "Sources that can reach the metrics port, besides the members and the operator. If unset, all sources can.")]
     public IList<NetworkSource>? MetricsFrom { get; set; }
 
     [ItemsMaximum(32)]

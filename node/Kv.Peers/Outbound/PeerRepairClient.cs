@@ -43,9 +43,11 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
     }
 
     /// <summary>Writes a peer's database file to <paramref name="file"/>.</summary>
+    /// <param name="received">Gets the number of bytes so far.</param>
     /// <returns>Null on success, or else the reason for a permanent refusal. A temporary refusal throws.</returns>
     /// <exception cref="IOException">The file cannot be written.</exception>
-    public async Task<string?> FetchAsync(Uri peer, IIncomingSnapshot file, CancellationToken cancellationToken)
+    public async Task<string?> FetchAsync(
+        Uri peer, IIncomingSnapshot file, Action<long> received, CancellationToken cancellationToken)
     {
         using var stalled = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         stalled.CancelAfter(StallTimeout);
@@ -57,7 +59,7 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
             if (response.StatusCode != HttpStatusCode.OK)
                 return await ReadRefusalAsync(response, stalled.Token);
             await using Stream body = await response.Content.ReadAsStreamAsync(stalled.Token);
-            await CopyAsync(body, file, stalled);
+            await CopyAsync(body, file, received, stalled);
             return null;
         }
         catch (OperationCanceledException fault) when (!cancellationToken.IsCancellationRequested)
@@ -76,9 +78,11 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
             : throw new HttpRequestException(error);
     }
 
-    private static async Task CopyAsync(Stream body, IIncomingSnapshot file, CancellationTokenSource stalled)
+    private static async Task CopyAsync(
+        Stream body, IIncomingSnapshot file, Action<long> received, CancellationTokenSource stalled)
     {
         byte[] piece = new byte[PieceBytes];
+        long total = 0;
         while (true)
         {
             stalled.CancelAfter(StallTimeout);
@@ -86,6 +90,8 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
             if (length == 0)
                 return;
             await file.WriteAsync(new ReadOnlySequence<byte>(piece, 0, length));
+            total += length;
+            received(total);
         }
     }
 }

@@ -56,8 +56,7 @@ public static class MemberLog
 
         // Do this even if the WAL is empty: failed transfers of the first snapshot may have left files behind.
         new SnapshotFiles(disk, files).Recover(log);
-        if (!isEmpty && !HasDatabase(disk, files))
-            RequireWholeLog(log, files);
+        RequireDatabase(disk, log, files);
 
         // A member that has just joined may have voted before it received any entry.
         return !isEmpty || log.State.Term > 0 ? log : null;
@@ -71,10 +70,6 @@ public static class MemberLog
     {
         ulong applied = backend.ConsistentIndex;
         LogSnapshot from = StartingPoint(summary, applied, files);
-
-        // etcd and earlier releases create a blank database in place of an empty file.
-        if (applied == 0 && IsBlank(backend))
-            RequireWholeLog(summary, files);
         LogContents contents;
         LogWriter writer;
         try
@@ -122,10 +117,15 @@ public static class MemberLog
         $"the WAL ends at index {last}, but the database file {files.PageFile} contains entries up to {applied}: "
         + $"entries {last + 1} to {applied} of the WAL are missing. Put the missing segments back. " + IfLost(files));
 
-    private static bool IsBlank(Backend backend)
+    // etcd and earlier releases put a blank database in place of an empty file, even if they then fail to start.
+    private static bool IsBlank(IDisk disk, MemberFiles files)
     {
-        using ReadTransaction read = backend.BeginRead();
-        return !HasRows(read, "key"u8) && !HasRows(read, "members"u8);
+        if (!HasDatabase(disk, files))
+            return true;
+        using var pages = PageFile.Open(disk, files.PageFile, new PageFileOptions { ReadOnly = true });
+        using ReadTransaction read = pages.BeginRead();
+        return !HasRows(read, "members"u8) && !HasRows(read, "key"u8)
+            && StoreSnapshot.ReadIndex(disk, files.PageFile) == 0;
 
         static bool HasRows(ReadTransaction read, ReadOnlySpan<byte> name) =>
             read.TryOpenBucket(name, out Bucket bucket) && bucket.OpenCursor().SeekFirst();
@@ -138,9 +138,9 @@ public static class MemberLog
 
     // A database can be rebuilt only from a WAL without snapshots. Even if entry 1 is still there, the WAL of a
     // restored cluster lacks the restored data.
-    private static void RequireWholeLog(LogSummary summary, MemberFiles files)
+    private static void RequireDatabase(IDisk disk, LogSummary summary, MemberFiles files)
     {
-        if (summary.Snapshots.Any(snapshot => snapshot.Index > 0))
+        if (summary.Snapshots.Any(snapshot => snapshot.Index > 0) && IsBlank(disk, files))
         {
             CorruptDataException.Throw(
                 files.PageFile,

@@ -3,7 +3,6 @@ using Kv.Files.Log;
 using Kv.Peers;
 using Kv.Peers.Inbound;
 using Kv.Peers.Outbound;
-using Kv.Primitives;
 using Kv.Replication;
 using Kv.Server.Configuration;
 using Kv.Server.Metrics;
@@ -14,7 +13,12 @@ namespace Kv.Server.Corruption;
 
 /// <summary>Carries out the steps of <see cref="RepairProtocol"/> for a member whose database does not open.</summary>
 internal sealed class StartupRepair(
-    NodeConfiguration configuration, IDisk disk, PeerClient peers, TimeProvider time, NodeDiagnostics diagnostics)
+    NodeConfiguration configuration,
+    IDisk disk,
+    PeerClient peers,
+    StartProgress progress,
+    TimeProvider time,
+    NodeDiagnostics diagnostics)
 {
     private const string Replace = "remove this member if it is still listed, and add it with an empty data directory";
 
@@ -53,6 +57,12 @@ internal sealed class StartupRepair(
         foreach (RepairStep step in RepairProtocol.AtStart(known))
         {
             stop.ThrowIfCancellationRequested();
+            progress.Enter(step switch
+            {
+                RepairStep.Verify or RepairStep.Rewrite => StartPhase.Verifying,
+                RepairStep.Reopen => StartPhase.Opening,
+                _ => StartPhase.Waiting, // a fetch waits until its first bytes arrive
+            });
             repair.Run(step);
             await FinishAsync(step, attempt, stop);
         }
@@ -114,7 +124,8 @@ internal sealed class StartupRepair(
         {
             await using IIncomingSnapshot file = new ReceivedPageFiles(disk, _files).Begin(index: 0);
             string? refusal = PeerUrl.TryParse(attempt.LastUrl, out Uri? url)
-                ? await new PeerRepairClient(peers, attempt.Repair.Identity).FetchAsync(url, file, stop)
+                ? await new PeerRepairClient(peers, attempt.Repair.Identity)
+                    .FetchAsync(url, file, progress.OnFetched, stop)
                 : "it is not a URL";
             if (refusal is not null)
             {
@@ -122,6 +133,7 @@ internal sealed class StartupRepair(
                 return FetchResult.Refused;
             }
 
+            progress.Enter(StartPhase.Verifying);
             await file.KeepAsync(path => attempt.Repair.TryReplace(path, out finding));
             if (finding is null)
                 return FetchResult.Installed;

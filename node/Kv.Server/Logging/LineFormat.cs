@@ -75,17 +75,17 @@ internal static class LineFormat
             WriteValue(writer, value);
         }
 
+        var exit = logEvent.Exception as MemberExitException;
         if (logEvent.Exception is { } fault)
         {
             writer.WriteString("error", fault.Message);
             if (logEvent.Level >= LogLevel.Error)
-                writer.WriteString("stacktrace", fault.ToString());
+                writer.WriteString("stacktrace", (exit?.InnerException ?? fault).ToString());
         }
 
         // It comes last, because the kubelet keeps only the end of a long line.
-        ExitReason reason = (logEvent.Exception as MemberExitException)?.Reason ?? ExitReason.Other;
         if (logEvent.Level == LogLevel.Critical)
-            writer.WriteString("exit-reason", reason.ToString());
+            writer.WriteString("exit-reason", (exit?.Reason ?? ExitReason.Other).ToString());
     }
 
     private static void WriteValue(Utf8JsonWriter writer, object? value)

@@ -55,6 +55,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
     private readonly PlainHttpServers _plainServers = new(log);
     private readonly PortQuotas _quotas = PortQuotas.ForProcess(log);
     private readonly NodeTls _tls = NodeTls.Load(configuration, TimeProvider.System, log);
+    private readonly MetricsPort _metricsPort = new(new(TimeProvider.System, StartProgress.ReadBytesOfProcess));
     private IReadOnlyList<GrpcMethod> _methods = [];
     private DamageHandler? _damage;
     private int _exitCode = ExitFailed;
@@ -66,6 +67,10 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         using PosixSignalRegistration sigint = ExitOn(PosixSignal.SIGINT, ExitBySigint);
         try
         {
+            await using PlainHttpServers servers = _plainServers;
+            await servers.ServeAsync(
+                configuration.Member.ListenMetricsUrls, _tls.Clients, Task.CompletedTask,
+                PlainHttpBridge.ToMethod(_metricsPort.AnswerAsync), null, _quotas.Metrics, _stop.Token);
             return await OpenAndServeAsync();
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -96,7 +101,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         using var peers = new PeerClient(PeerNetwork.DialTimeout(configuration.Timing), _tls.CallPeer);
         disk.CreateDirectory(configuration.Storage.Files.Snapshots);
         (bool isNew, JoinedCluster? joined) = (false, null);
-        var repair = new StartupRepair(configuration, disk, peers, TimeProvider.System, diagnostics);
+        var repair =
+            new StartupRepair(configuration, disk, peers, _metricsPort.Progress, TimeProvider.System, diagnostics);
         using OpenedMember member = await repair.OpenAsync(OpenAsync, process.CountRepair, _stop.Token);
         _damage.Database = member.Store.Backend;
         DataMarker.Leave(configuration.Storage.DataMarker);
@@ -292,7 +298,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
     {
         var site = new MonitoringEndpoints(
             new HealthEndpoints(services.Health, metrics.Health, log), services.Health, metrics);
-        await ServeMetricsAsync(member, replicated, services, metrics, site);
+        ServeMetrics(member, replicated, services, metrics, site);
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (!ListensWhenReady)
             await BindClientPortsAsync(server, site, member, services, ready.Task);
@@ -342,7 +348,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
     }
 
     // As in etcd, metrics are served before a leader is elected, so that monitoring can see that there is no leader.
-    private Task ServeMetricsAsync(
+    private void ServeMetrics(
         OpenedMember member,
         ReplicatedMember replicated,
         NodeServices services,
@@ -352,10 +358,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         NodeGauges.Connect(metrics, member, replicated.View, services.Quota);
         metrics.Server.SetFeatures(configuration.Features);
         SetVersionMetric(member.Store.Members, metrics);
-        PlainHttpMethod answer = PlainHttpBridge.ToMethod(site.AnswerMetricsAsync);
-        IReadOnlyList<NodeUrl> urls = configuration.Member.ListenMetricsUrls;
-        return _plainServers.ServeAsync(
-            urls, _tls.Clients, Task.CompletedTask, answer, null, _quotas.Metrics, _stop.Token);
+        _metricsPort.OnStarted(site);
     }
 
     private GrpcServer CreateServer(ReplicatedMember replicated, NodeServices services, NodeMetrics metrics)

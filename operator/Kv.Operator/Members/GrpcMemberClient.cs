@@ -24,6 +24,11 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     public Task<MemberReport?> AskAsync(MemberEndpoint member, CancellationToken cancellationToken) =>
         AskAsync(member, _ => { }, cancellationToken);
 
+    public async Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken) =>
+        await channels.GetAsync(metrics, StartStatus.Path, QueryTimeout, cancellationToken) is { } json
+            ? StartStatus.Parse(json)
+            : null;
+
     public async Task<MemberReport?> AskAsync(
         MemberEndpoint member, Action<ConnectionFailure> onFailure, CancellationToken cancellationToken)
     {

@@ -19,6 +19,9 @@ public interface IMemberClient
     /// <exception cref="MemberCallException">The query failed; the message gives the cause.</exception>
     Task<MemberReport> AskForeignAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
+    /// <summary>Asks the metrics port of a pod. Returns null if it does not answer, as before 10.4.0.</summary>
+    Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken);
+
     Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
     Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken cancellationToken);

@@ -33,21 +33,33 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     public async Task<string> ClusterVersionAsync(
         MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(limit, _clock);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
         try
         {
-            byte[] answer = await EntryOf(member).Http.GetByteArrayAsync("/version", end.Token);
-            using var json = JsonDocument.Parse(answer);
+            using var json = JsonDocument.Parse(await GetAsync(member, "/version", limit, cancellationToken) ?? "{}");
             return json.RootElement.TryGetProperty("etcdcluster", out JsonElement version)
                 ? version.GetString() ?? ""
                 : "";
         }
-        catch (Exception fault) when (
-            fault is HttpRequestException or JsonException or InvalidOperationException or ObjectDisposedException ||
-            (fault is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception fault) when (fault is JsonException or InvalidOperationException)
         {
             return "";
+        }
+    }
+
+    /// <summary>Returns null unless the member sends the page in time.</summary>
+    public async Task<string?> GetAsync(
+        MemberEndpoint member, string path, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(limit, _clock);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
+        try
+        {
+            return await EntryOf(member).Http.GetStringAsync(path, end.Token);
+        }
+        catch (Exception fault) when (fault is HttpRequestException or InvalidOperationException ||
+            (fault is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        {
+            return null;
         }
     }
 

@@ -27,7 +27,7 @@ internal static class IngressRules
         [
             Rule(ClusterLayout.PeerPort, [members, .. spec.PeersFrom ?? []]),
             Rule(ClusterLayout.ClientPort, spec.ClientsFrom?.Concat([members, jobs, operators])),
-            Rule(ClusterLayout.MetricsPort, spec.MetricsFrom?.Append(members)),
+            Rule(ClusterLayout.MetricsPort, spec.MetricsFrom?.Concat([members, operators])),
         ];
     }
 

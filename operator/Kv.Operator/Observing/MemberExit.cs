@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Operator.Objects;
-using Kv.Primitives;
 
 namespace Kv.Operator.Observing;
 

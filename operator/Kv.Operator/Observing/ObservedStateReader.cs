@@ -4,7 +4,6 @@ using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
-using Kv.Primitives;
 
 namespace Kv.Operator.Observing;
 

@@ -70,6 +70,9 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether the kubelet has yet to start kv-node. Such a pod says nothing about its data.</summary>
     public bool AwaitsStart { get; init; }
 
+    /// <summary>Whether kv-node reports progress in opening or repairing its database.</summary>
+    public bool IsStartAdvancing { get; init; }
+
     /// <summary>When kv-node started; null if it does not run or has been restarted in this pod.</summary>
     public DateTimeOffset? StartedAt { get; init; }
 

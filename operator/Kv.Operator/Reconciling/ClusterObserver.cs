@@ -233,6 +233,7 @@ public sealed class ClusterObserver(
                 await new StrandedVolumes(client, clock).FindAsync(read, pod, claim, cancellationToken);
             read = await new NodeHealth(client, clock)
                 .AddAsync(read with { NodeDownSince = downSince }, pod, cancellationToken);
+            read = await SlowStarts.ExplainAsync(read, pod, calls, clock.GetUtcNow(), cancellationToken);
             if (isStranded == true)
                 stranded.Add(read.Member);
             found.Add(isStranded is not null ? read : read with

@@ -99,6 +99,13 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         screen.Fact("Version", status.Text("version") is { Length: > 0 } version ? $"etcd {version}{release}" : "-");
         if (status.At("tls") is { } tls)
             screen.Fact("Ports", $"client {tls.Text("client.mode")}, peer {tls.Text("peer.mode")}");
+        if (cluster.Members.Min(member => member.Time("checkedAt")) is not { } oldest)
+            return;
+        string pending = string.Join(
+            ", ", cluster.Members.Where(each => each.Time("checkedAt") is null).Select(each => each.Text("name")));
+        screen.Fact(
+            "Data check",
+            $"passed {Screen.Age(now - oldest)} ago{(pending.Length > 0 ? $"; not yet on {pending}" : "")}");
     }
 
     private void WriteProductionGaps()

@@ -51,6 +51,29 @@ public sealed class StartupRepairTests
     }
 
     [Fact]
+    public async Task A_member_that_waits_for_a_database_answers_its_probes()
+    {
+        await using TestCluster cluster = await StartAsync("ours ours");
+        string metrics = $"http://{Loopback.NextAddress()}";
+        var settings = cluster.Nodes["m2"].Settings with { Extra = [$"--listen-metrics-urls={metrics}"] };
+        await cluster.StopAsync("m2");
+        await cluster.StopAsync("m1");
+        cluster.ChangeOnDisk("m2", True, False);
+        using var http = new HttpClient();
+
+        await using var waiting = NodeProcess.Launch(NodeProgram.Ours, settings);
+        await MustSayAsync(waiting, "failed to fetch a database from a peer; will retry");
+
+        Assert.EndsWith("ok\n", await GetAsync("livez"), StringComparison.Ordinal);
+        Assert.Contains("kv_node_start_bytes{phase=", await GetAsync("metrics"), StringComparison.Ordinal);
+        await cluster.RestartAsync("m1");
+        await MustSayAsync(waiting, "ready to serve client requests");
+        Assert.Contains("Started", await GetAsync("startup"), StringComparison.Ordinal);
+
+        Task<string> GetAsync(string path) => http.GetStringAsync(new Uri($"{metrics}/{path}"));
+    }
+
+    [Fact]
     public async Task The_fatal_line_ends_with_the_reason()
     {
         await using TestCluster cluster = await StartAsync("ours");

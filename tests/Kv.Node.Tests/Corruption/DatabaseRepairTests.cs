@@ -5,6 +5,7 @@ using Kv.Node.Tests.Replication;
 using Kv.Replication;
 using Kv.Store;
 using Kv.Testing;
+using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Corruption;
 

@@ -57,7 +57,15 @@ public sealed class RecordedMemberTests
         var files = new MemberFiles(unpacked[$"{recorded.Name}.etcd"]);
         File.Delete(files.PageFile);
         using var member = SteppedMember.Open(Disk, files, LogReader.Summarize(Disk, files.Log), Options);
+
+        // Otherwise a member that was taken over from etcd would be outvoted.
+        using TempDirectory original = Fixture.Unpack(archive);
+        var kept = new MemberFiles(original[$"{recorded.Name}.etcd"]);
+        using var taken = SteppedMember.Open(Disk, kept, MemberLog.Find(Disk, kept)!, Options);
+        Assert.Equal(StateOf(taken), StateOf(member));
         Check(recorded, member, archive);
+
+        StateHash StateOf(SteppedMember each) => new AppliedStates(each.Store).Report(new(Disk, files)).Hashes[^1];
     }
 
     /// <summary>The page file lags the WAL by a random amount, as after a crash. Recovery must apply each missing entry

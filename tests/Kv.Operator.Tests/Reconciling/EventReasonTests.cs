@@ -38,6 +38,9 @@ public sealed class EventReasonTests
 
         Assert.Single(world.Events, each => each.StartsWith("Warning MemberRepaired", StringComparison.Ordinal));
         Assert.Contains("demo-1 repaired", PluginTests.StatusOf(world.Cluster!, now), StringComparison.Ordinal);
+        var cluster = world.Cluster!;
+        cluster.Status!.Members![0].CheckedAt = now.UtcDateTime.AddHours(-3);
+        Assert.Contains("ago; not yet on demo-1, demo-2", PluginTests.StatusOf(cluster, now), StringComparison.Ordinal);
     }
 
     [Fact]

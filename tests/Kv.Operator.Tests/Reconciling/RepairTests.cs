@@ -51,6 +51,39 @@ public sealed class RepairTests
     }
 
     [Fact]
+    public async Task A_member_without_room_for_its_repair_is_replaced_and_keeps_its_volume()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+
+        Crash(harness, "kv-node", "Error", """damaged; no space left","exit-reason":"NoRoomToRepair"}""", restarts: 9);
+        await harness.RunAsync(minutes: 1);
+        Assert.False(harness.Members.IsVoter("demo-1"));
+        harness.Kubelet.Frozen.Clear();
+        await harness.SettleAsync();
+
+        Assert.Equal("true", harness.ClaimOf("demo-1")!.GetLabel(Names.Retained));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_repair_is_restarted_only_if_it_makes_no_progress(bool isAdvancing)
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        Crash(harness, "kv-node", "Error", "", restarts: 0);
+        harness.Api.Change<V1Pod>("demo-1", pod => pod.Status.ContainerStatuses![0].State = new() { Running = new() });
+        harness.Members.Starting["demo-1"] = new StartStatus(StartPhase.Fetching, Bytes: 1, isAdvancing);
+
+        await harness.RunAsync(minutes: 1);
+        Assert.Contains("it is fetching", harness.Cluster!.Status.Message, StringComparison.Ordinal);
+        await harness.RunAsync(minutes: 9);
+
+        Assert.Equal(!isAdvancing, harness.Events.Any(each => each.Contains("RestartPod", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Restarts_that_a_member_recovered_from_do_not_count()
     {
         using var harness = new Harness();

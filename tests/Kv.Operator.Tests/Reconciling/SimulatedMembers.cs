@@ -30,6 +30,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
 
     public Dictionary<string, DateTimeOffset?> RepairedAt { get; } = [];
 
+    public Dictionary<string, StartStatus> Starting { get; } = [];
+
     /// <summary>How often the cluster's data was replaced, or cut back to one member's.</summary>
     public int Discards { get; private set; }
 
@@ -266,6 +268,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             return Task.FromException<MemberReport>(refused);
         }
     }
+
+    public Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken) =>
+        Task.FromResult(Starting.GetValueOrDefault(metrics.Member));
 
     public Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(
         MemberEndpoint member, CancellationToken cancellationToken) =>

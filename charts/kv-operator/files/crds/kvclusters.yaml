@@ -1358,7 +1358,7 @@ spec:
                     type: boolean
                     default: false
                   metricsFrom:
-                    description: Sources that can reach the metrics port, besides the members. If unset, all sources can.
+                    description: Sources that can reach the metrics port, besides the members and the operator. If unset, all sources can.
                     type: array
                     maxItems: 32
                     items:

@@ -110,7 +110,7 @@ public static class RepairRules
         PlanTimeouts times = context.Desired.Times;
         bool isHopeless = member.Pod!.Trouble is PodProblem.Unschedulable or PodProblem.ImageMissing ||
             member.Pod.HasExternalFault;
-        bool isSlow = member.Answer is { ServesReads: true };
+        bool isSlow = member.Answer is { ServesReads: true } || member.Pod.IsStartAdvancing;
         if (isHopeless || isSlow || member.SilentFor(context.Now) < times.SilentBeforeRestart)
             return wait;
 

@@ -1,4 +1,4 @@
-namespace Kv.Primitives;
+namespace Kv;
 
 /// <summary>Why kv-node has exited with code 1. The name ends its fatal log line, in the field <c>exit-reason</c>,
 /// where the operator reads it. Names must not change, and a reader treats an unknown one as <see cref="Other"/>.
