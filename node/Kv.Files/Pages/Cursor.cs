@@ -28,6 +28,11 @@ public unsafe struct Cursor
     /// <summary>Whether the current key names a nested bucket.</summary>
     public readonly bool IsBucket => CurrentLeaf().IsBucket(_index);
 
+    /// <summary>Whether this is the last key of a leaf that has room for more elements than it counts. Writers leave no
+    /// such room, so a damaged count may hide the next keys.</summary>
+    public readonly bool MayHideNext =>
+        _index == _leaf.Count - 1 && _leaf.KeyOffset(0) != (ulong)(HeaderBytes + (_leaf.Count * ElementBytes));
+
     /// <summary>Opens the nested bucket at the current key.</summary>
     public readonly Bucket OpenBucket()
     {

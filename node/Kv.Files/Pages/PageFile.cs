@@ -229,6 +229,8 @@ public sealed class PageFile : IDisposable
         _file.Cover(meta.Length);
         var next = new CommittedState(_file.Path, meta, _file.View);
         _pool.Publish(next, transaction.Freed);
+        if (transaction.Ledger.IsCorrected)
+            _scrub = null; // the pass may have added up the damage that is gone now
         _scrub?.Expect(transaction.Ledger.UnreadChange);
         _newestSlot = meta.Slot;
         _writing = null;

@@ -2,22 +2,22 @@ namespace Kv.Files.Pages;
 
 /// <summary>The checksum of a database file's rows. It is a sum with one term for each row of the root and of the
 /// top-level buckets, so a commit adjusts it without reading the rest. A term is added from the bytes that are written,
-/// and subtracted from the bytes that are found. So the sum stays wrong after a damaged row is deleted, which is right:
-/// a transaction may have used that row.
+/// and subtracted from the bytes that are found. So the sum stays wrong after a damaged row is deleted, unless the
+/// caller remembers the row's term (<see cref="WriteTransaction.CorrectRowSum"/>).
 /// <para>It is kept in the meta page, as the root bucket's sequence number, which etcd copies but never uses:</para>
 /// <code>
 /// 63                               32 31        0
 /// | transaction ID XOR 0x6B760001     | the sum |
 /// </code>
 /// Any other program's commit changes the ID and not this number. The checksum is then unknown, not wrong.</summary>
-internal static class RowChecksum
+public static class RowChecksum
 {
     private const uint Format = 0x6B76_0001;
 
-    public static ulong Encode(uint? sum, ulong transactionId) =>
+    internal static ulong Encode(uint? sum, ulong transactionId) =>
         sum is { } known ? ((ulong)StampOf(transactionId) << 32) | known : 0;
 
-    public static uint? Decode(ulong sequence, ulong transactionId) =>
+    internal static uint? Decode(ulong sequence, ulong transactionId) =>
         sequence != 0 && sequence >> 32 == StampOf(transactionId) ? unchecked((uint)sequence) : null;
 
     /// <param name="bucket">Empty for the root.</param>

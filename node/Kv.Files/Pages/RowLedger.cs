@@ -10,6 +10,17 @@ internal sealed class RowLedger(RowCheck? scrub)
     /// <summary>The part of the change that is in rows that the pass has yet to read.</summary>
     public uint? UnreadChange { get; private set; } = 0;
 
+    /// <summary>The sum of the terms of the rows that were deleted or replaced, as they were found.</summary>
+    public uint Removed { get; private set; }
+
+    public bool IsCorrected { get; private set; }
+
+    public void Correct(uint difference)
+    {
+        Change = unchecked(Change + difference);
+        IsCorrected |= difference != 0;
+    }
+
     public Account Open(ReadOnlySpan<byte> bucket) =>
         new(this, RowChecksum.SeedOf(bucket), scrub?.UnreadOf(bucket), bucket.IsEmpty);
 
@@ -25,7 +36,9 @@ internal sealed class RowLedger(RowCheck? scrub)
 
         public void OnRemoved(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBucket)
         {
-            Add(key, unchecked(0 - RowChecksum.TermOf(seed, key, value, isBucket)));
+            uint term = RowChecksum.TermOf(seed, key, value, isBucket);
+            ledger.Removed = unchecked(ledger.Removed + term);
+            Add(key, unchecked(0 - term));
 
             // Only tools delete a bucket. The next open computes the checksum again.
             if (isBucket && isRoot)

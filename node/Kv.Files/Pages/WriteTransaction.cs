@@ -29,6 +29,9 @@ public sealed class WriteTransaction : IDisposable
     /// <summary>The bucket that holds the top-level buckets.</summary>
     public WriteBucket Root { get; private set; }
 
+    /// <inheritdoc cref="RowLedger.Removed"/>
+    public uint RemovedRowSum => Ledger.Removed;
+
     /// <summary>The committed state on which this transaction is based, or the result of its last flush.</summary>
     internal CommittedState State { get; private set; }
 
@@ -64,6 +67,12 @@ public sealed class WriteTransaction : IDisposable
         Root.TryOpenBucket(name, out bucket);
 
     public bool DeleteBucket(ReadOnlySpan<byte> name) => Root.DeleteBucket(name);
+
+    /// <summary>Takes the damage of removed rows out of the file's checksum. The caller must not have used them.
+    /// </summary>
+    /// <param name="found">Their share of <see cref="RemovedRowSum"/>, in this transaction or earlier ones.</param>
+    /// <param name="written">The sum of their terms when they were written.</param>
+    public void CorrectRowSum(uint found, uint written) => Ledger.Correct(unchecked(found - written));
 
     /// <summary>Writes the changes so far to unreferenced pages and frees their memory, so that a transaction can be
     /// larger than the memory. Readers and a restart see none of them before the commit. All buckets must be opened

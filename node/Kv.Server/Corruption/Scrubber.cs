@@ -63,7 +63,7 @@ internal sealed class Scrubber(
             // The step must run even if the node stops, because it holds the file open.
             ScrubStep step = await AskAsync<ScrubStep>(member.Store.Backend.TakeScrubStep);
             isLast = step.IsLast;
-            await pace.AfterAsync(await RunOnAsync(lane, step.Run), stop);
+            await pace.AfterAsync(await RunOnAsync(lane, () => Run(step)), stop);
         }
 
         Backend backend = member.Store.Backend;
@@ -73,6 +73,19 @@ internal sealed class Scrubber(
             DataCheckMetrics.SetToNow(_metrics.Database, time);
         else
             Report($"{backend.Path} has been deleted or replaced", "restart this member if it has peers");
+    }
+
+    private long Run(ScrubStep step)
+    {
+        try
+        {
+            return step.Run();
+        }
+        catch (CorruptDataException damage) when (damage.Finding == PageFile.WrongRows)
+        {
+            member.Store.Kv.CheckEachRow(); // throws a finding with the key, if it finds the row
+            throw;
+        }
     }
 
     private async Task CheckLogAsync(ILane lane, CancellationToken stop)

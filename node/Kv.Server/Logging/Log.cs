@@ -203,6 +203,9 @@ internal static partial class Log
     [LoggerMessage(LogLevel.Warning, "failed auto compaction")]
     public static partial void FailedAutoCompaction(ILogger log, long revision, string reason);
 
+    [LoggerMessage(LogLevel.Warning, "a compaction deleted rows that had changed on the disk; check the disk")]
+    public static partial void CompactedDamage(ILogger log, long compactRevision);
+
     [LoggerMessage(LogLevel.Information, "finished scheduled compaction")]
     public static partial void FinishedCompaction(
         ILogger log,

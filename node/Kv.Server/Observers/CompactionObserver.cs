@@ -24,6 +24,8 @@ internal sealed class CompactionObserver(
 
     public void OnStepped() => metrics.Pause.Observe(Stopwatch.GetElapsedTime(_stepStart).TotalMilliseconds);
 
+    public void OnDamageDeleted(long revision) => Log.CompactedDamage(log, revision);
+
     public void OnFinished(long revision, long rows, uint hash)
     {
         TimeSpan took = Stopwatch.GetElapsedTime(_start);

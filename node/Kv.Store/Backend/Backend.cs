@@ -376,7 +376,7 @@ public sealed class Backend : IBucketReader, IDisposable
         if (HasChanges(file, batches, pruned))
         {
             using var write = file.Pages.BeginWrite();
-            BatchWriter.Write(write, batches, pruned);
+            BatchWriter.Write(write, file.Settings, batches, pruned);
             write.Commit();
             file.CommittedIndex = batches.Length > 0 ? batches[^1].ConsistentIndex : file.CommittedIndex;
         }

@@ -16,24 +16,24 @@ internal static class BatchWriter
     private const long PartBytesMax = 16 << 20;
 
     public static void Write(
-        WriteTransaction write, ReadOnlySpan<PendingBatch> batches, ReadOnlySpan<PrunedRows> pruned)
+        WriteTransaction write,
+        SettingRows settings,
+        ReadOnlySpan<PendingBatch> batches,
+        ReadOnlySpan<PrunedRows> pruned)
     {
-        WriteBucket keys = OpenKeys(write);
-        WriteBucket meta = OpenMeta(write);
         foreach (PrunedRows rows in pruned)
-            Prune(keys, meta, rows);
+            Prune(write, settings, rows);
 
         foreach (PendingBatch batch in batches)
         {
             WriteRows(write, batch);
-            WriteOperations(write, batch);
+            WriteOperations(write, settings, batch);
         }
 
         if (batches.Length > 0 && batches[^1].ConsistentIndex > 0)
         {
-            meta = OpenMeta(write);
-            PutNumber(meta, MetaKeys.ConsistentIndex, batches[^1].ConsistentIndex);
-            PutNumber(meta, MetaKeys.Term, batches[^1].Term);
+            PutNumber(write, settings, MetaKeys.ConsistentIndex, batches[^1].ConsistentIndex);
+            PutNumber(write, settings, MetaKeys.Term, batches[^1].Term);
         }
     }
 
@@ -43,9 +43,6 @@ internal static class BatchWriter
         keys.FillPercent = KeyFillPercent;
         return keys;
     }
-
-    private static WriteBucket OpenMeta(WriteTransaction write) =>
-        write.CreateBucketIfMissing(StoreBuckets.Name(StoreBucket.Meta));
 
     private static void WriteRows(WriteTransaction write, PendingBatch batch)
     {
@@ -68,21 +65,19 @@ internal static class BatchWriter
         }
     }
 
-    private static void WriteOperations(WriteTransaction write, PendingBatch batch)
+    private static void WriteOperations(WriteTransaction write, SettingRows settings, PendingBatch batch)
     {
         foreach (PendingOperation operation in batch.Operations)
         {
-            WriteBucket bucket = write.CreateBucketIfMissing(StoreBuckets.Name(operation.Bucket));
             ReadOnlySpan<byte> key = batch.Arena.Span(operation.Key);
-            if (operation.IsDelete)
-                bucket.Delete(key);
-            else
-                bucket.Put(key, batch.Arena.Span(operation.Value));
+            settings.Write(write, operation.Bucket, key, batch.Arena.Span(operation.Value), operation.IsDelete);
         }
     }
 
-    private static void Prune(WriteBucket keys, WriteBucket meta, PrunedRows rows)
+    private static void Prune(WriteTransaction write, SettingRows settings, PrunedRows rows)
     {
+        WriteBucket keys = OpenKeys(write);
+        uint before = write.RemovedRowSum;
         Span<byte> key = stackalloc byte[Revision.DeletionBytes];
         foreach ((Revision revision, bool isDelete) in rows.Rows)
         {
@@ -93,16 +88,19 @@ internal static class BatchWriter
                 throw DamagedRow.Of(rows.File.Pages.Path, StoreBucket.Key, key[..length], "a search misses the row");
         }
 
+        rows.Sum?.Found = unchecked(rows.Sum.Found + write.RemovedRowSum - before);
         if (rows.Finished is not { } finished)
             return;
+        if (rows.Sum is { } sum)
+            write.CorrectRowSum(sum.Found, sum.Written);
         int encoded = new Revision(finished, 0).Encode(key, isDelete: false);
-        meta.Put(MetaKeys.FinishedCompaction, key[..encoded]);
+        settings.Write(write, StoreBucket.Meta, MetaKeys.FinishedCompaction, key[..encoded], isDelete: false);
     }
 
-    private static void PutNumber(WriteBucket meta, ReadOnlySpan<byte> key, ulong number)
+    private static void PutNumber(WriteTransaction write, SettingRows settings, ReadOnlySpan<byte> key, ulong number)
     {
         Span<byte> value = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64BigEndian(value, number);
-        meta.Put(key, value);
+        settings.Write(write, StoreBucket.Meta, key, value, isDelete: false);
     }
 }

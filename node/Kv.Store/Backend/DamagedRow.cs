@@ -4,10 +4,11 @@ using Kv.Files;
 
 namespace Kv.Store;
 
-/// <summary>Creates the error for a corrupt row, with the file, bucket, key and remedy. The file's checksum
-/// covers all rows together, so a flipped bit may be detected first when its row is decoded.</summary>
+/// <summary>Creates the error for a corrupt row, with the file, bucket, key and remedy.</summary>
 public static class DamagedRow
 {
+    private const int KeyBytesMax = 256;
+
     public static CorruptDataException Of(
         string path, StoreBucket bucket, ReadOnlySpan<byte> key, string finding) => new(
             $"{path}, bucket {Encoding.ASCII.GetString(StoreBuckets.Name(bucket))}, key {Text(key)}",
@@ -37,8 +38,9 @@ public static class DamagedRow
     }
 
     // Shows printable keys as text and other keys in hexadecimal.
-    private static string Text(ReadOnlySpan<byte> key) =>
-        !key.IsEmpty && key.IndexOfAnyExceptInRange((byte)'!', (byte)'~') < 0
+    internal static string Text(ReadOnlySpan<byte> key) =>
+        key.Length > KeyBytesMax ? $"{Text(key[..KeyBytesMax])}..."
+        : !key.IsEmpty && key.IndexOfAnyExceptInRange((byte)'!', (byte)'~') < 0
             ? Encoding.ASCII.GetString(key)
             : $"0x{Convert.ToHexStringLower(key)}";
 }

@@ -8,6 +8,13 @@ internal sealed class StoreFile(PageFile pages)
 {
     public PageFile Pages => pages;
 
+    /// <summary>Finds the key that changed at a revision, for a message. A damaged row cannot say that itself.
+    /// </summary>
+    public Func<Revision, byte[]?>? KeyAt { get; set; }
+
+    /// <summary>Used only on the commit thread.</summary>
+    public SettingRows Settings { get; } = new(pages);
+
     /// <summary>The index of the last entry committed to the file. Used only on the commit thread.</summary>
     public ulong CommittedIndex { get; set; }
 }

@@ -15,15 +15,19 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
 
     public PendingBatch Active => batches[^1];
 
-    /// <summary>Finds the KeyValue written at a revision. The revision must come from the key index.</summary>
-    public ValueSlice Find(Revision revision)
+    /// <summary>Finds a KeyValue that the key index refers to.</summary>
+    /// <exception cref="CorruptDataException">The row is missing, or is not what was written.</exception>
+    public ValueSlice Find(RowId row)
     {
         var hint = default(BucketSeekHint);
-        return Find(revision, ref hint);
+        ValueSlice found = FindUnverified(row.Revision, ref hint);
+        Verify(row, found);
+        return found;
     }
 
-    /// <summary>Finds one of many KeyValues. It is fastest when the revisions are consecutive.</summary>
-    public ValueSlice Find(Revision revision, ref BucketSeekHint hint)
+    /// <summary>Finds one of many KeyValues, which the caller must pass to <see cref="Verify"/>. It is fastest when the
+    /// revisions are consecutive.</summary>
+    public ValueSlice FindUnverified(Revision revision, ref BucketSeekHint hint)
     {
         for (int index = batches.Length - 1; index >= 0; index--)
         {
@@ -34,9 +38,20 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
         Span<byte> key = stackalloc byte[Revision.EncodedBytes];
         revision.Encode(key, isDelete: false);
         if (!pages.Keys.TryGet(key, ref hint, out ReadOnlySpan<byte> value))
-            throw Damage(key, $"revision {revision} is in the index, but missing from the database file");
+            throw Missing(revision);
         return new ValueSlice(value);
     }
+
+    /// <summary>Compares a row of the file with its checksum. Uncommitted rows have never been on the disk.</summary>
+    /// <exception cref="CorruptDataException">The row is not what was written.</exception>
+    public void Verify(RowId row, ValueSlice found, bool isDelete = false)
+    {
+        if (found.IsInPages && RowId.Of(row.Revision, isDelete, found.Mapped).Checksum != row.Checksum)
+            throw Changed(row.Revision);
+    }
+
+    public CorruptDataException Missing(Revision revision) => Damage(
+        revision, isDelete: false, $"{NameOf(revision)} is in the index, but missing from the database file");
 
     /// <summary>Creates the exception for a corrupt row in the "key" bucket.</summary>
     public CorruptDataException Damage(ReadOnlySpan<byte> key, string finding) =>
@@ -58,4 +73,12 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
     /// </summary>
     public ReadOnlyMemory<byte> Keep(ValueSlice slice) =>
         slice.IsInPages ? slice.Mapped.ToArray() : batches[slice.Batch].Arena.Memory(slice.Place);
+
+    // The finding is that of the file's checksum, because that would fail too, and can verify a repair.
+    private CorruptDataException Changed(Revision revision) =>
+        new($"{pages.Read.Path}, {NameOf(revision)}", PageFile.WrongRows);
+
+    private string NameOf(Revision revision) => pages.File.KeyAt?.Invoke(revision) is { } key
+        ? $"revision {revision} of key {DamagedRow.Text(key)}"
+        : $"revision {revision}";
 }

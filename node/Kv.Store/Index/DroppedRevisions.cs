@@ -13,11 +13,17 @@ internal sealed class DroppedRevisions
 
     private ulong[] _words = [];
 
-    public void Add(long main, long sub)
+    public long Count { get; private set; }
+
+    /// <summary>The sum of the rows' checksums.</summary>
+    public uint Sum { get; private set; }
+
+    public void Add(RowId row)
     {
+        (Count, Sum) = (Count + 1, unchecked(Sum + row.Checksum));
         if (_words.Length == 0)
             _words = new ulong[Bits / BitsPerWord];
-        int bit = BitOf(main, sub);
+        int bit = BitOf(row.Main, row.Sub);
         _words[bit / BitsPerWord] |= 1UL << bit;
     }
 
@@ -27,7 +33,11 @@ internal sealed class DroppedRevisions
         return _words.Length > 0 && (_words[bit / BitsPerWord] & (1UL << bit)) != 0;
     }
 
-    public void Clear() => Array.Clear(_words);
+    public void Clear()
+    {
+        Array.Clear(_words);
+        (Count, Sum) = (0, 0);
+    }
 
     private static int BitOf(long main, long sub) => (int)(unchecked(main + (sub * SubFactor)) & (Bits - 1));
 }

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Kv.Store;
 
 /// <summary>Maps keys to their revisions. It is a B+tree whose leaves hold prefix-compressed keys and each key's latest
-/// revision. Most keys have no older revisions, so those are kept in a separate table. The overhead is about 60 bytes
+/// revision. Most keys have no older revisions, so those are kept in a separate table. The overhead is about 64 bytes
 /// per key.
 /// <para>Not thread-safe: the store's index lock guards it. Scans run in short steps (<see cref="IndexScan"/>), so that
 /// the lock is never held for long.</para></summary>
@@ -57,64 +57,47 @@ internal sealed class KeyIndex
         return past == KeySlot.NoPast ? 0 : _past[past].Count;
     }
 
-    /// <summary>Whether the index still has this revision of the key, as a put or a tombstone.</summary>
-    public bool Contains(ReadOnlySpan<byte> key, Revision revision)
+    /// <summary>Finds this revision of the key, as a put or a tombstone.</summary>
+    public RowId? FindRow(ReadOnlySpan<byte> key, Revision revision)
     {
         IndexLeaf leaf = LeafOf(key);
-        if (!leaf.Keys.Find(key, out int position))
-            return false;
-
-        ref readonly KeySlot slot = ref leaf.Slots[position];
-        return (slot.Main == revision.Main && slot.Sub == revision.Sub) ||
-            (slot.HoldsPut && slot.HeldPut.State.Modified == revision) ||
-            (slot.Past != KeySlot.NoPast && _past[slot.Past].Contains(revision));
+        RowId? row = leaf.Keys.Find(key, out int position) ? FirstFrom(leaf.Slots[position], revision) : null;
+        return row?.Revision == revision ? row : null;
     }
 
-    /// <summary>Records a put and returns the key's new state.</summary>
-    public KeyState Put(ReadOnlySpan<byte> key, Revision revision, int valueBytes = 0, long lease = 0)
+    /// <summary>The first row of a key at or after a revision.</summary>
+    public RowId? FirstFrom(in KeySlot slot, Revision revision)
     {
-        IndexLeaf leaf = Descend(key);
-        bool isLive = leaf.Keys.Find(key, out int position) && leaf.Slots[position].IsLive;
-        var slot = new KeySlot
-        {
-            Main = revision.Main,
-            Sub = (int)revision.Sub,
-            Created = isLive ? leaf.Slots[position].Created : revision.Main,
-            Version = isLive ? leaf.Slots[position].Version + 1 : 1,
-            ValueBytes = valueBytes,
-            Lease = lease,
-        };
-        Set(leaf, key, slot);
-        return slot.State;
+        if (slot.Row.Revision <= revision)
+            return slot.Row.Revision == revision ? slot.Row : null;
+        if (slot.Past != KeySlot.NoPast && _past[slot.Past].FirstFrom(revision) is { } past)
+            return past;
+        return slot.HoldsPut && slot.HeldPut.Row.Revision >= revision ? slot.HeldPut.Row : slot.Row;
     }
 
-    /// <summary>Records a deletion. Returns false if the key does not exist.</summary>
-    public bool Delete(ReadOnlySpan<byte> key, Revision revision)
-    {
-        IndexLeaf leaf = Descend(key);
-        if (!leaf.Keys.Find(key, out int position) || !leaf.Slots[position].IsLive)
-            return false;
-
-        DeleteAt(leaf, position, revision);
-        return true;
-    }
+    /// <summary>The state that a put at a new revision gives the key.</summary>
+    public KeyState StateAfterPut(ReadOnlySpan<byte> key, Revision revision) =>
+        TryGet(key, revision.Main, out KeyState before)
+            ? new KeyState(revision, before.Created, before.Version + 1)
+            : new KeyState(revision, revision.Main, version: 1);
 
     /// <summary>Records the deletion of a live key in the leaf that <see cref="MoveNext"/> has just returned.
     /// </summary>
-    public void DeleteAt(IndexLeaf leaf, int position, Revision revision)
+    public void DeleteAt(IndexLeaf leaf, int position, RowId tombstone)
     {
         ref KeySlot slot = ref leaf.Slots[position];
         Invariant.Require(slot.IsLive);
-        Replace(leaf, ref slot, leaf.Keys.LengthOf(position), Deletion(revision));
+        Replace(leaf, ref slot, leaf.Keys.LengthOf(position), Deletion(tombstone));
     }
 
-    /// <summary>Adds a row from the database file. A key's rows must be added in revision order.</summary>
-    public void RestorePut(ReadOnlySpan<byte> key, KeyState state, int valueBytes = 0, long lease = 0)
+    /// <summary>Adds a row. A key's rows must be added in revision order.</summary>
+    public void Put(ReadOnlySpan<byte> key, KeyState state, int valueBytes = 0, long lease = 0)
     {
         var slot = new KeySlot
         {
-            Main = state.Modified.Main,
-            Sub = (int)state.Modified.Sub,
+            Main = state.Row.Main,
+            Sub = state.Row.Sub,
+            Checksum = state.Row.Checksum,
             Created = state.Created,
             Version = state.Version,
             ValueBytes = valueBytes,
@@ -123,8 +106,8 @@ internal sealed class KeyIndex
         Set(Descend(key), key, slot);
     }
 
-    /// <inheritdoc cref="RestorePut"/>
-    public void RestoreDelete(ReadOnlySpan<byte> key, Revision revision) => Set(Descend(key), key, Deletion(revision));
+    /// <inheritdoc cref="Put"/>
+    public void Delete(ReadOnlySpan<byte> key, RowId tombstone) => Set(Descend(key), key, Deletion(tombstone));
 
     /// <summary>Returns the scan's next leaf and the slots of it that are in range.</summary>
     public bool MoveNext(ref IndexScan scan, out IndexLeaf leaf, out int from, out int to)
@@ -197,11 +180,8 @@ internal sealed class KeyIndex
                 budget -= leaf.Count;
                 for (int position = leaf.Count - 1; position >= 0; position--)
                 {
-                    if (!leaf.Slots[position].HasPast)
-                        continue;
-                    if (dropped is not null)
-                        NoteUpTo(leaf.Slots[position], revision, dropped);
-                    CompactAt(leaf, position, revision);
+                    if (leaf.Slots[position].HasPast)
+                        CompactAt(leaf, position, revision, dropped);
                 }
 
                 Summarize(leaf, main: 0, Usage.Of(leaf, 0, leaf.Count).Minus(leaf.Usage));
@@ -248,8 +228,8 @@ internal sealed class KeyIndex
         return bytes;
     }
 
-    private static KeySlot Deletion(Revision revision) =>
-        new() { Main = revision.Main, Sub = (int)revision.Sub, Version = KeySlot.DeletedVersion };
+    private static KeySlot Deletion(RowId row) =>
+        new() { Main = row.Main, Sub = row.Sub, Checksum = row.Checksum, Version = KeySlot.DeletedVersion };
 
     private bool WasVisible(in KeySlot slot, long atRevision, out KeyState state)
     {
@@ -321,7 +301,7 @@ internal sealed class KeyIndex
         if (slot.IsLive)
             change = change.Plus(new(Keys: -1, -keyBytes - slot.ValueBytes, 1, keyBytes + slot.ValueBytes));
         leaf.PastCount += slot.HasPast ? 0 : 1;
-        if (next.IsLive || !slot.TryDelete(next.Main, next.Sub))
+        if (next.IsLive || !slot.TryDelete(next.Row))
         {
             int past = slot.Past == KeySlot.NoPast ? _past.Add() : slot.Past;
             if (slot.HoldsPut)
@@ -408,41 +388,40 @@ internal sealed class KeyIndex
         return false;
     }
 
-    private void NoteUpTo(in KeySlot slot, long revision, DroppedRevisions dropped)
-    {
-        if (!slot.IsLive)
-            dropped.Add(slot.Main, slot.Sub);
-        if (slot.HoldsPut)
-            dropped.Add(slot.HeldPut.Main, slot.HeldPut.Sub);
-        if (slot.Past != KeySlot.NoPast)
-            _past[slot.Past].NoteUpTo(revision, dropped);
-    }
-
-    private void CompactAt(IndexLeaf leaf, int position, long revision)
+    private void CompactAt(IndexLeaf leaf, int position, long revision, DroppedRevisions? dropped)
     {
         ref KeySlot slot = ref leaf.Slots[position];
+        if (slot.HoldsPut && slot.Main <= revision)
+        {
+            dropped?.Add(slot.HeldPut.Row);
+            slot.DropHeldPut();
+        }
+
         if (!slot.IsLive && slot.Main < revision)
         {
             if (slot.Past != KeySlot.NoPast)
+            {
+                _past[slot.Past].DropFirst(_past[slot.Past].Count, dropped);
                 _past.Remove(slot.Past);
+            }
+
+            dropped?.Add(slot.Row);
             leaf.RemoveAt(position);
             leaf.PastCount--;
             return;
         }
 
-        if (slot.HoldsPut && slot.Main == revision)
-            slot.DropHeldPut();
         if (slot.Past == KeySlot.NoPast)
             return;
 
         PastRevisions past = _past[slot.Past];
         KeySlot following = slot.HoldsPut ? slot.HeldPut : slot;
         if (following.Main > revision)
-            past.Compact(revision);
+            past.Compact(revision, dropped);
         else if (following.IsLive && past.EndsWithDeletionAt(revision))
-            past.DropFirst(past.Count - 1);
+            past.DropFirst(past.Count - 1, dropped);
         else
-            past.DropFirst(past.Count);
+            past.DropFirst(past.Count, dropped);
 
         if (past.Count > 0)
             return;

@@ -3,11 +3,12 @@ using System.Runtime.InteropServices;
 namespace Kv.Store;
 
 /// <summary>A key's latest revision, and the location of its older revisions if it has any.
-/// <para>A tombstone has no create revision or version. It uses those two fields for the put that it deleted, so that a
-/// deletion adds nothing to the index:
+/// <para>A tombstone has no create revision, version or lease. It uses those fields for the put that it deleted, so
+/// that a deletion adds nothing to the index:
 /// <code>
 /// Created   | 0 | tombstone's main - put's main: 41 bits | put's sub: 22 bits     |
 /// ~Version  | 0 | put's main - create revision: 35 bits  | put's version: 28 bits |
+/// Lease     | 0                                         | put's checksum: 32 bits |
 /// </code></para></summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 internal struct KeySlot
@@ -36,6 +37,9 @@ internal struct KeySlot
     /// <summary>The length of the value. A tombstone has that of the put that it holds, or 0.</summary>
     public int ValueBytes;
 
+    /// <summary>See <see cref="RowId.Checksum"/>.</summary>
+    public uint Checksum;
+
     public readonly bool IsLive => Version >= 0;
 
     /// <summary>Whether the key has old revisions or a tombstone, which a compaction might drop.</summary>
@@ -44,7 +48,9 @@ internal struct KeySlot
     /// <summary>Whether this is a tombstone that holds the put that it deleted.</summary>
     public readonly bool HoldsPut => Version < DeletedVersion;
 
-    public readonly KeyState State => new(new Revision(Main, Sub), Created, Version);
+    public readonly RowId Row => new(Main, Sub, Checksum);
+
+    public readonly KeyState State => new(Row, Created, Version);
 
     /// <summary>The put that this tombstone holds. It is newer than all revisions in <see cref="Past"/>.</summary>
     public readonly KeySlot HeldPut
@@ -60,22 +66,24 @@ internal struct KeySlot
                 Version = ~Version & ((1 << VersionBits) - 1),
                 Past = Past,
                 ValueBytes = ValueBytes,
+                Checksum = (uint)Lease,
             };
         }
     }
 
     /// <summary>Turns a put into a tombstone that holds it. Returns false if its numbers are too large.</summary>
-    public bool TryDelete(long main, int sub)
+    public bool TryDelete(RowId tombstone)
     {
         if (Version <= 0 || Created < 0 || !Fits(Version, VersionBits) || !Fits(Sub, SubBits)
-            || !Fits(main - Main, 63 - SubBits) || !Fits(Main - Created, 63 - VersionBits))
+            || !Fits(tombstone.Main - Main, 63 - SubBits) || !Fits(Main - Created, 63 - VersionBits))
         {
             return false;
         }
 
         Version = ~(((Main - Created) << VersionBits) | Version);
-        Created = ((main - Main) << SubBits) | (uint)Sub;
-        (Main, Sub) = (main, sub);
+        Created = ((tombstone.Main - Main) << SubBits) | (uint)Sub;
+        Lease = Checksum;
+        (Main, Sub, Checksum) = tombstone;
         return true;
     }
 

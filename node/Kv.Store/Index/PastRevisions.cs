@@ -38,7 +38,7 @@ internal sealed class PastRevisions
         }
 
         int valueBytes = slot.IsLive ? slot.ValueBytes : 0;
-        _entries[_count++] = new Entry(slot.Main, slot.Sub, place, !slot.IsLive, valueBytes);
+        _entries[_count++] = new Entry(slot.Row, place, !slot.IsLive, valueBytes);
         ValueBytes += valueBytes;
     }
 
@@ -56,15 +56,16 @@ internal sealed class PastRevisions
         return true;
     }
 
-    public bool Contains(Revision revision)
+    /// <summary>The first row at or after a revision.</summary>
+    public RowId? FirstFrom(Revision revision)
     {
-        for (int index = LastUpTo(revision.Main); index >= 0 && _entries[index].Main == revision.Main; index--)
+        for (int index = LastUpTo(revision.Main - 1) + 1; index < _count; index++)
         {
-            if (_entries[index].Sub == revision.Sub)
-                return true;
+            if (_entries[index].Row.Revision >= revision)
+                return _entries[index].Row;
         }
 
-        return false;
+        return null;
     }
 
     public void Collect(long upTo, Revision? except, List<Revision> found)
@@ -77,12 +78,6 @@ internal sealed class PastRevisions
         }
     }
 
-    public void NoteUpTo(long main, DroppedRevisions dropped)
-    {
-        for (int index = 0; index < _count && _entries[index].Main <= main; index++)
-            dropped.Add(_entries[index].Main, _entries[index].Sub);
-    }
-
     /// <summary>Whether the oldest revision is at or before <paramref name="main"/>.</summary>
     public bool BeginsBy(long main) => _entries[0].Main <= main;
 
@@ -91,7 +86,7 @@ internal sealed class PastRevisions
 
     /// <summary>Drops the revisions that a compaction at <paramref name="revision"/> makes unreadable. The key's latest
     /// revision must be after it.</summary>
-    public void Compact(long revision)
+    public void Compact(long revision, DroppedRevisions? noted)
     {
         int keep = LastUpTo(revision);
         if (keep < 0)
@@ -103,16 +98,20 @@ internal sealed class PastRevisions
             keep++;
         else if (keep > 0 && _entries[keep - 1].IsDelete && _entries[keep - 1].Main == revision)
             keep--;
-        DropFirst(keep);
+        DropFirst(keep, noted);
     }
 
-    public void DropFirst(int dropped)
+    public void DropFirst(int dropped, DroppedRevisions? noted)
     {
         if (dropped == 0)
             return;
 
         for (int index = 0; index < dropped; index++)
+        {
             ValueBytes -= _entries[index].ValueBytes;
+            noted?.Add(_entries[index].Row);
+        }
+
         int left = _count - dropped;
         if (left > 0)
         {
@@ -141,7 +140,7 @@ internal sealed class PastRevisions
         int start = index - entry.Place;
         long created = start == 0 ? _firstCreated : _entries[start].Main;
         long version = (start == 0 ? _firstVersion : 1) + entry.Place;
-        return new KeyState(new Revision(entry.Main, entry.Sub), created, version);
+        return new KeyState(entry.Row, created, version);
     }
 
     private int LastUpTo(long main)
@@ -160,14 +159,17 @@ internal sealed class PastRevisions
         return high;
     }
 
-    // Packed into 20 bytes. A negative position marks a tombstone.
+    // Packed into 24 bytes. A negative position marks a tombstone.
     [StructLayout(LayoutKind.Sequential, Pack = 4)]
-    private struct Entry(long main, int sub, int place, bool isDelete, int valueBytes)
+    private struct Entry(RowId row, int place, bool isDelete, int valueBytes)
     {
-        public readonly long Main = main;
-        public readonly int Sub = sub;
+        public readonly long Main = row.Main;
+        public readonly int Sub = row.Sub;
+        public readonly uint Checksum = row.Checksum;
         public readonly int ValueBytes = valueBytes;
         private int _place = isDelete ? ~place : place;
+
+        public readonly RowId Row => new(Main, Sub, Checksum);
 
         public readonly bool IsDelete => _place < 0;
 

@@ -90,7 +90,7 @@ internal readonly ref struct Comparison(KeySpace space, in ReadPoint point)
 
     private KeyValueView RowOf(in KeyState state)
     {
-        KeyValueView.TryRead(_view.Read(_view.Find(state.Modified)), out KeyValueView row);
+        KeyValueView.TryRead(_view.Read(_view.Find(state.Row)), out KeyValueView row);
         return row;
     }
 }

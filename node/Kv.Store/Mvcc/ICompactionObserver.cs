@@ -13,6 +13,9 @@ public interface ICompactionObserver
 
     void OnStepped();
 
+    /// <summary>Called before <see cref="OnFinished"/> if some of the deleted rows were damaged.</summary>
+    void OnDamageDeleted(long revision);
+
     /// <summary>Called when all compacted rows have been deleted from the database file.</summary>
     /// <param name="rows">The number of rows deleted.</param>
     /// <param name="hash">The hash of the rows before the compaction; 0 if it was not computed.</param>

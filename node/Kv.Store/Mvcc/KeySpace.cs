@@ -69,11 +69,35 @@ internal sealed class KeySpace(Backend backend)
         Backend.Release(point.View);
     }
 
+    /// <summary>Finds any row from one revision up to, but without, another. It visits all keys, so use it only if the
+    /// file seems damaged.</summary>
+    public (Revision Revision, byte[] Key)? Search(KeyIndex index, Revision from, Revision end)
+    {
+        (Revision, byte[])? found = null;
+        var scan = new IndexScan(KeyRange.All);
+        while (found is null && !scan.IsDone)
+        {
+            lock (IndexLock)
+            {
+                index.MoveNext(ref scan, out IndexLeaf leaf, out int first, out int to);
+                for (int position = first; position < to && found is null && leaf.NewestMain >= from.Main; position++)
+                {
+                    if (index.FirstFrom(leaf.Slots[position], from) is { } row && row.Revision < end)
+                        found = (row.Revision, leaf.Keys.ToArray(position));
+                }
+            }
+        }
+
+        scan.Dispose();
+        return found;
+    }
+
     /// <summary>Installs the index and revisions loaded from the database file. Requires the index lock, except at
     /// startup.</summary>
     public void Take(RestoredKeys keys)
     {
         Index = keys.Index;
+        backend.File.KeyAt = revision => Search(Index, revision, revision with { Sub = revision.Sub + 1 })?.Key;
         Epochs = new ReadEpochs();
         Current = keys.Current;
         Compacted = keys.Compacted;

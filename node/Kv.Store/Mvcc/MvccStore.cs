@@ -170,7 +170,7 @@ public sealed class MvccStore : IHistory
 
         _writer.Begin();
         StoreView? view = PutStep.NeedsPrevious(put) ? _space.Backend.Hold() : null;
-        ValueSlice? previous = PutStep.Run(_space, view, _writer, put);
+        ValueSlice? previous = PutStep.Run(_space, view, _writer, put, isAnswered: reply is not null);
         long revision = _writer.End();
         if (reply is not null)
             WriteReplies.AddPut(reply, header, revision, view, previous);
@@ -186,7 +186,7 @@ public sealed class MvccStore : IHistory
         _writer.Begin();
         if (deletion.WantsPrevious)
             _writer.CountRange();
-        List<Revision>? previous = deletion.WantsPrevious && reply is not null ? [] : null;
+        List<RowId>? previous = deletion.WantsPrevious && reply is not null ? [] : null;
         long deleted = _writer.DeleteRange(deletion.Range, previous);
         long revision = _writer.End();
         if (reply is null)
@@ -347,39 +347,16 @@ public sealed class MvccStore : IHistory
     /// returns the next revision to read. It reads whole revisions, at least one, until it reaches
     /// <paramref name="revisionsMax"/> or <paramref name="bytesMax"/>. Compacted changes may be missing. Thread-safe.
     /// </summary>
-    public long ReadChanges(long fromRevision, int revisionsMax, int bytesMax, IHistorySink sink)
-    {
-        StoreView view;
-        long current;
-        lock (_space.IndexLock)
-        {
-            current = _space.Current;
-            view = _space.Backend.Hold();
-        }
-
-        try
-        {
-            return StoreHistory.Read(view, fromRevision, current, revisionsMax, bytesMax, sink);
-        }
-        finally
-        {
-            Backend.Release(view);
-        }
-    }
+    public long ReadChanges(long fromRevision, int revisionsMax, int bytesMax, IHistorySink sink) =>
+        StoreHistory.Read(_space, fromRevision, revisionsMax, bytesMax, sink);
 
     /// <inheritdoc/>
-    public void ReadRevision(Revision from, IRevisionSink sink)
-    {
-        StoreView view = _space.Backend.Hold();
-        try
-        {
-            StoreHistory.ReadRevision(view, from, sink);
-        }
-        finally
-        {
-            Backend.Release(view);
-        }
-    }
+    public void ReadRevision(Revision from, IRevisionSink sink) => StoreHistory.ReadRevision(_space, from, sink);
+
+    /// <summary>Looks for the row that makes the file's checksum fail. Thread-safe, but it reads the whole store.
+    /// </summary>
+    /// <exception cref="CorruptDataException">Names a damaged key.</exception>
+    public void CheckEachRow() => StoreHistory.Check(_space);
 
     /// <summary>Gets a key's encoded KeyValue at a revision. Returns false if the key did not exist or the revision is
     /// not readable. Thread-safe.</summary>
@@ -397,7 +374,7 @@ public sealed class MvccStore : IHistory
 
         try
         {
-            keyValue = view.Keep(view.Find(state.Modified));
+            keyValue = view.Keep(view.Find(state.Row));
             return true;
         }
         finally

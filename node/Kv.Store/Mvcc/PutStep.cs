@@ -8,7 +8,9 @@ internal static class PutStep
 
     /// <summary>Executes the put. Returns the previous KeyValue if it was requested and exists. It is valid while the
     /// view is held. The view may be null if <see cref="NeedsPrevious"/> is false.</summary>
-    public static ValueSlice? Run(KeySpace space, StoreView? view, StoreWriter writer, in PutRequestView put)
+    /// <param name="isAnswered">Whether a client of this member waits for the response.</param>
+    public static ValueSlice? Run(
+        KeySpace space, StoreView? view, StoreWriter writer, in PutRequestView put, bool isAnswered)
     {
         if (view is null || !NeedsPrevious(put))
         {
@@ -17,7 +19,8 @@ internal static class PutStep
         }
 
         writer.CountRange();
-        ValueSlice? previous = Previous(space, view, writer.Revision, put.Key);
+        bool isUsed = isAnswered || put.KeepsValue || put.KeepsLease;
+        ValueSlice? previous = isUsed ? Previous(space, view, writer.Revision, put.Key) : null;
         KeyValueView.TryRead(previous is { } found ? view.Read(found) : [], out KeyValueView row);
         writer.Put(put.Key, put.KeepsValue ? row.Value : put.Value, put.KeepsLease ? row.Lease : put.Lease);
         return put.WantsPrevious ? previous : null;
@@ -32,6 +35,6 @@ internal static class PutStep
                 return null;
         }
 
-        return view.Find(state.Modified);
+        return view.Find(state.Row);
     }
 }

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using Kv.Files;
 using Kv.Files.Pages;
 
 namespace Kv.Store;
@@ -137,7 +139,7 @@ internal ref struct RangeReader
     private static ValueSlice Fetch(StoreView view, in KeyState state, in RangeRequestView request, RangeReply reply)
     {
         reply.OmitsValues = request.KeysOnly;
-        return view.Find(state.Modified);
+        return view.Find(state.Row);
     }
 
     private static ValueSlice Make(RangeReply reply, ReadOnlySpan<byte> key, in KeyState state, long lease)
@@ -192,19 +194,31 @@ internal ref struct RangeReader
             lock (_space.IndexLock)
                 Step(ref scan, limit - first);
             if (_request.KeysOnly)
-            {
                 FillGaps(first, ref hint);
-                continue;
-            }
-
-            foreach (KeyState state in _states)
-                _reply.Slices.Add(_view.Find(state.Modified, ref hint));
+            else
+                AddRows(first, ref hint);
         }
 
         if (counts)
             _reply.Count += Count(ref scan);
         _reply.More = _reply.Count > _reply.Slices.Count;
         scan.Dispose();
+    }
+
+    // All rows are found first, so that the next ones can be on their way from memory while one is verified.
+    private readonly void AddRows(int first, ref BucketSeekHint hint)
+    {
+        const int RowsAhead = 3;
+        ReadOnlySpan<KeyState> states = CollectionsMarshal.AsSpan(_states);
+        SliceList slices = _reply.Slices;
+        foreach (ref readonly KeyState state in states)
+            slices.Add(_view.FindUnverified(state.Modified, ref hint));
+        for (int index = 0; index < states.Length; index++)
+        {
+            if (index + RowsAhead < states.Length && slices[first + index + RowsAhead] is { IsInPages: true } ahead)
+                CpuCache.Prefetch(ahead.Mapped);
+            _view.Verify(states[index].Row, slices[first + index]);
+        }
     }
 
     // Puts rows in the places that a keys-only step has left empty.
@@ -214,7 +228,8 @@ internal ref struct RangeReader
         {
             while (_reply.Slices[place].Length > 0)
                 place++;
-            _reply.Slices[place++] = _view.Find(state.Modified, ref hint);
+            _reply.Slices[place] = _view.FindUnverified(state.Modified, ref hint);
+            _view.Verify(state.Row, _reply.Slices[place++]);
             _reply.OmitsValues = true;
         }
     }
@@ -320,7 +335,7 @@ internal ref struct RangeReader
             SortTarget.Version => new Ranked(state, state.Version, default),
             SortTarget.Create => new Ranked(state, state.Created, default),
             SortTarget.Mod => new Ranked(state, state.Modified.Main, default),
-            _ => new Ranked(state, 0, view.Find(state.Modified)),
+            _ => new Ranked(state, 0, view.Find(state.Row)),
         }, target);
     }
 

@@ -28,6 +28,9 @@ internal struct RowCursor
     /// <summary>The row's value, valid while the view is held.</summary>
     public ValueSlice Value { get; private set; }
 
+    /// <inheritdoc cref="Cursor.MayHideNext"/>
+    public readonly bool MayHideNext => _batch < 0 && _pages.MayHideNext;
+
     public bool MoveNext()
     {
         if (_batch < 0 && MoveInPages())

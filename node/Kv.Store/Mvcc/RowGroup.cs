@@ -20,17 +20,17 @@ internal sealed class RowGroup
         Count = 0;
         while (Count < RowsMax && cursor.MoveNext() && cursor.Revision.Main <= main)
         {
-            _ = KeyOf(view, cursor.Value, cursor.Revision);
+            _ = KeyOf(view, cursor.Value);
             _rows[Count++] = (cursor.Revision, cursor.IsDelete, cursor.Value);
         }
 
         return Count > 0;
     }
 
-    public static ReadOnlySpan<byte> KeyOf(StoreView view, ValueSlice row, Revision revision)
+    /// <summary>The key to look a row up by. If the row is damaged, the index may not have it under that key.</summary>
+    public static ReadOnlySpan<byte> KeyOf(StoreView view, ValueSlice row)
     {
-        if (!KeyValueView.TryRead(view.Read(row), out KeyValueView keyValue))
-            throw view.Damage(revision, isDelete: false, "the value is not a valid KeyValue");
+        _ = KeyValueView.TryRead(view.Read(row), out KeyValueView keyValue);
         return keyValue.Key;
     }
 }

@@ -1,4 +1,5 @@
 using Kv.Files;
+using Kv.Files.Pages;
 
 namespace Kv.Store;
 
@@ -26,6 +27,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     // Reused, because allocating a list of this size for each commit triggers full garbage collections.
     private readonly List<(Revision Revision, bool IsDelete)> _dead = [];
     private CompactionJob? _current;
+    private PrunedSum? _sum;
     private byte[] _nextKey = [];
     private Revision _nextRow;
     private bool _isAnyKept;
@@ -62,6 +64,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
         _hash.Begin();
         _isAnyKept = false;
         _deleted = 0;
+        _sum = null;
         _dropped.Clear();
         options.Observer?.OnStarting(_current.Revision);
         bool isDrained;
@@ -152,7 +155,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
             for (int index = 0; index < isKept.Length; index++)
             {
                 (Revision revision, _, ValueSlice row) = _group.Rows[index];
-                isKept[index] = isKept[index] || _index.Contains(RowGroup.KeyOf(view, row, revision), revision);
+                isKept[index] = isKept[index] || _index.FindRow(RowGroup.KeyOf(view, row), revision) is not null;
             }
         }
     }
@@ -160,11 +163,16 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     private void Prune(long? finished, Action next)
     {
         _deleted += _dead.Count;
+        _sum ??= new PrunedSum(_dropped.Sum);
+
+        // A row with a damaged key or revision can be taken for a dead one, or the reverse.
+        if (finished is not null && _deleted != _dropped.Count)
+            CorruptDataException.Throw($"{_file.Pages.Path}, revisions up to {finished}", PageFile.WrongRows);
 
         // Small commits would be too slow at one per batch interval.
         bool commitsNow = _rewrittenBytes >= RewrittenBytesMax;
         _rewrittenBytes = 0;
-        space.Backend.Prune(new PrunedRows(_file, _dead, finished, () => lane.Post(Resume)), commitsNow);
+        space.Backend.Prune(new PrunedRows(_file, _dead, finished, () => lane.Post(Resume)) { Sum = _sum }, commitsNow);
 
         void Resume()
         {
@@ -177,9 +185,15 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     {
         CompactionJob job = _current!;
         _current = null;
-        uint hash = job.KeepsHash ? _hash.Value : 0;
+        bool wasDamaged = _sum!.Found != _sum.Written;
+        if (wasDamaged)
+            options.Observer?.OnDamageDeleted(job.Revision);
+
+        // The hash includes the deleted rows. With their damage, it would get a member with sound data outvoted.
+        bool keepsHash = job.KeepsHash && !wasDamaged;
+        uint hash = keepsHash ? _hash.Value : 0;
         _hash.End(job.Revision);
-        if (job.KeepsHash)
+        if (keepsHash)
             Hashes.Add(new KeyValueHash(hash, job.Previous, job.Revision));
         Interlocked.Decrement(ref _unfinished);
         options.Observer?.OnFinished(job.Revision, _deleted, hash);

@@ -79,7 +79,7 @@ internal static class StoreHash
             {
                 (Revision revision, bool isDelete, ValueSlice row) = group.Rows[index];
                 isShown[index] = !isDelete &&
-                    point.Index.TryGet(RowGroup.KeyOf(view, row, revision), shownAt, out KeyState state) &&
+                    point.Index.TryGet(RowGroup.KeyOf(view, row), shownAt, out KeyState state) &&
                     state.Modified == revision;
             }
         }

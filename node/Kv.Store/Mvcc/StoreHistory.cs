@@ -5,14 +5,13 @@ internal static class StoreHistory
 {
     /// <summary>Passes changes to the sink and returns the next revision to read. It reads whole revisions, at least
     /// one, until it reaches <paramref name="revisionsMax"/> or <paramref name="bytesMax"/>.</summary>
-    public static long Read(
-        StoreView view, long from, long current, int revisionsMax, int bytesMax, IHistorySink sink)
+    public static long Read(KeySpace space, long from, int revisionsMax, int bytesMax, IHistorySink sink)
     {
         int revisions = 0;
         long bytes = 0;
         long last = from - 1;
-        var cursor = new RowCursor(view, new Revision(from, 0));
-        while (cursor.MoveNext() && cursor.Revision.Main <= current)
+        using var cursor = new HistoryCursor(space, new Revision(from, 0));
+        while (cursor.MoveNext())
         {
             if (cursor.Revision.Main != last)
             {
@@ -22,40 +21,46 @@ internal static class StoreHistory
                 last = cursor.Revision.Main;
             }
 
-            ReadOnlySpan<byte> key = RowGroup.KeyOf(view, cursor.Value, cursor.Revision);
-            if (!sink.Wants(key))
+            if (!sink.Wants(cursor.Key))
                 continue;
-            Change change = Make(view, cursor, key.Length);
+            Change change = Make(cursor);
             bytes += change.KeyValue.Length;
             sink.Add(change);
         }
 
-        return Math.Max(current, from) + 1;
+        return Math.Max(cursor.Current, from) + 1;
     }
 
-    public static void ReadRevision(StoreView view, Revision from, IRevisionSink sink)
+    public static void ReadRevision(KeySpace space, Revision from, IRevisionSink sink)
     {
-        var cursor = new RowCursor(view, from);
+        using var cursor = new HistoryCursor(space, from);
         while (cursor.MoveNext() && cursor.Revision.Main == from.Main)
         {
-            ReadOnlySpan<byte> key = RowGroup.KeyOf(view, cursor.Value, cursor.Revision);
-            if (sink.Wants(key, cursor.IsDelete) && !sink.TryAdd(Make(view, cursor, key.Length)))
+            if (sink.Wants(cursor.Key, cursor.IsDelete) && !sink.TryAdd(Make(cursor)))
                 return;
         }
     }
 
-    private static Change Make(StoreView view, in RowCursor row, int keyLength)
+    /// <inheritdoc cref="MvccStore.CheckEachRow"/>
+    public static void Check(KeySpace space)
     {
-        ReadOnlyMemory<byte> keyValue = row.IsDelete ? Deletion(view, row) : view.Keep(row.Value);
-        ReadOnlyMemory<byte> key = keyValue.Slice(KeyValueCodec.KeyOffset(keyLength), keyLength);
+        using var cursor = new HistoryCursor(space, from: default);
+        while (cursor.MoveNext())
+            _ = cursor.ReadValue();
+    }
+
+    private static Change Make(in HistoryCursor row)
+    {
+        ValueSlice value = row.ReadValue();
+        ReadOnlyMemory<byte> keyValue = row.IsDelete ? Deletion(row.Key, row.Revision.Main) : row.View.Keep(value);
+        ReadOnlyMemory<byte> key = keyValue.Slice(KeyValueCodec.KeyOffset(row.Key.Length), row.Key.Length);
         return new Change(row.Revision, row.IsDelete, key, keyValue);
     }
 
-    private static byte[] Deletion(StoreView view, in RowCursor row)
+    private static byte[] Deletion(ReadOnlySpan<byte> key, long revision)
     {
-        ReadOnlySpan<byte> key = RowGroup.KeyOf(view, row.Value, row.Revision);
-        byte[] deletion = new byte[KeyValueCodec.SizeOfDeletion(key.Length, row.Revision.Main)];
-        KeyValueCodec.WriteDeletion(deletion, key, row.Revision.Main);
+        byte[] deletion = new byte[KeyValueCodec.SizeOfDeletion(key.Length, revision)];
+        KeyValueCodec.WriteDeletion(deletion, key, revision);
         return deletion;
     }
 }

@@ -30,11 +30,11 @@ internal static class StoreRestore
             if (!KeyValueView.TryRead(view.Read(cursor.Value), out KeyValueView row))
                 throw view.Damage(cursor.Revision, cursor.IsDelete, "the value is not a valid KeyValue");
 
-            var state = new KeyState(cursor.Revision, row.Created, row.Version);
+            var id = RowId.Of(cursor.Revision, cursor.IsDelete, view.Read(cursor.Value));
             if (cursor.IsDelete)
-                index.RestoreDelete(row.Key, cursor.Revision);
+                index.Delete(row.Key, id);
             else
-                index.RestorePut(row.Key, state, row.Value.Length, row.Lease);
+                index.Put(row.Key, new KeyState(id, row.Created, row.Version), row.Value.Length, row.Lease);
 
             // Revoking a lease deletes its keys in the same commit, so a row whose lease is missing is an old revision.
             if (row.Lease != 0 && !cursor.IsDelete && leases.Exists(row.Lease))

@@ -52,11 +52,17 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         var revision = new Revision(_main, _sub++);
         KeyState state;
         lock (space.IndexLock)
-            state = space.Index.Put(key, revision, value.Length, lease);
+            state = space.Index.StateAfterPut(key, revision);
         Writes.Count(key);
 
         int length = KeyValueCodec.SizeOf(key.Length, state, value.Length, lease);
-        KeyValueCodec.Write(space.Backend.Arena.Take(length, out PendingBytes place), key, state, value, lease);
+        Span<byte> row = space.Backend.Arena.Take(length, out PendingBytes place);
+        KeyValueCodec.Write(row, key, state, value, lease);
+
+        // The row can have megabytes, so it is encoded and summed outside the lock.
+        state = state with { Row = RowId.Of(revision, isDelete: false, row) };
+        lock (space.IndexLock)
+            space.Index.Put(key, state, value.Length, lease);
         space.Backend.AddRow(revision, isDelete: false, place);
         if (Sink is not null)
             AddChange(revision, isDelete: false, key.Length, place);
@@ -68,7 +74,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
     }
 
     /// <summary>Deletes the keys in a range, and adds their last revisions to <paramref name="previous"/>.</summary>
-    public long DeleteRange(KeyRange range, List<Revision>? previous)
+    public long DeleteRange(KeyRange range, List<RowId>? previous)
     {
         _tally.Deletes++;
         if (range.IsSingle)
@@ -105,24 +111,21 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
         return _main;
     }
 
-    private long DeleteOne(ReadOnlySpan<byte> key, List<Revision>? previous)
+    private long DeleteOne(ReadOnlySpan<byte> key, List<RowId>? previous)
     {
-        var revision = new Revision(_main, _sub);
         lock (space.IndexLock)
         {
             if (!space.Index.TryGet(key, _main, out KeyState state))
                 return 0;
-            previous?.Add(state.Modified);
-            space.Index.Delete(key, revision);
+            previous?.Add(state.Row);
+            space.Index.Delete(key, AddDeletion(key));
         }
 
-        _sub++;
-        AddDeletion(revision, key);
         return 1;
     }
 
     // Deletes the matching keys of one leaf. Requires the index lock.
-    private void DeleteStep(ref IndexScan scan, List<Revision>? previous)
+    private void DeleteStep(ref IndexScan scan, List<RowId>? previous)
     {
         Span<byte> onStack = stackalloc byte[StackKeyBytesMax];
         space.Index.MoveNext(ref scan, out IndexLeaf leaf, out int from, out int to);
@@ -131,23 +134,21 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
             if (!leaf.Slots[position].IsLive)
                 continue;
 
-            previous?.Add(leaf.Slots[position].State.Modified);
-            var revision = new Revision(_main, _sub++);
-            space.Index.DeleteAt(leaf, position, revision);
-
+            previous?.Add(leaf.Slots[position].Row);
             int length = leaf.Keys.LengthOf(position);
             byte[]? rented = length > StackKeyBytesMax ? ArrayPool<byte>.Shared.Rent(length) : null;
             Span<byte> key = rented is null ? onStack[..length] : rented.AsSpan(0, length);
             leaf.Keys.CopyTo(position, key);
-            AddDeletion(revision, key);
+            space.Index.DeleteAt(leaf, position, AddDeletion(key));
             if (rented is not null)
                 ArrayPool<byte>.Shared.Return(rented);
         }
     }
 
     // The stored tombstone is a prefix of the published KeyValue, so both share one buffer.
-    private void AddDeletion(Revision revision, ReadOnlySpan<byte> key)
+    private RowId AddDeletion(ReadOnlySpan<byte> key)
     {
+        var revision = new Revision(_main, _sub++);
         int length = KeyValueCodec.SizeOfDeletion(key.Length, revision.Main);
         KeyValueCodec.WriteDeletion(space.Backend.Arena.Take(length, out PendingBytes place), key, revision.Main);
         PendingBytes stored = place with { Length = KeyValueCodec.SizeOfTombstone(key.Length) };
@@ -156,6 +157,7 @@ internal sealed class StoreWriter(KeySpace space, ILeaseAttachments leases)
             AddChange(revision, isDelete: true, key.Length, place);
         leases.Detach(key);
         Writes.Count(key);
+        return RowId.Of(revision, isDelete: true, space.Backend.Arena.Span(stored));
     }
 
     private void AddChange(Revision revision, bool isDelete, int keyLength, PendingBytes place)

@@ -199,7 +199,7 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
     private void Put(ReadOnlySpan<byte> message)
     {
         PutRequestView.TryRead(message, out PutRequestView put);
-        ValueSlice? previous = PutStep.Run(space, View, _writer!, put);
+        ValueSlice? previous = PutStep.Run(space, View, _writer!, put, isAnswered: _reply is not null);
         if (_reply is not null)
             WriteReplies.AddPut(_reply, Inner, Revision, View, previous);
     }
@@ -209,7 +209,7 @@ internal sealed class TxnEvaluator(KeySpace space, ILeaseAttachments leases)
         DeleteRangeRequestView.TryRead(message, out DeleteRangeRequestView request);
         if (request.WantsPrevious)
             CountRange();
-        List<Revision>? previous = request.WantsPrevious && _reply is not null ? [] : null;
+        List<RowId>? previous = request.WantsPrevious && _reply is not null ? [] : null;
         long deleted = _writer!.DeleteRange(request.Range, previous);
         if (_reply is not null)
             WriteReplies.AddDelete(_reply, Inner, Revision, deleted, View, previous);

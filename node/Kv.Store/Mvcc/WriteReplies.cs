@@ -33,13 +33,13 @@ internal static class WriteReplies
 
     public static void AddDelete(
         ResponseBuffer reply, in ReplyHeader header, long revision, long deleted, StoreView view,
-        List<Revision>? previous)
+        List<RowId>? previous)
     {
         InsertHead(reply, reply.End, header, revision, deleted);
         if (previous is not { Count: > 0 })
             return;
         var rows = RangeReply.Rent(view);
-        foreach (Revision row in previous)
+        foreach (RowId row in previous)
             rows.Slices.Add(view.Find(row));
         rows.SealRows(DeletePreviousField);
         reply.Append(rows);

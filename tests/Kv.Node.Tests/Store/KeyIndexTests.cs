@@ -52,7 +52,7 @@ public sealed class KeyIndexTests
         KeyIndexHarness.CompactAll(index, 3);
 
         Assert.True(index.TryGet("k"u8, 3, out KeyState state));
-        Assert.Equal(new KeyState(new Revision(3, 1), Created: 3, Version: 1), state);
+        Assert.Equal(new KeyState(new Revision(3, 1), created: 3, version: 1), state);
         Assert.True(index.Contains("k"u8, new Revision(3, 0)));
         Assert.False(index.Contains("k"u8, new Revision(2, 0)));
     }
@@ -115,7 +115,7 @@ public sealed class KeyIndexTests
         for (int main = 3; main < 10_003; main++)
             index.Put("k"u8, new Revision(main, 0));
 
-        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / 10_000, 0, 80);
+        Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / 10_000, 0, 96);
     }
 
     private static string KnownAfterCompaction(long revision)

@@ -33,7 +33,7 @@ public sealed class LargeDeletionTests
     {
         var index = new KeyIndex();
         var put = new KeyState(new Revision(main, sub), created, version);
-        index.RestorePut("k"u8, put);
+        index.Put("k"u8, put);
         index.Delete("k"u8, new Revision(deleted, 0));
         Assert.True(index.TryGet("k"u8, deleted - 1, out KeyState found));
         Assert.Equal(put, found);
