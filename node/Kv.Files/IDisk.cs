@@ -64,6 +64,9 @@ public interface IFile : IDisposable
     /// <summary>False if the file has been deleted, moved or replaced since it was opened.</summary>
     bool IsAtPath => true;
 
+    /// <summary>Whether the file system has refused to read past the page cache.</summary>
+    bool HasOnlyCachedReads => false;
+
     /// <summary>Reads up to <paramref name="destination"/>'s length; fewer only at the end of the file.</summary>
     int Read(long offset, Span<byte> destination);
 

@@ -17,6 +17,8 @@ internal sealed class RealFile(
 
     public bool IsAtPath => Descriptors.IsAtPath(handle, path);
 
+    public bool HasOnlyCachedReads { get; private set; }
+
     public int Read(long offset, Span<byte> destination)
     {
         FollowUps.RequireMayBlock();
@@ -40,7 +42,9 @@ internal sealed class RealFile(
     {
         FollowUps.RequireMayBlock();
         _uncached ??= UncachedReader.TryOpen(handle, path);
-        return _uncached?.Read(offset, destination) ?? Read(offset, destination);
+        int? count = _uncached?.Read(offset, destination);
+        HasOnlyCachedReads |= count is null;
+        return count ?? Read(offset, destination);
     }
 
     public void Write(long offset, ReadOnlySpan<byte> source)

@@ -227,6 +227,17 @@ public sealed class RaftNode
             _leader.LeaveJointIfDue();
     }
 
+    /// <summary>Returns false if the index is before the last dropped entry, or after the last entry.</summary>
+    public bool TryGetTerm(ulong index, out ulong term) => _state.Log.TryTerm(index, out term);
+
+    /// <summary>The entries in memory. Call after the last output has been taken.</summary>
+    public IEnumerable<Entry> ReadLog()
+    {
+        Invariant.Require(_state.Log.Written == _state.Log.LastIndex && _state.Log.UnwrittenSnapshot is null);
+        for (ulong index = FirstIndex; index <= _state.Log.LastIndex; index++)
+            yield return _state.Log[index];
+    }
+
     /// <summary>Drops the in-memory log up to an applied index. A follower that still needs those entries gets a
     /// snapshot instead.</summary>
     public void Compact(ulong index) => _state.Log.Compact(index);

@@ -23,6 +23,7 @@ public sealed class Replica
     private readonly PendingReads _reads;
     private readonly SnapshotTransferTracker _sends;
     private readonly LogRetention _retention;
+    private readonly LogRewriter _rewriter;
     private readonly DiskMonitor _disk;
     private ulong _applied;
     private HardState? _unwrittenState;
@@ -45,6 +46,7 @@ public sealed class Replica
         _reads = new PendingReads(ids, options.RequestTicksMax, options.ReadRetryTicks);
         _sends = new SnapshotTransferTracker((long)(options.SnapshotKept / options.TickInterval));
         _retention = new LogRetention(raft);
+        _rewriter = new LogRewriter(raft, log);
         _disk = new DiskMonitor(options);
         View.OnLastEntry(raft.LastEntry);
     }
@@ -81,6 +83,7 @@ public sealed class Replica
         CampaignIfAlone();
         while (DispatchOutput())
             CampaignIfAlone();
+        _rewriter.QueueIfCommitted();
         View.Publish(_raft, _applied, _ownTermStart);
     }
 
@@ -151,6 +154,12 @@ public sealed class Replica
             case EventKind.Ask:
                 ((StatusQuery)replicaEvent.Subject!).Answer(_raft.Status);
                 break;
+            case EventKind.RewriteBegun:
+                _rewriter.OnBegun((LogRewrite)replicaEvent.Subject!);
+                break;
+            case EventKind.RewriteCommitted:
+                ((LogRewrite)replicaEvent.Subject!).IsCommitted = true;
+                break;
             case EventKind.SkipTicks:
                 SkipTicks(replicaEvent.Number);
                 break;
@@ -181,6 +190,8 @@ public sealed class Replica
 
     private void OnPersisted(RaftBatch batch)
     {
+        if (batch.Rewrite is not null)
+            return;
         foreach (Message promise in batch.Output.MessagesAfterPersist)
             _network.Send(promise);
 
@@ -261,6 +272,8 @@ public sealed class Replica
     // store. Those kept for slow members go when the members catch up.
     private void Compact()
     {
+        if (_rewriter.NeedsEntries)
+            return;
         ulong applied = _raft.Applied;
         ulong tooMany = applied - Math.Min(applied, _options.CatchUpEntries);
         ulong index = Math.Max(tooMany, _raft.IndexBeforeLastBytes(_options.CatchUpBytesMax));

@@ -16,7 +16,8 @@ public static class LogCreation
         // Delete in reverse order: a segment's backup is removed before the segment, and a crash leaves no gap.
         foreach (string name in disk.List(directory).Reverse())
         {
-            if (!SegmentName.TryParse(name.Replace(LogRecovery.BackupSuffix, "", StringComparison.Ordinal), out _))
+            string plain = name.Replace(SegmentName.AsideSuffix, "", StringComparison.Ordinal);
+            if (!SegmentName.TryParse(plain.Replace(LogRecovery.BackupSuffix, "", StringComparison.Ordinal), out _))
                 continue;
             disk.DeleteFile(Path.Combine(directory, name));
             disk.SyncDirectory(directory);

@@ -5,8 +5,11 @@ namespace Kv.Files.Log;
 public sealed class LogScrub
 {
     private const int StepBytes = 256 * 1024;
+    private const int TailBytes = 4096;
+    private const int ReadsMax = 3;
 
     private readonly byte[] _buffer = new byte[64 * 1024];
+    private readonly LogCollector _records = new(from: null);
     private readonly IDisk _disk;
     private readonly string _directory;
     private readonly Queue<SegmentName> _segments;
@@ -33,15 +36,39 @@ public sealed class LogScrub
 
     public bool IsComplete => _segments.Count == 0;
 
+    /// <summary>Whether anything but zeros follows the end. That is damage unless the WAL has grown meanwhile.
+    /// </summary>
+    public bool HasDataAfterEnd { get; private set; }
+
+    /// <inheritdoc cref="IFile.HasOnlyCachedReads"/>
+    public bool HasOnlyCachedReads { get; private set; }
+
     /// <returns>The number of bytes checked.</returns>
     /// <exception cref="CorruptDataException">A record is damaged.</exception>
     public long Step()
+    {
+        for (int reads = 1; ; reads++)
+        {
+            try
+            {
+                return ReadStep();
+            }
+            catch (CorruptDataException) when (reads < ReadsMax)
+            {
+                // Only a result that repeats says something about the file.
+            }
+        }
+    }
+
+    private long ReadStep()
     {
         string path = Path.Combine(_directory, _segments.Peek().ToString());
         try
         {
             using IFile file = _disk.Open(path, FileAccessMode.Read);
-            return Check(file);
+            long bytes = Check(file);
+            HasOnlyCachedReads |= file.HasOnlyCachedReads;
+            return bytes;
         }
         catch (Exception fault) when (fault is IOException or CorruptDataException && !_disk.FileExists(path))
         {
@@ -63,19 +90,24 @@ public sealed class LogScrub
         while (_offset - start < StepBytes)
         {
             SegmentItem item = reader.Read(out Frame frame);
-            bool isEnd = isLast ? _offset == _lastEnd : item is SegmentItem.EndOfFile or SegmentItem.Zero;
+            bool isEnd = isLast
+                ? _offset == _lastEnd
+                : _offset > 0 && item is SegmentItem.EndOfFile or SegmentItem.Zero;
             if (isEnd)
             {
+                Span<byte> tail = _buffer.AsSpan(0, TailBytes);
+                HasDataAfterEnd = isLast && tail[..file.ReadUncached(_offset, tail)].ContainsAnyExcept((byte)0);
                 EndSegment();
                 break;
             }
 
-            if (item != SegmentItem.Record || (_offset > 0 && !Continues(frame)))
+            if (item != SegmentItem.Record || !(_offset > 0 ? Continues(frame) : frame.Type == RecordType.Checksum))
                 CorruptDataException.Throw(new LogPosition(file.Path, _offset).ToString(), "the record is damaged");
 
             // A segment begins with the previous segment's last checksum, so a mismatch reveals that its end was lost.
             if (_offset == 0 && _checksum is { } before && before != frame.Checksum)
                 CorruptDataException.Throw(file.Path, "the segment does not continue the previous one");
+            _records.Add(frame, new LogPosition(file.Path, _offset)); // the checksum does not cover the type
             (_offset, _checksum) = (reader.End, frame.Checksum);
         }
 

@@ -32,8 +32,15 @@ public sealed class LogTail(IDisk disk, string directory, ulong first)
             while (!isPaused && Next <= applied)
             {
                 _place ??= Seek();
-                if (_place is null || !ReadRun(_place.Value, applied, appliedTerm, visitor, out isPaused))
+                if (_place is null)
                     return false;
+                if (ReadRun(_place.Value, applied, appliedTerm, visitor, out isPaused))
+                    continue;
+
+                // A rewritten WAL does not continue the old segments, but repeats their last entries.
+                if (Seek() is not { } later || later.Segment.Sequence <= _place.Value.Segment.Sequence)
+                    return false;
+                (_place, _terms) = (later, null);
             }
 
             return true;
@@ -81,7 +88,7 @@ public sealed class LogTail(IDisk disk, string directory, ulong first)
 
     // A segment's name has the index that followed the log's end when the segment was created. The final entries from
     // that index on are therefore in that segment or a later one.
-    private Place? Seek() => SegmentName.In(disk, directory).Where(name => name.FirstIndex <= Next)
+    private Place? Seek() => ListSegments().Where(name => name.FirstIndex <= Next)
         .Select(name => (Place?)new Place(name)).LastOrDefault();
 
     /// <returns>True if the visitor ended the walk, and false if the WAL did.</returns>
@@ -90,7 +97,7 @@ public sealed class LogTail(IDisk disk, string directory, ulong first)
         while (!WalkSegment(ref place, visitor))
         {
             ulong sequence = place.Segment.Sequence + 1;
-            if (SegmentName.In(disk, directory).Where(name => name.Sequence == sequence).ToArray() is not [var next])
+            if (ListSegments().Where(name => name.Sequence == sequence).ToArray() is not [var next])
                 return false;
             place = new Place(next, Checksum: place.Checksum) { IsContinued = true };
         }
@@ -100,7 +107,9 @@ public sealed class LogTail(IDisk disk, string directory, ulong first)
 
     private bool WalkSegment(ref Place place, RecordVisitor visitor)
     {
-        using IFile file = disk.Open(Path.Combine(directory, place.Segment.ToString()), FileAccessMode.Read);
+        using IFile? file = TryOpen(place.Segment) ?? TryOpen(place.Segment with { IsAside = true });
+        if (file is null)
+            return false;
         var reader = new SegmentReader(file, place.Offset, _buffer);
         while (reader.Read(out Frame frame) == SegmentItem.Record)
         {
@@ -114,6 +123,20 @@ public sealed class LogTail(IDisk disk, string directory, ulong first)
         }
 
         return false;
+    }
+
+    private IReadOnlyList<SegmentName> ListSegments() => SegmentName.In(disk, directory, withAside: true);
+
+    private IFile? TryOpen(SegmentName name)
+    {
+        try
+        {
+            return disk.Open(Path.Combine(directory, name.ToString()), FileAccessMode.Read);
+        }
+        catch (FileNotFoundException)
+        {
+            return null;
+        }
     }
 
     /// <summary>A position after a record, and the position before it.</summary>

@@ -47,6 +47,9 @@ public sealed class LogWriter : IDisposable
     /// <summary>The end of the records that are known to be on disk.</summary>
     public LogPosition SyncedEnd => new(_segments.Current.Path, _syncedTo);
 
+    /// <summary>False after a failure that has left the contents of the disk unknown.</summary>
+    public bool IsUsable => _isUsable;
+
     /// <summary>Creates the WAL of a new member atomically.</summary>
     public static LogWriter Create(IDisk disk, string directory, LogMetadata metadata, LogOptions options)
     {
@@ -59,7 +62,7 @@ public sealed class LogWriter : IDisposable
             writer._records.AddMetadata(metadata);
             writer._records.AddSnapshot(default);
             LogCreation.Create(disk, directory, segments, writer._records.Written, options.SegmentBytes);
-            writer._position = writer._records.Count;
+            writer._position = writer._syncedTo = writer._records.Count;
             writer._records.Clear();
             segments.TryReserve();
             return writer;
@@ -180,6 +183,35 @@ public sealed class LogWriter : IDisposable
         _isUsable = true;
     }
 
+    /// <summary>Checks that a start would find the segments that this writer has not released.</summary>
+    /// <exception cref="CorruptDataException">A segment is missing, or is another file now.</exception>
+    public void RequireSegments() => _segments.RequireAll();
+
+    /// <summary>Atomically replaces the WAL with one segment, without reading the old ones. It keeps the term and the
+    /// vote. If it fails and <see cref="IsUsable"/> still holds, the writer can go on.</summary>
+    /// <param name="snapshot">The database file must contain its entry durably.</param>
+    /// <param name="entries">All entries after the snapshot. Earlier ones may come first, for archivers.</param>
+    public void Rewrite(in LogSnapshot snapshot, IReadOnlyList<LogEntry> entries)
+    {
+        RequireUsable();
+        (ulong first, ulong last) =
+            entries.Count > 0 ? (entries[0].Index, entries[^1].Index) : (snapshot.Index + 1, snapshot.Index);
+        LogState state = _state with { Commit = Math.Max(_state.Commit, snapshot.Index) };
+        Invariant.Require(first <= snapshot.Index + 1 && last >= state.Commit);
+        SegmentName name = _segments.BeginRewrite(Math.Min(first, snapshot.Index));
+        (long length, uint checksum) = WriteSpare(snapshot, entries, state);
+
+        _isUsable = false; // stays false if it is unknown which of the two logs a start would read
+        _segments.Adopt(name);
+        _records.Clear();
+        _records.Checksum = checksum;
+        _position = _syncedTo = _zeroedTo = length;
+        (_state, LastIndex) = (state, last);
+        (_hasNewState, NeedsSync, _isAfterSync, _isUsable) = (false, false, true, true);
+        _segments.SetOthersAside();
+        _segments.TryReserve();
+    }
+
     /// <summary>Releases the segments that a snapshot at <paramref name="index"/> has made unnecessary, so that they
     /// can be purged.</summary>
     public void ReleaseTo(ulong index) => _segments.Release(index);
@@ -211,6 +243,40 @@ public sealed class LogWriter : IDisposable
     {
         _isUsable = false;
         _segments.Dispose();
+    }
+
+    private (long Length, uint Checksum) WriteSpare(
+        in LogSnapshot snapshot, IReadOnlyList<LogEntry> entries, in LogState state)
+    {
+        var records = new RecordBuffer();
+        long length = 0;
+        try
+        {
+            IFile file = _segments.TakeSpare();
+            records.AddChecksum();
+            records.AddMetadata(_metadata);
+            foreach (LogEntry entry in entries)
+            {
+                records.AddEntry(entry.Type, entry.Term, entry.Index, entry.Data.Span);
+                if (records.Count < BufferedBytesMax)
+                    continue;
+                file.Write(length, records.Written);
+                length += records.Count;
+                records.Clear();
+            }
+
+            records.AddSnapshot(snapshot);
+            records.AddState(state);
+            records.AddChecksum(); // the file gets its name after the fsync, so no part of it can be a torn write
+            file.Write(length, records.Written);
+            SyncFile(file);
+            return (length + records.Count, records.Checksum);
+        }
+        catch (IOException)
+        {
+            _segments.ForgetSpare();
+            throw;
+        }
     }
 
     private void Begin()

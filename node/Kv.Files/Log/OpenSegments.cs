@@ -44,6 +44,13 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         return _spare!;
     }
 
+    /// <summary>Closes a spare that has been written to, so that the next segment gets an empty one.</summary>
+    public void ForgetSpare()
+    {
+        _spare?.Dispose();
+        _spare = null;
+    }
+
     /// <summary>Preallocates the next segment. If the disk is full, the error is deferred until the current segment is
     /// used up.</summary>
     public void TryReserve()
@@ -55,11 +62,59 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         catch (DiskFullException)
         {
             string path = SparePath;
-            _spare?.Dispose();
-            _spare = null;
+            ForgetSpare();
             if (disk.FileExists(path)) // even creating the file may have failed
                 disk.DeleteFile(path);
         }
+    }
+
+    /// <inheritdoc cref="LogWriter.RequireSegments"/>
+    public void RequireAll()
+    {
+        foreach ((_, IFile file) in _open)
+        {
+            if (!file.IsAtPath || !disk.FileExists(file.Path))
+                CorruptDataException.Throw(file.Path, "the segment has been deleted, moved or replaced");
+        }
+
+        // A start needs no segment before a gap, but etcd reads them all.
+        IReadOnlyList<SegmentName> all = SegmentName.In(disk, directory);
+        for (int i = 1; i < all.Count; i++)
+        {
+            if (all[i - 1].Sequence + 1 != all[i].Sequence)
+                CorruptDataException.Throw(directory, $"a segment is missing between {all[i - 1]} and {all[i]}");
+        }
+    }
+
+    /// <summary>Prepares the directory for a segment that replaces all others, and returns its name. The name leaves a
+    /// gap in the sequence, because a start ignores the segments before a gap.</summary>
+    public SegmentName BeginRewrite(ulong firstIndex)
+    {
+        disk.CreateDirectory(directory);
+        disk.SyncAncestor(Path.GetDirectoryName(directory)!);
+        DropSpares(); // they may be deleted or damaged too
+        ulong last = CurrentName.Sequence;
+        foreach (SegmentName name in SegmentName.In(disk, directory, withAside: true))
+        {
+            last = Math.Max(last, name.Sequence);
+            if (name.IsAside)
+                disk.DeleteLargeFile(Path.Combine(directory, name.ToString()));
+        }
+
+        return new SegmentName(last + 2, firstIndex);
+    }
+
+    /// <summary>Renames all segments but the current one, so that etcd does not read them.</summary>
+    public void SetOthersAside()
+    {
+        Release(ulong.MaxValue);
+        foreach (SegmentName name in SegmentName.In(disk, directory).Where(name => name != CurrentName))
+        {
+            string path = Path.Combine(directory, name.ToString());
+            disk.Rename(path, path + SegmentName.AsideSuffix);
+        }
+
+        disk.SyncDirectory(directory);
     }
 
     /// <summary>Closes and unlocks the segments that have no entries after <paramref name="index"/>.</summary>
@@ -76,7 +131,7 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
     /// synced, so a crash cannot leave a gap.</summary>
     public int Purge(int keep, HeldLog? hold)
     {
-        IReadOnlyList<SegmentName> all = SegmentName.In(disk, directory);
+        IReadOnlyList<SegmentName> all = SegmentName.In(disk, directory, withAside: true);
         if (hold is not null)
             keep = Math.Max(keep, CountHeld(all, keep, hold));
         int deleted = 0;
@@ -100,8 +155,7 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
     /// <summary>Deletes the preallocated spare files, which a closed WAL does not need.</summary>
     public void DropSpares()
     {
-        _spare?.Dispose();
-        _spare = null;
+        ForgetSpare();
         for (int number = 0; number < SpareNames; number++)
         {
             string path = Path.Combine(directory, $"{number}.tmp");

@@ -6,10 +6,15 @@ namespace Kv.Files.Log;
 /// each.</summary>
 internal readonly record struct SegmentName(ulong Sequence, ulong FirstIndex)
 {
+    public const string AsideSuffix = ".replaced" + LogRecovery.BackupSuffix;
+
     private const string Suffix = ".wal";
     private const int Digits = 16;
 
-    public override string ToString() => $"{Sequence:x16}-{FirstIndex:x16}{Suffix}";
+    /// <summary>Whether a rewrite has replaced the segment. It is then kept only for archivers.</summary>
+    public bool IsAside { get; init; }
+
+    public override string ToString() => $"{Sequence:x16}-{FirstIndex:x16}{Suffix}{(IsAside ? AsideSuffix : "")}";
 
     public static bool TryParse(string name, out SegmentName parsed)
     {
@@ -28,13 +33,14 @@ internal readonly record struct SegmentName(ulong Sequence, ulong FirstIndex)
     }
 
     /// <summary>The segments in a directory, in the order they were written.</summary>
-    public static IReadOnlyList<SegmentName> In(IDisk disk, string directory)
+    public static IReadOnlyList<SegmentName> In(IDisk disk, string directory, bool withAside = false)
     {
         var segments = new List<SegmentName>();
         foreach (string name in disk.List(directory))
         {
-            if (TryParse(name, out SegmentName segment))
-                segments.Add(segment);
+            bool isAside = withAside && name.EndsWith(AsideSuffix, StringComparison.Ordinal);
+            if (TryParse(isAside ? name[..^AsideSuffix.Length] : name, out SegmentName segment))
+                segments.Add(segment with { IsAside = isAside });
         }
 
         return segments; // fixed-width hex names sort numerically

@@ -40,6 +40,13 @@ internal sealed unsafe class CommittedState
     /// <summary>The number of pins, including the writer's.</summary>
     public int Pins => Volatile.Read(ref _pins);
 
+    /// <summary>Sees each page before <see cref="GetPage"/> touches it.</summary>
+    public Action<PageId>? Probe { get; private init; }
+
+    /// <summary>Returns the same tree with a <see cref="Probe"/>. The caller unpins it, and pins this state meanwhile.
+    /// </summary>
+    public CommittedState With(Action<PageId> probe) => new(_path, Meta, _view) { Probe = probe };
+
     public bool TryPin()
     {
         int pins = Volatile.Read(ref _pins);
@@ -66,6 +73,7 @@ internal sealed unsafe class CommittedState
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Page GetPage(PageId id)
     {
+        Probe?.Invoke(id);
         byte* start = Locate(id);
         ulong bytes = (*(uint*)(start + OverflowOffset) + 1UL) * _pageSize;
         int flags = *(ushort*)(start + FlagsOffset);

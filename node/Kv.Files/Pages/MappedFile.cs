@@ -19,6 +19,8 @@ internal sealed class MappedFile : IDisposable
 
     public bool IsAtPath => _file.IsAtPath;
 
+    public bool HasOnlyCachedReads => _file.HasOnlyCachedReads;
+
     public long Length { get; private set; }
 
     public MappedView View { get; private set; }

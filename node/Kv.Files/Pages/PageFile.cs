@@ -3,8 +3,8 @@ namespace Kv.Files.Pages;
 /// <summary>A database file in bbolt's format, as etcd uses it: ordered buckets in a copy-on-write B+tree. One
 /// transaction writes at a time, and commits by writing one of two meta pages. Any number of readers see the tree that
 /// was current when they began, directly in the mapped file.
-/// <para><see cref="BeginRead"/> and read transactions are thread-safe. All other members are for one thread at a time.
-/// </para></summary>
+/// <para><see cref="BeginRead()"/> and read transactions are thread-safe. All other members are for one thread at a
+/// time.</para></summary>
 public sealed class PageFile : IDisposable
 {
     public const string WrongRows =
@@ -46,6 +46,9 @@ public sealed class PageFile : IDisposable
 
     /// <inheritdoc cref="IFile.IsAtPath"/>
     public bool IsAtPath => _file.IsAtPath;
+
+    /// <inheritdoc cref="IFile.HasOnlyCachedReads"/>
+    public bool HasOnlyCachedReads => _file.HasOnlyCachedReads;
 
     /// <summary>The size of the tree with its free pages, as etcd reports it; the file may be longer.</summary>
     public long FileBytes => Volatile.Read(ref _current).Meta.Length;
@@ -101,10 +104,7 @@ public sealed class PageFile : IDisposable
         {
             var state = Volatile.Read(ref _current);
             if (state.TryPin())
-            {
-                Interlocked.Increment(ref _openReadCount);
-                return new ReadTransaction(this, state);
-            }
+                return BeginRead(state);
 
             // Pinning fails if two commits have happened in the meantime (retry) or the file has been closed.
             ObjectDisposedException.ThrowIf(Volatile.Read(ref _isClosed), this);
@@ -130,7 +130,7 @@ public sealed class PageFile : IDisposable
         Invariant.Require(_writing is null);
         ReadTransaction read = BeginRead();
         if (_scrub is null or { HasGap: true })
-            _scrub = new RowCheck(read);
+            _scrub = new RowCheck(new PageProbe(this));
         var step = new ScrubStep(this, read, _scrub);
         if (step.IsLast)
             _scrub = null;
@@ -174,6 +174,13 @@ public sealed class PageFile : IDisposable
 
     /// <summary>Starts a defragmentation transaction, which also releases free pages at the end of the file.</summary>
     internal WriteTransaction BeginDefragmentation() => BeginWrite(isDefragmenting: true);
+
+    /// <summary>Takes over a pin of the state.</summary>
+    internal ReadTransaction BeginRead(CommittedState pinned)
+    {
+        Interlocked.Increment(ref _openReadCount);
+        return new ReadTransaction(this, pinned);
+    }
 
     internal void EndRead(CommittedState state)
     {

@@ -13,27 +13,19 @@ internal sealed class RowCheck
     private const int LeavesMax = 256;
 
     private readonly List<RowSlice> _unread = [];
+    private readonly PageProbe? _probe;
+    private PageId? _unreadable;
+    private bool _hasBegun;
     private uint? _expected;
     private PageClaims? _claims;
     private int _leaves = 1;
 
-    public RowCheck(ReadTransaction read)
-    {
-        _expected = read.State.Meta.RowSum;
-        AddUnread([], read.Root);
-        Cursor buckets = read.Root.OpenCursor();
-        for (bool isThere = buckets.SeekFirst(); isThere; isThere = buckets.Next())
-        {
-            if (buckets.IsBucket)
-                AddUnread(buckets.Key.ToArray(), buckets.OpenBucket());
-        }
+    public RowCheck(ReadTransaction read) => Begin(read);
 
-        _unread.Reverse();
-        if (IsComplete)
-            Compare(read.State);
-    }
+    /// <summary>A pass that expects bad sectors. It begins with its first slice.</summary>
+    public RowCheck(PageProbe probe) => _probe = probe;
 
-    public bool IsComplete => _unread.Count == 0;
+    public bool IsComplete => _hasBegun && _unread.Count == 0;
 
     /// <summary>Whether a slice was taken but not read completely. The sum then cannot match the checksum.</summary>
     public bool HasGap { get; private set; }
@@ -72,23 +64,35 @@ internal sealed class RowCheck
 
     /// <summary>Reads the next slice of a pass that uses a single commit. Such a pass also detects overlapping
     /// pages.</summary>
-    public void Step(CommittedState state) => Read(state, Take(state), (_claims ??= new PageClaims(state)).Add);
+    public void Step(CommittedState state) => Read(state, Take(state)!, (_claims ??= new PageClaims(state)).Add);
 
     /// <summary>Marks the next slice as read. Call between commits, and read it from the same state.</summary>
-    public RowSlice Take(CommittedState state)
+    /// <returns>Null if there are no rows at all.</returns>
+    public RowSlice? Take(CommittedState state)
     {
         HasGap = true;
-        RowSlice rest = _unread[^1];
-        byte[] end = FindEnd(state, rest);
-        if (end == rest.End)
-            _unread.RemoveAt(_unread.Count - 1);
-        else
-            _unread[^1] = rest with { From = end };
-        return rest with { End = end };
+        if (_probe is null)
+            return TakeNext(state);
+        RowSlice? slice = new([], [], []);
+        _unreadable = _probe.Run(state, read =>
+        {
+            if (!_hasBegun)
+                Begin(read);
+            slice = IsComplete ? null : TakeNext(read.State);
+        });
+        return slice;
     }
 
     public void Read(CommittedState state, RowSlice slice, Action<PageId>? visit)
     {
+        // No rows were taken. The visitor judges the page, and if it can read it, the next step tries again.
+        if (_unreadable is { } page)
+        {
+            visit?.Invoke(page);
+            HasGap = false;
+            return;
+        }
+
         var scan = new RowScan(state, slice, visit);
         scan.Run();
         Sum = unchecked(Sum + scan.Sum);
@@ -99,6 +103,35 @@ internal sealed class RowCheck
         _leaves = (int)Math.Clamp(_leaves * SliceBytes / Math.Max(scan.Bytes, 1), 1, Math.Min(2 * _leaves, LeavesMax));
         if (IsComplete)
             Compare(state);
+    }
+
+    private void Begin(ReadTransaction read)
+    {
+        _expected = read.State.Meta.RowSum;
+        _unread.Clear();
+        AddUnread([], read.Root);
+        Cursor buckets = read.Root.OpenCursor();
+        for (bool isThere = buckets.SeekFirst(); isThere; isThere = buckets.Next())
+        {
+            if (buckets.IsBucket)
+                AddUnread(buckets.Key.ToArray(), buckets.OpenBucket());
+        }
+
+        _unread.Reverse();
+        _hasBegun = true;
+        if (IsComplete)
+            Compare(read.State);
+    }
+
+    private RowSlice TakeNext(CommittedState state)
+    {
+        RowSlice rest = _unread[^1];
+        byte[] end = FindEnd(state, rest);
+        if (end == rest.End)
+            _unread.RemoveAt(_unread.Count - 1);
+        else
+            _unread[^1] = rest with { From = end };
+        return rest with { End = end };
     }
 
     private void Compare(CommittedState state)

@@ -11,6 +11,9 @@ public sealed class RaftBatch
     /// <summary>The hard state to write after the entries; null if it has not changed.</summary>
     public HardState? HardState { get; internal set; }
 
+    /// <summary>If set, the batch has no output, and replaces the WAL.</summary>
+    internal LogRewrite? Rewrite { get; init; }
+
     /// <summary>The number of threads still using this batch. Only the replica accesses it.</summary>
     internal int Holders { get; set; }
 }

@@ -31,6 +31,9 @@ public sealed class LogLane : ILog, IDisposable
         _thread.Start();
     }
 
+    /// <summary>The inbox of the replica whose WAL this is.</summary>
+    public Inbox Inbox => _inbox;
+
     public void Persist(RaftBatch batch)
     {
         lock (_lock)

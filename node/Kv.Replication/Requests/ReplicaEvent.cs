@@ -72,6 +72,10 @@ public readonly record struct ReplicaEvent
 
     /// <summary>A snapshot is durable.</summary>
     public static ReplicaEvent SnapshotTaken => new(EventKind.SnapshotTaken, null, 0);
+
+    internal static ReplicaEvent RewriteBegun(LogRewrite rewrite) => new(EventKind.RewriteBegun, rewrite, 0);
+
+    internal static ReplicaEvent RewriteCommitted(LogRewrite rewrite) => new(EventKind.RewriteCommitted, rewrite, 0);
 }
 
 internal enum EventKind
@@ -95,4 +99,6 @@ internal enum EventKind
     ConfApplied,
     SnapshotTaken,
     SkipTicks,
+    RewriteBegun,
+    RewriteCommitted,
 }

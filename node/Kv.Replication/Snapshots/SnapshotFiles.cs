@@ -67,6 +67,15 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         observer?.OnRecorded(snapshot.Index);
     }
 
+    /// <summary>Replaces the WAL with one that starts at a local snapshot. Call on the WAL thread.</summary>
+    internal void Rewrite(LogWriter writer, in LogSnapshot snapshot, byte[] members, LogEntry[] entries)
+    {
+        if (snapshot.Index > 0)
+            Save(snapshot, members);
+        writer.Rewrite(snapshot, entries);
+        _recorded = Math.Max(_recorded, snapshot.Index);
+    }
+
     /// <summary>Deletes obsolete received database files, and all but the newest <paramref name="keep"/> .snap files (0
     /// keeps all). Returns the number of .snap files deleted. Call on the WAL thread.</summary>
     public int Purge(ulong applied, int keep)

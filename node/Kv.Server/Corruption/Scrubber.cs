@@ -12,8 +12,8 @@ using Kv.Store;
 namespace Kv.Server.Corruption;
 
 /// <summary>Continuously reads the database file and the WAL back from the disk, at a low rate, to find damage. Damage
-/// to the database is reported as a fault, which begins the repair. A damaged WAL or a deleted database file harms only
-/// the next start, so it is logged, and the member keeps running.</summary>
+/// to the database is reported as a fault, which begins the repair. A damaged WAL is written again. A deleted
+/// database file harms only the next start, so it is logged, and the member keeps running.</summary>
 /// <param name="checkTime">The target duration of one pass over the database or the WAL.</param>
 internal sealed class Scrubber(
     OpenedMember member, IDisk disk, ILog wal, TimeSpan checkTime, TimeProvider time, NodeDiagnostics diagnostics)
@@ -28,6 +28,7 @@ internal sealed class Scrubber(
     private static readonly TimeSpan RestMax = TimeSpan.FromMinutes(1);
 
     private readonly DataCheckMetrics _metrics = diagnostics.Metrics.DataChecks;
+    private int _damagedPasses; // of the WAL, in a row
 
     public async Task RunAsync(Action<string, Exception> onFault, CancellationToken stop)
     {
@@ -67,6 +68,7 @@ internal sealed class Scrubber(
         }
 
         Backend backend = member.Store.Backend;
+        NoteReads(_metrics.DatabaseCached, backend.HasOnlyCachedReads, backend.Path);
         bool isThere = await AskAsync<bool>(ready => member.Lanes.Apply.Post(() => ready(backend.IsAtPath)));
         _metrics.DatabaseDamaged.Set(!isThere);
         if (isThere)
@@ -90,22 +92,71 @@ internal sealed class Scrubber(
 
     private async Task CheckLogAsync(ILane lane, CancellationToken stop)
     {
-        LogPosition end = await AskAsync<LogPosition>(ready => wal.Post(writer => ready(writer.SyncedEnd)))
-            .WaitAsync(stop);
         try
         {
-            LogScrub scrub = await RunOnAsync(lane, () => new LogScrub(disk, end));
-            var pace = new Pace(((scrub.SegmentCount - 1) * SegmentBytes) + end.Offset, checkTime, time);
-            while (!scrub.IsComplete)
-                await pace.AfterAsync(await RunOnAsync(lane, scrub.Step), stop);
+            await ReadLogAsync(lane, stop);
+            _damagedPasses = 0;
             _metrics.LogDamaged.Set(false);
             DataCheckMetrics.SetToNow(_metrics.Log, time);
         }
         catch (CorruptDataException damage)
         {
             _metrics.LogDamaged.Set(true);
-            Report(damage.Message, Remedy.ReplaceMember);
+            if (await RewriteLogAsync().WaitAsync(stop) is { } failure)
+            {
+                Report($"{damage.Message}; the WAL was not replaced: {failure}", Remedy.ReplaceMember);
+                return;
+            }
+
+            // If an earlier attempt has not helped, the new WAL must pass first.
+            _metrics.LogDamaged.Set(_damagedPasses > 1);
+            _metrics.LogRewrites.Increment();
+            ScrubLog.RewroteLog(diagnostics.Log, damage.Message);
         }
+    }
+
+    private async Task ReadLogAsync(ILane lane, CancellationToken stop)
+    {
+        LogPosition end = await CheckSegmentsAsync().WaitAsync(stop);
+        LogScrub scrub = await RunOnAsync(lane, () => new LogScrub(disk, end));
+        var pace = new Pace(((scrub.SegmentCount - 1) * SegmentBytes) + end.Offset, checkTime, time);
+        while (!scrub.IsComplete)
+            await pace.AfterAsync(await RunOnAsync(lane, scrub.Step), stop);
+        NoteReads(_metrics.LogCached, scrub.HasOnlyCachedReads, member.Files.Log);
+        if (await CheckSegmentsAsync().WaitAsync(stop) == end && scrub.HasDataAfterEnd)
+            CorruptDataException.Throw(end.ToString(), "unexpected data after the end of the WAL");
+    }
+
+    // Returns the end of the WAL. Only the log lane can tell a lost segment from one that it has just purged.
+    private Task<LogPosition> CheckSegmentsAsync() => AskAsync<Task<LogPosition>>(ready => wal.Post(writer =>
+    {
+        try
+        {
+            writer.RequireSegments();
+            ready(Task.FromResult(writer.SyncedEnd));
+        }
+        catch (Exception fault) when (fault is CorruptDataException or IOException)
+        {
+            ready(Task.FromException<LogPosition>(fault));
+        }
+    })).Unwrap();
+
+    // Each attempt pauses the member's writes, so they become rare on a disk that keeps failing.
+    private Task<string?> RewriteLogAsync()
+    {
+        const int PassesBetweenMax = 64;
+        bool isDue = int.IsPow2(++_damagedPasses) || _damagedPasses % PassesBetweenMax == 0;
+        Inbox inbox = ((LogLane)wal).Inbox;
+        return isDue
+            ? AskAsync<string?>(done => member.Lanes.Apply.Post(() => LogRewriter.Begin(member.Store, inbox, done)))
+            : Task.FromResult<string?>("the last attempts did not help; will retry");
+    }
+
+    private void NoteReads(Gauge gauge, bool areCached, string path)
+    {
+        if (areCached && gauge.Value == 0)
+            ScrubLog.OnlyCachedReads(diagnostics.Log, path);
+        gauge.Set(areCached);
     }
 
     private void Report(string finding, string remedy) =>

@@ -15,6 +15,13 @@ public sealed class DataCheckMetrics
             "kv_node_file_damaged", "1 while a file is damaged or gone, and the member runs all the same.", "file");
         DatabaseDamaged = damaged.With("database");
         LogDamaged = damaged.With("wal");
+        ScalarFamily<Gauge> cached = registry.GaugeFamily(
+            "kv_node_file_checked_in_cache",
+            "1 if the volume refuses direct reads, so that the checks may see only the page cache.",
+            "file");
+        DatabaseCached = cached.With("database");
+        LogCached = cached.With("wal");
+        LogRewrites = registry.Counter("kv_node_wal_rewrites_total", "Times that this process replaced a damaged WAL.");
         Repaired = registry.Gauge(
             "kv_node_repair_timestamp_seconds", "When this process replaced a damaged database file.");
     }
@@ -28,6 +35,12 @@ public sealed class DataCheckMetrics
     public Gauge DatabaseDamaged { get; }
 
     public Gauge LogDamaged { get; }
+
+    public Gauge DatabaseCached { get; }
+
+    public Gauge LogCached { get; }
+
+    public Counter LogRewrites { get; }
 
     public Gauge Repaired { get; }
 

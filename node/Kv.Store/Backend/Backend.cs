@@ -48,6 +48,9 @@ public sealed class Backend : IBucketReader, IDisposable
     /// <summary>Whether a start would open this file. Call on the apply thread, which replaces it.</summary>
     public bool IsAtPath => File.Pages.IsAtPath;
 
+    /// <inheritdoc cref="IFile.HasOnlyCachedReads"/>
+    public bool HasOnlyCachedReads => File.Pages.HasOnlyCachedReads;
+
     /// <summary>The size of the database as etcd reports it. Thread-safe.</summary>
     public long FileBytes => File.Pages.FileBytes;
 

@@ -70,6 +70,39 @@ public sealed class LogScrubTests : IDisposable
         Assert.Contains("does not continue", damage.Finding, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0, 0, true)]
+    [InlineData(2, 0, true)]
+    [InlineData(1, Entries, true)]
+    [InlineData(0, Entries, false)]
+    public void A_lost_segment_is_found_if_it_is_needed_or_leaves_a_gap(int number, ulong released, bool isDamage)
+    {
+        _log.ReleaseTo(released);
+        _disk.DeleteFile(Segments()[number]);
+
+        Assert.Equal(isDamage, Record.Exception(_log.RequireSegments) is CorruptDataException);
+    }
+
+    [Fact]
+    public void An_emptied_first_segment_is_found()
+    {
+        _disk.Open(Segments()[0], FileAccessMode.Create).Dispose();
+
+        Assert.Throws<CorruptDataException>(Scrub);
+    }
+
+    [Fact]
+    public void One_failed_read_is_no_damage()
+    {
+        _disk.ChangeUncachedRead = (_, _) =>
+        {
+            _disk.ChangeUncachedRead = null;
+            throw new IOException("input/output error", 5);
+        };
+
+        Assert.Null(Record.Exception(Scrub));
+    }
+
     private string[] Segments() => [.. SegmentName.In(_disk, Directory).Select(name => $"{Directory}/{name}")];
 
     private string Read(string path)
