@@ -187,6 +187,9 @@ public sealed class LogWriter : IDisposable
     /// <exception cref="CorruptDataException">A segment is missing, or is another file now.</exception>
     public void RequireSegments() => _segments.RequireAll();
 
+    /// <summary>Whether the directory still has any of the files that this writer has open.</summary>
+    public bool OwnsDirectory() => _segments.OwnsDirectory();
+
     /// <summary>Atomically replaces the WAL with one segment, without reading the old ones. It keeps the term and the
     /// vote. If it fails and <see cref="IsUsable"/> still holds, the writer can go on.</summary>
     /// <param name="snapshot">The database file must contain its entry durably.</param>

@@ -68,6 +68,10 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         }
     }
 
+    /// <inheritdoc cref="LogWriter.OwnsDirectory"/>
+    public bool OwnsDirectory() => _open.Select(each => each.File).Append(_spare)
+        .Any(file => file is { IsAtPath: true } && disk.FileExists(file.Path));
+
     /// <inheritdoc cref="LogWriter.RequireSegments"/>
     public void RequireAll()
     {

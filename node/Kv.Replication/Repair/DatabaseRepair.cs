@@ -29,6 +29,7 @@ public sealed class DatabaseRepair : IDisposable
     private readonly LogSummary _summary;
     private readonly LogContents _contents;
     private readonly LogWriter _log;
+    private ulong? _applied;
 
     private DatabaseRepair(IDisk disk, MemberFiles files, DatabaseDamage damage, LogSummary summary, LogOptions options)
     {
@@ -181,18 +182,32 @@ public sealed class DatabaseRepair : IDisposable
     {
         try
         {
-            ulong applied = _disk.FileExists(_files.PageFile) ? StoreSnapshot.ReadIndex(_disk, _files.PageFile) : 0;
+            ulong applied = _applied ??= _disk.FileExists(_files.PageFile) ? ReadApplied() : 0;
             Loss = applied > _contents.LastIndex ? MemberLog.LostEntries(_files, _contents.LastIndex, applied) : null;
             return Loss is not null;
         }
         catch (CorruptDataException)
         {
+            _applied = 0;
             return false;
         }
         catch (IOException)
         {
             return null;
         }
+    }
+
+    private ulong ReadApplied()
+    {
+        // A bad sector fails these reads. Under the mapping, it would kill the process with SIGBUS.
+        using (IFile file = _disk.Open(_files.PageFile, FileAccessMode.Read))
+        {
+            byte[] piece = new byte[CopyBytes];
+            for (long offset = 0; offset < file.Length; offset += CopyBytes)
+                file.Read(offset, piece);
+        }
+
+        return StoreSnapshot.ReadIndex(_disk, _files.PageFile);
     }
 
     // A transfer that a crash has interrupted would take the room of the next.

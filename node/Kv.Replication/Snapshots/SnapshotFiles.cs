@@ -70,6 +70,9 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
     /// <summary>Replaces the WAL with one that starts at a local snapshot. Call on the WAL thread.</summary>
     internal void Rewrite(LogWriter writer, in LogSnapshot snapshot, byte[] members, LogEntry[] entries)
     {
+        // Its volume may be unmounted, or a restored member may have got the path.
+        if (!writer.OwnsDirectory())
+            throw new IOException($"{files.Log} has been deleted or replaced, and may belong to another member now");
         if (snapshot.Index > 0)
             Save(snapshot, members);
         writer.Rewrite(snapshot, entries);

@@ -158,7 +158,9 @@ internal sealed class StartupRepair(
         ExitReason reason = attempt.Kind == DamageKind.Outvoted ? ExitReason.Outvoted : ExitReason.DatabaseDamaged;
         return obstacle switch
         {
-            RepairObstacle.EntriesLost => new MemberExitException(ExitReason.EntriesLost, attempt.Repair.Loss!.Message),
+            RepairObstacle.EntriesLost => new MemberExitException(
+                ExitReason.EntriesLost,
+                $"{attempt.Repair.Loss!.Message}. The database has failed a check too, so its index may be wrong"),
             RepairObstacle.OutvotedBefore => CannotRepair(
                 reason, found, "it was outvoted before", $"move {attempt.Repair.SetAside} away, or {Replace}"),
             RepairObstacle.NoRoom => CannotRepair(

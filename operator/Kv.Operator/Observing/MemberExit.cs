@@ -27,7 +27,12 @@ public static partial class MemberExit
         if (ended?.Message is not { } message)
             return ExitReason.Other;
         if (ReasonField().Match(message) is { Success: true } field)
-            return Enum.TryParse(field.Groups[1].Value, out ExitReason stated) ? stated : ExitReason.Other;
+        {
+            // An error that was passed on as text has lost its number.
+            return Enum.TryParse(field.Groups[1].Value, out ExitReason stated) && stated != ExitReason.Other ? stated
+                : Has(message, ExternalErrors) ? ExitReason.Environment
+                : ExitReason.Other;
+        }
 
         if (Has(message, "the repair needs room for a second database file"))
             return ExitReason.NoRoomToRepair;

@@ -32,7 +32,7 @@ public static class ObservedStateReader
                     exit is ExitReason.Environment or ExitReason.DiskFull),
             AwaitsStart = ReadySince(pod) is null && AwaitsStart(NodeOf(pod)),
             StartedAt = NodeOf(pod) is { RestartCount: 0, State.Running.StartedAt: { } at } ? TimeOf(at) : null,
-            ReportsBadData = exit is ExitReason.DatabaseDamaged or ExitReason.LogDamaged or ExitReason.DataMissing,
+            ReportsBadData = exit is ExitReason.DatabaseDamaged or ExitReason.DataMissing,
             LacksRoomToRepair = exit == ExitReason.NoRoomToRepair,
             Trouble = problem,
             ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),

@@ -15,7 +15,6 @@ public sealed class LogRewriteTests
     [Theory]
     [InlineData("a changed record")]
     [InlineData("a deleted segment")]
-    [InlineData("a deleted directory")]
     public void The_member_starts_again_with_all_its_writes(string damage)
     {
         using var disk = new SimulatedDisk(new Random(1));
@@ -28,6 +27,18 @@ public sealed class LogRewriteTests
 
         Assert.Single(SegmentName.In(disk, Directory));
         AssertRestarts(disk, later: "1");
+    }
+
+    [Fact]
+    public void A_directory_with_none_of_the_members_files_is_left_alone()
+    {
+        using var disk = new SimulatedDisk(new Random(1));
+        using SteppedMember member = Fill(disk);
+        Damage(disk, "a deleted directory");
+        disk.CreateDirectory(Directory);
+
+        Assert.Contains("may belong to another member", Rewrite(member), StringComparison.Ordinal);
+        Assert.Empty(disk.List(Directory));
     }
 
     [Fact]

@@ -29,7 +29,8 @@ public sealed class DataCheckTests
     [Theory]
     [InlineData("db: the rows do not match the file's checksum", true)]
     [InlineData("db: 5b found data inconsistency with peers; remove this member from the cluster", false)]
-    [InlineData("""the end of a stack trace","exit-reason":"LogDamaged"}""", true)]
+    [InlineData("""the end of a stack trace","exit-reason":"DatabaseDamaged"}""", true)]
+    [InlineData("""{"level":"fatal","error":"damaged","exit-reason":"LogDamaged"}""", false)]
     [InlineData("""{"level":"fatal","error":"damaged","exit-reason":"NoRoomToRepair"}""", false)]
     [InlineData("""{"level":"fatal","error":"damaged","exit-reason":"EntriesLost"}""", false)]
     [InlineData("""{"level":"fatal","error":"damaged","exit-reason":"OfALaterRelease"}""", false)]
@@ -43,6 +44,7 @@ public sealed class DataCheckTests
     [Theory]
     [InlineData("""{"error":"no space left","exit-reason":"DiskFull"}""", true)]
     [InlineData("""{"error":"no space left","exit-reason":"NoRoomToRepair"}""", false)]
+    [InlineData("""{"error":"permission denied","exit-reason":"Other"}""", true)]
     [InlineData("write db: no space left on device", true)]
     [InlineData("write tmp: no space left on device; the repair needs room for a second database file", false)]
     public void A_full_volume_prevents_a_replacement_unless_only_the_repair_lacks_room(string error, bool isExternal) =>
