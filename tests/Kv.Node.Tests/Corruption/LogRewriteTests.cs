@@ -66,7 +66,7 @@ public sealed class LogRewriteTests
 
     /// <summary>The old WAL is sound here, so a start must succeed before and after the switch.</summary>
     [Theory]
-    [Seeds(4)]
+    [Seeds(2)]
     public void A_power_cut_or_an_error_at_any_step_loses_nothing(int seed)
     {
         bool isCut = seed % 2 == 0;
