@@ -44,9 +44,15 @@ public sealed class ArchiveCommands
         var command = new Command("list", "Lists the timelines of an archive, and what can be restored from each");
         return _job.DefineWithExit(_source.AddTo(command, replays: false), async (parsed, cancellationToken) =>
         {
-            ArchiveReader archive =
-                await _source.UseAsync(parsed, folder => ArchiveReader.OpenAsync(folder, cancellationToken));
-            int exit = print(parsed, TableOf(archive.Windows));
+            List<TimelineWindow> parts = [];
+            ArchiveReader archive = await _source.UseAsync(parsed, async folder =>
+            {
+                ArchiveReader opened = await ArchiveReader.OpenAsync(folder, cancellationToken);
+                foreach (TimelineWindow window in opened.Windows)
+                    parts.AddRange(await window.SplitAsync(folder, cancellationToken));
+                return opened;
+            });
+            int exit = print(parsed, TableOf(parts));
             return archive.Windows.Select(each => each.Damage ?? each.Loss).Prepend(archive.Contents.NewestLoss)
                 .FirstOrDefault(each => each is not null) is { } damage ? throw damage : exit;
         });
@@ -131,7 +137,7 @@ public sealed class ArchiveCommands
             new("until revision", "Until revision", "untilRevision"), new("bases", "Bases", "bases"),
         ],
         [
-            .. windows.Where(each => each.Whole.Count > 0).Select(each => new Cell[]
+            .. windows.Select(each => new Cell[]
             {
                 new(each.Timeline.Number), new(each.Timeline.Record!.ClusterId), new($"{each.Timeline.Record.Cause}"),
                 new(ArchiveTime.ToText(each.Whole[0].Mark.Time)), new(ArchiveTime.ToText(each.Until.Time)),

@@ -33,6 +33,27 @@ public sealed class ArchiveLossTests
     }
 
     [Fact]
+    public async Task The_moments_before_a_lost_segment_are_listed_and_restore()
+    {
+        await using ArchiveWorld world = await WithBasesAsync();
+        int partsMax = 0;
+
+        foreach (string key in world.Store.Keys.Where(key => key.EndsWith(".log", StringComparison.Ordinal)).ToList())
+        {
+            byte[] file = world.Store[key];
+            world.Store.Remove(key);
+            IReadOnlyList<TimelineWindow> parts =
+                await (await world.OpenAsync()).Windows[0].SplitAsync(world.Folder, CancellationToken.None);
+            foreach (long revision in parts.SelectMany(part => new[] { part.Whole[0].Revision, part.Until.Revision }))
+                Assert.Equal(revision, (await world.RestoreAsync(new RestoreTarget { Revision = revision })).Revision);
+            world.Store[key] = file;
+            partsMax = Math.Max(partsMax, parts.Count);
+        }
+
+        Assert.Equal(2, partsMax);
+    }
+
+    [Fact]
     public async Task A_lost_segment_without_entries_costs_nothing()
     {
         await using var world = new ArchiveWorld(founders: 1);

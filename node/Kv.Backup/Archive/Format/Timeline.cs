@@ -69,6 +69,15 @@ public sealed class Timeline(string id)
         return (whole, loss);
     }
 
+    /// <summary>Returns the first missing segment from <paramref name="first"/> to <paramref name="last"/>, or null.
+    /// </summary>
+    internal async Task<long?> FindMissingAsync(ArchiveFolder folder, long first, long last, CancellationToken token)
+    {
+        while (first <= last && (Listed.Contains(first) || await ExistsAsync(folder, first, token)))
+            first++;
+        return first <= last ? first : null;
+    }
+
     internal void AddSegment(long sequence)
     {
         Listed.Add(sequence);

@@ -28,7 +28,8 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
         }
         catch (ArchiveDamagedException damage)
         {
-            window = new(timeline, await FindSoundEndAsync(folder, timeline, cancellationToken)) { Damage = damage };
+            LogEnd end = await FindSoundEndAsync(folder, timeline, timeline.Segments.Last, cancellationToken);
+            window = new(timeline, end) { Damage = damage };
         }
 
         var (whole, loss) = await timeline.SurveyAsync(folder, window.End.Segment, cancellationToken);
@@ -37,6 +38,33 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
             Whole = [.. whole.Where(each => each.Index <= window.End.Last)],
             Loss = loss ?? timeline.Unreadable.Values.FirstOrDefault(),
         };
+    }
+
+    /// <summary>Splits the window at its missing segments, and returns the parts that have a base, oldest first.
+    /// </summary>
+    public async Task<IReadOnlyList<TimelineWindow>> SplitAsync(ArchiveFolder folder, CancellationToken token)
+    {
+        List<TimelineWindow> parts = [];
+        long searched = -1;
+        foreach (BaseRecord start in Timeline.Bases)
+        {
+            if (start.Segment <= searched)
+                continue;
+            if (await Timeline.FindMissingAsync(folder, start.Segment, End.Segment, token) is not { } missing)
+                break;
+            searched = missing;
+            if (missing == start.Segment)
+                continue;
+            LogEnd end = await FindSoundEndAsync(folder, Timeline, missing - 1, token);
+            var (whole, _) = await Timeline.SurveyAsync(folder, end.Segment, token);
+            parts.Add(this with
+            {
+                End = end,
+                Whole = [.. whole.Where(each => each.Segment >= start.Segment && each.Index <= end.Last)],
+            });
+        }
+
+        return [.. parts.Append(this).Where(each => each.Whole.Count > 0)];
     }
 
     /// <summary>Whether this timeline has later log of the same cluster, after a gap.</summary>
@@ -58,9 +86,9 @@ public sealed record TimelineWindow(Timeline Timeline, LogEnd End)
         + $"(revision {Until.Revision}){(Damage is null ? "" : $", and {Damage.Message}")}";
 
     private static async Task<LogEnd> FindSoundEndAsync(
-        ArchiveFolder folder, Timeline timeline, CancellationToken token)
+        ArchiveFolder folder, Timeline timeline, long last, CancellationToken token)
     {
-        for (long sequence = timeline.Segments.Last; sequence >= Math.Max(1, timeline.Bases[0].Segment - 1); sequence--)
+        for (long sequence = last; sequence >= Math.Max(1, timeline.Bases[0].Segment - 1); sequence--)
         {
             try
             {
