@@ -16,7 +16,7 @@ namespace Kv.Server.Corruption;
 /// database file harms only the next start, so it is logged, and the member keeps running.</summary>
 /// <param name="checkTime">The target duration of one pass over the database or the WAL.</param>
 internal sealed class Scrubber(
-    OpenedMember member, IDisk disk, ILog wal, TimeSpan checkTime, TimeProvider time, NodeDiagnostics diagnostics)
+    OpenedMember member, IDisk disk, LogLane wal, TimeSpan checkTime, TimeProvider time, NodeDiagnostics diagnostics)
 {
     // 32 pages a second, which the smallest cloud disk does not notice.
     private const double BytesPerSecondMin = 128 * 1024;
@@ -146,7 +146,7 @@ internal sealed class Scrubber(
     {
         const int PassesBetweenMax = 64;
         bool isDue = int.IsPow2(++_damagedPasses) || _damagedPasses % PassesBetweenMax == 0;
-        Inbox inbox = ((LogLane)wal).Inbox;
+        Inbox inbox = wal.Inbox;
         return isDue
             ? AskAsync<string?>(done => member.Lanes.Apply.Post(() => LogRewriter.Begin(member.Store, inbox, done)))
             : Task.FromResult<string?>("the last attempts did not help; will retry");

@@ -71,7 +71,7 @@ internal sealed class DataChecks(
     }
 
     /// <summary>Returns when the node stops.</summary>
-    public Task RunAsync(IDisk disk, ILog wal, Action<string, Exception> onFault, CancellationToken stop)
+    public Task RunAsync(IDisk disk, LogLane wal, Action<string, Exception> onFault, CancellationToken stop)
     {
         List<Task> loops = [.. _monitor!.Start(_initial, stop)];
         if (configuration.Corruption.DataCheckTime is { } time)

@@ -90,7 +90,7 @@ internal sealed class ReplicatedMember : IDisposable
 
     public QuotaMonitor QuotaMonitor { get; }
 
-    public ILog Wal => _logLane;
+    public LogLane Wal => _logLane;
 
     public void Start() => _loop.Start();
 

@@ -14,8 +14,8 @@ public static class SlowStarts
     public static async Task<ObservedPod> ExplainAsync(
         ObservedPod observed, V1Pod pod, IMemberClient calls, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        bool isRunning = observed is { AwaitsStart: false, IsTerminating: false, IsFinished: false } &&
-            observed is { Trouble: PodProblem.None, NodeDownSince: null, Inspection: null };
+        bool isRunning = observed is { AwaitsStart: false, IsTerminating: false, IsFinished: false }
+            and { Trouble: PodProblem.None, NodeDownSince: null, Inspection: null };
         if (!isRunning || observed.ReadySince is not null || now - observed.CreatedAt < Usual ||
             pod.Status.PodIP is not { Length: > 0 } address)
         {

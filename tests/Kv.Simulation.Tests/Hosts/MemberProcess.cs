@@ -10,6 +10,9 @@ namespace Kv.Simulation.Tests.Hosts;
 /// simulated lanes, and its replica loop runs shortly after each event.</summary>
 internal sealed class MemberProcess : Process
 {
+    // Per tick. A member may replace its WAL at any moment.
+    private const double RewriteChance = 0.03;
+
     private static readonly TimeSpan UsualStep = TimeSpan.FromMicroseconds(20);
 
     // As in etcd, a removed member keeps serving for this long.
@@ -23,6 +26,7 @@ internal sealed class MemberProcess : Process
     private readonly AppliedMembership _membership;
     private bool _isTurnPlanned;
     private bool _isRetiring;
+    private bool _isRewriting;
 
     private MemberProcess(SimulatedWorld world, Host host)
         : base(world)
@@ -180,6 +184,12 @@ internal sealed class MemberProcess : Process
     private void Tick()
     {
         Handle(_tick);
+        if (!_isRewriting && World.Chance(RewriteChance))
+        {
+            _isRewriting = true;
+            _lanes[0].Post(() => LogRewriter.Begin(Member.Store, Member.Inbox, _ => _isRewriting = false));
+        }
+
         After(TickInterval, Tick);
     }
 
