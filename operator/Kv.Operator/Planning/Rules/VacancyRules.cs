@@ -31,8 +31,7 @@ public static class VacancyRules
 
     internal static bool AwaitsPlace(PlanContext context, MemberContext member) =>
         Doubtful(context).Contains(member) && member.Pod is not { NodeDownSince: null, IsNodeCordoned: false } &&
-        context.Joiner is not ({ Answer: not null } or { IsVoter: true } or
-        { Pod: { NodeDownSince: null, Inspection: { Contents: not null } or { Failure: not null } } });
+        context.Joiner is not ({ Answer: not null } or { IsVoter: true }) && !HasPlace(context);
 
     /// <summary>Whether an inspection pod is still needed to find or prove a place.</summary>
     internal static bool Reserves(PlanContext context, ObservedPod pod) =>
@@ -49,6 +48,15 @@ public static class VacancyRules
         return context.Desired.SpreadsOverNodes && nodes.Length > 0 ? new(nodes, "") { AreFull = true } : null;
     }
 
+    /// <summary>A member that is returning may need the same place, so the proof counts only once it serves.</summary>
+    private static bool HasPlace(PlanContext context) =>
+        context.Joiner?.Pod is { NodeDownSince: null, Inspection: { Contents: not null } or { Failure: not null } } &&
+        context.Ready.All(member => member.IsHealthy) && !IsTaken(context);
+
+    private static bool IsTaken(PlanContext context) =>
+        context is { Desired: { NeedsOwnNodes: true, SpreadsOverNodes: true }, Joiner.Pod.Node: [_, ..] node } &&
+        context.Ready.Any(member => member.Pod?.Node == node);
+
     private static IEnumerable<MemberContext> Doubtful(PlanContext context) => context.Voters.Where(member =>
         member is { Record.Cause: ReplacementCause.Unhealthy, HasData: true } && !context.IsComplete);
 
@@ -63,6 +71,8 @@ public static class VacancyRules
     {
         if (joiner is not { Entry: null, Volume: { MarkedFor: 0 } volume })
             return null;
+        if (IsTaken(context))
+            return JoiningRules.AbortJoin(joiner, "A member has returned to its node.");
         bool isLate = context.Now - joiner.Pod?.CreatedAt >= context.Desired.Times.LearnerDeadline;
         if (!joiner.HasVolume || joiner.HasNodeTimedOut || (isLate && volume.CapacityBytes != 0))
             return JoiningRules.AbortJoin(joiner, "No pod could use its volume.");
