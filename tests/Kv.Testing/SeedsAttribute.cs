@@ -21,7 +21,7 @@ public sealed class SeedsAttribute(int count) : DataAttribute, ITraitAttribute
     /// <summary>Whether slow tests run only their first seeds. <c>KV_FEW_SEEDS</c> decides if it is set.</summary>
     public static bool AreFew => Setting("KV_FEW_SEEDS") is { } few ? few == 1 : QuickTierFramework.IsDotnetTest;
 
-    public int Count { get; } = count;
+    public int Count { get; } = Setting("KV_SEED_COUNT") ?? count;
 
     /// <summary>How many of the seeds run in the quick tier and the gate.</summary>
     public int Few { get; set; } = count;
