@@ -10,7 +10,7 @@ namespace Kv.Simulation.Tests.Hosts;
 /// simulated lanes, and its replica loop runs shortly after each event.</summary>
 internal sealed class MemberProcess : Process
 {
-    // Per tick. A member may replace its WAL at any moment.
+    // Per tick, and only in trials of repairs, because a rewrite could hide a missing fsync.
     private const double RewriteChance = 0.03;
 
     private static readonly TimeSpan UsualStep = TimeSpan.FromMicroseconds(20);
@@ -184,7 +184,7 @@ internal sealed class MemberProcess : Process
     private void Tick()
     {
         Handle(_tick);
-        if (!_isRewriting && World.Chance(RewriteChance))
+        if (_host.Options.Repairs is not null && !_isRewriting && World.Chance(RewriteChance))
         {
             _isRewriting = true;
             _lanes[0].Post(() => LogRewriter.Begin(Member.Store, Member.Inbox, _ => _isRewriting = false));
