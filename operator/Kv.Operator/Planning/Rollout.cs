@@ -15,9 +15,8 @@ public sealed class Rollout(PlanContext context)
         each => !each.IsTooOld && context.Members.Any(member => member.Record.Served == each.Hash));
 
     /// <summary>Whether the member that failed has been removed. The fault may have been its own, so the check alone
-    /// decides, unless another attempt would be an outage.</summary>
-    public bool IsInDoubt => Failure is { Member: [_, ..] name } && context.Observed.Record.Find(name) is null &&
-        context.Desired.Replicas > 2;
+    /// decides.</summary>
+    public bool IsInDoubt => Failure is { Member: [_, ..] name } && context.Observed.Record.Find(name) is null;
 
     /// <summary>The delay grows with each attempt, unless there is no quorum to lose.</summary>
     public DateTimeOffset? RetryAt => IsInDoubt ? context.Now : Failure?.At + (context.Desired.Times.BetweenRollouts *
@@ -27,7 +26,7 @@ public sealed class Rollout(PlanContext context)
     public bool MayTry => Failure is null || (context.Now >= RetryAt && !context.Observed.AwaitsCheck);
 
     /// <summary>Whether another attempt would be an outage, with nothing to show that it can succeed.</summary>
-    public bool NeedsPerson => Failure is { ShowsInCheck: false } && context.Quorum.Voters <= 2;
+    public bool NeedsPerson => Failure is { ShowsInCheck: false } && context.Quorum.Voters <= 2 && !IsInDoubt;
 
     /// <summary>Whether the next new member tries the desired template. The member on which it failed may have been
     /// tied to other nodes by its volume. That is now deleted, and the member serves until it is replaced.</summary>

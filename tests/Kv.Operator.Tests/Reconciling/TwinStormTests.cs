@@ -14,6 +14,7 @@ public sealed class TwinStormTests
     [Theory]
     [Seeds(100, Few = 8)]
     [InlineData(720167)] // a member returns to the node that was found for a replacement
+    [InlineData(730692)] // that node is drained
     public async Task The_cluster_soon_has_a_quorum_whenever_its_passive_twin_has_one(int seed)
     {
         var random = new Random(seed);

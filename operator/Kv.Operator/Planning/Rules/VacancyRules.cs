@@ -50,7 +50,8 @@ public static class VacancyRules
 
     /// <summary>A member that is returning may need the same place, so the proof counts only once it serves.</summary>
     private static bool HasPlace(PlanContext context) =>
-        context.Joiner?.Pod is { NodeDownSince: null, Inspection: { Contents: not null } or { Failure: not null } } &&
+        context.Joiner?.Pod is { NodeDownSince: null, IsNodeCordoned: false, IsTerminating: false }
+            and { Inspection: { Contents: not null } or { Failure: not null } } &&
         context.Ready.All(member => member.IsHealthy) && !IsTaken(context);
 
     private static bool IsTaken(PlanContext context) =>
