@@ -76,6 +76,7 @@ internal sealed partial class Redaction(string image)
             bool isPrivate = (field, name) switch
             {
                 ("env" or "httpHeaders", "value") or ("exec", _) or (_, "beforeDeletionOf") => true,
+                ("settings", "lastValid") or ("templates", "spec") => true, // parts of the spec, as text
                 ("annotations", _) => !name.StartsWith("kvoperator.io/", StringComparison.Ordinal),
                 (_, "args" or "command") => entries.Text("image") != image,
                 _ => false,

@@ -150,6 +150,7 @@ public sealed class PluginTests
                "kvoperator.io/recover":"before-deletion-of=planted,confirm=1"}},
              "containers":[{"image":"ours","args":["--name=kept"],"env":[{"name":"A","value":"planted"}]},
                {"image":"theirs","command":["planted"],"lifecycle":{"preStop":{"exec":{"command":["planted"]}}}}],
+             "settings":{"lastValid":"planted","templates":[{"spec":"planted"}]},
              "archive":{"beforeDeletionOf":"planted"},
              "messages":["The cluster's archive has no deletion of the key 'it's planted'. Also kept.",
                "GET https://user:planted@store/bucket?sig=planted failed"]}
