@@ -9,7 +9,8 @@ using Kv.Testing;
 
 namespace Kv.Operator.Tests.Objects;
 
-/// <summary>Runs the real kv-node with the arguments of a generated pod.</summary>
+/// <summary>Runs the real kv-node with the arguments of a generated pod. It listens on fixed ports at every
+/// address, so it gets its own network namespace, as in Kubernetes.</summary>
 public sealed class ResumeTests : IDisposable
 {
     private static readonly ClusterLayout Demo = new(
@@ -37,8 +38,7 @@ public sealed class ResumeTests : IDisposable
         Assert.DoesNotContain("ready to serve", log, StringComparison.Ordinal);
     }
 
-    /// <summary>Port forwarding connects to localhost. The test gives the pod its own network namespace, as Kubernetes
-    /// does.</summary>
+    /// <summary>Port forwarding connects to localhost.</summary>
     [Fact]
     public async Task A_member_is_reached_at_localhost_of_its_pod()
     {
@@ -76,7 +76,7 @@ public sealed class ResumeTests : IDisposable
     private async Task<(int Code, string Log)> RunAsync(IEnumerable<string> arguments)
     {
         using Process process = Process.Start(
-            new ProcessStartInfo(StoreNode.Program, InFolder(arguments))
+            new ProcessStartInfo("unshare", ["--map-root-user", "--net", StoreNode.Program, .. InFolder(arguments)])
             {
                 RedirectStandardError = true,
                 RedirectStandardOutput = true,
