@@ -2835,6 +2835,9 @@ spec:
                     description: Number of times that a member has failed with it.
                     type: integer
                     format: int32
+                  confirmed:
+                    description: True if the member has served again with its old settings.
+                    type: boolean
                   error:
                     description: The error.
                     type: string

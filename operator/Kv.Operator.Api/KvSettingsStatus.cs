@@ -49,4 +49,7 @@ public sealed class KvFailedRolloutStatus : ApiModel
 
     [Description("True if a Job can tell whether the error persists, without stopping a member.")]
     public bool? ShowsInCheck { get; set; }
+
+    [Description("True if the member has served again with its old settings.")]
+    public bool? Confirmed { get; set; }
 }

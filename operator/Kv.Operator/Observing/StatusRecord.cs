@@ -144,6 +144,7 @@ public static class StatusRecord
             At = ToTime(line.At),
             Attempts = line.Attempts ?? 0,
             ShowsInCheck = line.ShowsInCheck == true,
+            IsConfirmed = line.Confirmed == true,
         };
 
     private static KvFailedRolloutStatus Write(FailedRollout failed) => new()
@@ -154,6 +155,7 @@ public static class StatusRecord
         At = failed.At?.UtcDateTime,
         Attempts = failed.Attempts,
         ShowsInCheck = failed.ShowsInCheck ? true : null,
+        Confirmed = failed.IsConfirmed ? true : null,
     };
 
     private static MemberRecord Read(KvMemberStatus line) => new(line.Name, SerialOf(line.Name))

@@ -33,4 +33,7 @@ public sealed record FailedRollout(string Template, string Member, string Error)
 
     /// <summary>Whether a Job can tell if the error persists, without stopping a member.</summary>
     public bool ShowsInCheck { get; init; }
+
+    /// <summary>Whether the member has served again with its old settings, so that the fault was not its own.</summary>
+    public bool IsConfirmed { get; init; }
 }

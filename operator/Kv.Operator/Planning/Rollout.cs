@@ -15,8 +15,9 @@ public sealed class Rollout(PlanContext context)
         each => !each.IsTooOld && context.Members.Any(member => member.Record.Served == each.Hash));
 
     /// <summary>Whether the member that failed has been removed. The fault may have been its own, so the check alone
-    /// decides.</summary>
-    public bool IsInDoubt => Failure is { Member: [_, ..] name } && context.Observed.Record.Find(name) is null;
+    /// decides. That doubt is not worth an outage if the member's old settings have worked since.</summary>
+    public bool IsInDoubt => Failure is { Member: [_, ..] name } && context.Observed.Record.Find(name) is null &&
+        (context.Desired.Replicas > 2 || !Failure.IsConfirmed || Proven?.Hash == Desired);
 
     /// <summary>The delay grows with each attempt, unless there is no quorum to lose.</summary>
     public DateTimeOffset? RetryAt => IsInDoubt ? context.Now : Failure?.At + (context.Desired.Times.BetweenRollouts *

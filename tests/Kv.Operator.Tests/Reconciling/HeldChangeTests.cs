@@ -48,6 +48,27 @@ public sealed class HeldChangeTests
         Assert.Equal(operation == "hibernation" ? 0 : 1, pods.Count(pod => pod.Name() == "demo-3"));
     }
 
+    [Fact]
+    public async Task A_window_that_opens_does_not_restart_a_restored_member_that_is_starting()
+    {
+        using var world = new Harness();
+        Disasters.AddSnapshot(world);
+        await world.SettleAsync();
+        world.Change(cluster => Hold(cluster.Spec, "waiting"));
+        world.Restores.Confirms = true;
+        world.Kubelet.Frozen.Add("demo-3");
+        await BeginAsync(world, "restore");
+        await world.StepUntilAsync(() => Restored() is not null);
+        string? before = Restored();
+
+        world.Change(cluster => cluster.Spec.RolloutWindows = null);
+        await world.RunAsync(minutes: 1);
+
+        Assert.Equal(before, Restored());
+
+        string? Restored() => world.Api.All<V1Pod>().FirstOrDefault(pod => pod.Name() == "demo-3")?.Uid();
+    }
+
     private static void Hold(KvClusterSpec spec, string hold)
     {
         spec.Pod = new() { Flags = [hold == "failed" ? Mistakes.Flag : Good] };

@@ -83,6 +83,32 @@ public sealed class RepairTests
         Assert.Equal(!isAdvancing, harness.Events.Any(each => each.Contains("RestartPod", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_rollout_is_taken_back_only_if_the_start_makes_no_progress(bool isAdvancing)
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        harness.Change(cluster => cluster.Spec.Scheduling = new() { PriorityClassName = "a" });
+        await harness.StepUntilAsync(() => Rolled() is not null);
+        string name = Rolled()!;
+        harness.Kubelet.Frozen.Add(name);
+        harness.Api.Change<V1Pod>(name, pod => pod.Status = new V1PodStatus
+        {
+            Phase = "Running",
+            PodIP = "127.0.0.9",
+            ContainerStatuses = [new() { Name = "kv-node", State = new() { Running = new() } }],
+        });
+        harness.Members.Starting[name] = new StartStatus(StartPhase.Fetching, Bytes: 1, isAdvancing);
+
+        await harness.RunAsync(minutes: 12);
+
+        Assert.Equal(isAdvancing, harness.Cluster!.Status.FailedRollout is null);
+
+        string? Rolled() => harness.Api.All<V1Pod>().FirstOrDefault(pod => pod.Spec.PriorityClassName == "a")?.Name();
+    }
+
     [Fact]
     public async Task Restarts_that_a_member_recovered_from_do_not_count()
     {

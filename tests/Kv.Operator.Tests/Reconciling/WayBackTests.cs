@@ -225,6 +225,29 @@ public sealed class WayBackTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Nor_is_the_successor_of_that_sole_member(bool isRestored)
+    {
+        Edit(spec => spec.Replicas = 1);
+        Disasters.AddSnapshot(_world);
+        await _world.SettleAsync();
+        await FailAsync("small limit");
+        string failed = Status.FailedRollout!.Member!;
+        _world.Restores.Confirms = true;
+
+        if (isRestored)
+            _world.Restores.Ask("one", SimulatedRestores.Daily);
+        else
+            _world.Api.MarkDeleted<V1PersistentVolumeClaim>($"data-{failed}");
+        await _world.StepUntilAsync(() => Status.Members is [{ } only] && only.Name != failed);
+        string[] before = Uids;
+        await _world.RunAsync(minutes: 7);
+
+        Assert.Contains(Assert.Single(Uids), before);
+    }
+
+    [Theory]
     [InlineData(PodProblem.OutOfMemory)]
     [InlineData(PodProblem.NotStarting)]
     [InlineData(null)]

@@ -85,7 +85,11 @@ internal static class SwitchRules
     {
         if (pod is null)
             return new ClusterAction.CreatePod(recovery.Member, PodStart.Succeed, "", "It has the restored data.");
-        bool isDead = pod.IsFinished || (pod.ReadySince is null && pod.Template != context.Rollout.HashFor(pod.Member));
+
+        // A rollout window may open or close meanwhile, which is no reason to start again.
+        bool isPromising = pod.ReadySince is not null || pod.IsStartAdvancing ||
+            (pod.Trouble == PodProblem.None && pod.Template == context.Rollout.Proven?.BuildsAs);
+        bool isDead = pod.IsFinished || (!isPromising && pod.Template != context.Rollout.HashFor(pod.Member));
         return pod is { IsOurs: true, IsTerminating: false } && isDead
             ? RecoveryRules.DeletePod(pod, "The pod has stopped, or its settings are outdated.")
             : null;

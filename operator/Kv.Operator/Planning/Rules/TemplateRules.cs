@@ -52,7 +52,7 @@ public static class TemplateRules
                 : null;
         }
 
-        if (!member.IsIdle)
+        if (!member.IsIdle || pod.IsStartAdvancing)
             return null;
         if (context.Rollout.NextFor(member.Name) is not { } own ||
             (pod.Template != own.Hash && pod.Template != own.BuildsAs))
@@ -88,7 +88,11 @@ public static class TemplateRules
     internal static FailedRollout? FailureToKeep(PlanContext context) =>
         context.Observed.Record.FailedRollout is { } failed && failed.Template == context.Desired.Template &&
         context.Members.Any(member => member.Record.Served != failed.Template)
-            ? failed
+            ? failed with
+            {
+                IsConfirmed = failed.IsConfirmed ||
+                    context.Members.Any(each => each.Name == failed.Member && each.IsHealthy && each.IsOutdated),
+            }
             : null;
 
     private static bool HasFailed(PlanContext context, MemberContext member, PodTemplate back)
@@ -102,7 +106,8 @@ public static class TemplateRules
                 context.Quorum.AllowsStopOf(isHealthy: true);
         }
 
-        return pod.IsFinished || member.FailingFor >= PatienceWith(context, pod);
+        // With the old settings, a long start or a repair would only begin again.
+        return pod.IsFinished || (!pod.IsStartAdvancing && member.FailingFor >= PatienceWith(context, pod));
     }
 
     private static TimeSpan PatienceWith(PlanContext context, ObservedPod pod)
