@@ -8,6 +8,7 @@
 #   cluster.sh node add|remove NAME           add a node with the taint reserved=NAME:NoSchedule, or remove a node
 #   cluster.sh node off|on NAME               kill all processes of a node, or boot it again
 #   cluster.sh node disconnect|connect NAME   take a running node off the network, or put it back
+#   cluster.sh throttle NODE [IPV4 RATE]      slow down what other nodes' peer ports send to a pod, or end that
 #   cluster.sh signal NODE CONTAINER SIGNAL   send a signal to a container, given by its ID
 #   cluster.sh packages                       print the Debian packages that are still missing
 #   cluster.sh down                           end it and delete all its data
@@ -36,6 +37,7 @@ case "${1:-}:$#" in
     up:*) up "${@:2}" ;;
     demo:1) demo ;;
     down:1) down ;;
+    throttle:2 | throttle:4) run "${call[@]}" throttle_peers "${@:2}" ;;
     packages:1) missing_packages ;;
     run:1) fail "run needs a command" ;;
     run:*) require_running; become "${@:2}" ;;

@@ -67,3 +67,12 @@ is_node_ready() {
 signal_container() { # NODE CONTAINER-ID SIGNAL
     ctr --address "$dir/nodes/$1/containerd.sock" --namespace k8s.io tasks kill --signal "$3" "${2#containerd://}"
 }
+
+throttle_peers() { # NODE [ADDRESS RATE]
+    select_node "$1"
+    [ $# = 3 ] || { tc qdisc delete dev "$cable" root; return; }
+    tc qdisc add dev "$cable" root handle 1: htb
+    tc class add dev "$cable" parent 1: classid 1:1 htb rate "$3"
+    tc qdisc add dev "$cable" parent 1:1 bfifo limit 256k
+    tc filter add dev "$cable" parent 1: protocol ip u32 match ip dst "$2" match ip sport 2380 0xffff flowid 1:1
+}

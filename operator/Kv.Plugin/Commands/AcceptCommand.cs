@@ -1,0 +1,108 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
+using static Kv.Plugin.Commands.Invocation;
+
+namespace Kv.Plugin.Commands;
+
+/// <summary>Runs <c>kv-node data accept</c> on a member's volume, in a pod like the member's. The cluster is paused
+/// meanwhile, so that the operator does not start the member. If something else does, the files' locks keep the two
+/// apart.</summary>
+internal static class AcceptCommand
+{
+    private const string Container = "kv-node";
+
+    private static readonly Argument<string> Damaged = new("member") { Description = "the member whose data to keep" };
+
+    public static Subcommand It { get; } = Subcommand.Of(
+        "accept", "Takes a member's damaged data as it is, when no better copy exists",
+        [Cluster, Damaged, Yes, Minutes], RunAsync);
+
+    private static async Task<int> RunAsync(Invocation run)
+    {
+        string member = run.Of(Damaged)!;
+        ClusterView cluster = await run.Change.ReadUnpausedAsync();
+        JsonNode[] pods = (await run.Kubectl.GetAsync("pods", $"-l{ClusterView.PodsOf(run.Name)}")).Items("items");
+        JsonNode pod = Array.Find(pods, each => each.Name() == member) ?? throw new PluginException(
+            $"{member} is not one of the members' pods [{string.Join(", ", pods.Select(each => each.Name()))}]");
+        if (pods.Any(each => each.Items("status.conditions").Any(IsReady)))
+        {
+            throw new PluginException(
+                $"{run.Name} serves, so it has a better copy. A damaged member repairs itself, or is replaced");
+        }
+
+        run.Screen.Line(
+            $"{member} will keep its data with the damage, and the other members may copy it. Values may be wrong, " +
+            "and the latest writes may be lost. If you have a backup or a sound member, use that instead.",
+            Tone.Warning);
+        await run.Change.ConfirmAsync();
+        ClusterChange always = run.Change with { Kubectl = run.Kubectl with { Interrupted = default } };
+        try
+        {
+            await run.Change.PatchAsync(JsonPaths.Nest("spec.paused", true));
+            await run.Change.FollowAsync(each => each.IsObserved);
+            await run.Kubectl.RunAsync("delete", $"pod/{member}", "--ignore-not-found");
+            run.Screen.Line(await AcceptAsync(run, always.Kubectl, pod));
+        }
+        finally
+        {
+            await always.PatchAsync(JsonPaths.Nest("spec.paused", false));
+        }
+
+        run.Screen.Line($"{member} starts again. To follow it, run kubectl kv status {cluster.Arguments}", Tone.Good);
+        return 0;
+
+        static bool IsReady(JsonNode state) => state.Text("type") == "Ready" && state.Text("status") == "True";
+    }
+
+    private static async Task<string> AcceptAsync(Invocation run, Kubectl always, JsonNode member)
+    {
+        string pod = $"pod/{(await always.CreateAsync(PodLike(member))).Name()}";
+        try
+        {
+            run.Screen.Line($"Waiting for {pod}. {run.Name} is paused meanwhile.");
+            JsonNode ended = await run.Change.FollowAsync(
+                pod, each => ExitCodeOf(each) is not null || each.Text("status.phase") == "Failed", "status.message");
+            string said = (await run.Kubectl.RunAsync("logs", pod, $"--container={Container}")).Trim();
+            return ExitCodeOf(ended) == 0 ? said : throw new PluginException($"{pod} has failed. {said}");
+        }
+        finally
+        {
+            await always.RunAsync("delete", pod, "--ignore-not-found", "--wait=false");
+        }
+    }
+
+    private static long? ExitCodeOf(JsonNode pod) => pod.Items("status.containerStatuses")
+        .FirstOrDefault(each => each.Text("name") == Container).Number("state.terminated.exitCode");
+
+    private static JsonObject PodLike(JsonNode member)
+    {
+        JsonObject spec = member["spec"]!.DeepClone().AsObject();
+        JsonObject node = spec.Items("containers").First(each => each.Text("name") == Container).DeepClone().AsObject();
+        string[] flags = [.. node.Items("args").Select(each => each.Text())];
+        node["args"] = new JsonArray("data", "accept", ValueOf("--data-dir="), "--wal-dir", ValueOf("--wal-dir="));
+        foreach (string field in (string[])["startupProbe", "livenessProbe", "readinessProbe", "ports"])
+            node.Remove(field);
+        foreach (string field in (string[])["initContainers", "ephemeralContainers", "hostname", "subdomain"])
+            spec.Remove(field);
+        (spec["containers"], spec["restartPolicy"]) = (new JsonArray(node), "Never");
+
+        // Policies may require the other labels. With these, Services and the operator would take it for a member.
+        JsonObject labels = member.At("metadata.labels")!.DeepClone().AsObject();
+        labels["app.kubernetes.io/name"] = "kv-accept";
+        foreach (string name in (string[])["cluster", "member", "serving"])
+            labels.Remove($"kvoperator.io/{name}");
+        return new JsonObject
+        {
+            ["apiVersion"] = "v1",
+            ["kind"] = "Pod",
+            ["metadata"] = new JsonObject { ["generateName"] = $"{member.Name()}-accept-", ["labels"] = labels },
+            ["spec"] = spec,
+        };
+
+        string ValueOf(string flag) =>
+            Array.Find(flags, each => each.StartsWith(flag, StringComparison.Ordinal))?[flag.Length..] ?? "";
+    }
+}
