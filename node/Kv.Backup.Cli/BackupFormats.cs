@@ -32,6 +32,6 @@ public sealed class BackupFormats : IBackupFormats
         Stream content, string name, string? identities, CancellationToken cancellationToken) =>
         await AgeReader.OpenAsync(content, name, AgeKeys.ParseIdentities(identities), cancellationToken);
 
-    public Stream Decompress(Stream content, string name, bool isGzip) =>
-        new DecompressingReader(content, name, isGzip);
+    public Stream Decompress(Stream content, string name, byte[] start) =>
+        new DecompressingReader(content, name, start);
 }

@@ -39,7 +39,7 @@ public sealed class AppliedStates
             (_authRevision, _authHash) = (auth.Revision, HashOf(auth));
         uint hash = Append(_authHash, auth.IsEnabled ? 1 : 0);
         hash = Append(Append(hash, _store.Kv.CurrentRevision), Math.Max(0, _store.Kv.CompactRevision));
-        hash = Append(hash, _store.Leases.Count);
+        hash = Append(Append(hash, _store.Leases.Count), _store.Leases.IdSum);
         ulong index = _store.Backend.ConsistentIndex;
         lock (_lock)
         {

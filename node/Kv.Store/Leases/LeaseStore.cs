@@ -40,6 +40,9 @@ public sealed class LeaseStore : ILeaseAttachments
     /// <summary>The number of leases. Thread-safe.</summary>
     public int Count => Volatile.Read(ref _count);
 
+    /// <summary>The sum of the leases' IDs, which members compare. Read it on the apply thread.</summary>
+    public long IdSum { get; private set; }
+
     /// <summary>The limit on the keys of one lease. It is checked before a put is proposed, never when it is applied.
     /// </summary>
     public int KeysMax { get; }
@@ -71,6 +74,7 @@ public sealed class LeaseStore : ILeaseAttachments
         if (!_leases.TryAdd(id, lease))
             return KvError.LeaseExists;
         _count++;
+        IdSum = unchecked(IdSum + id);
         Store(lease);
         ExpiryTracker?.OnGranted(lease);
         return KvError.None;
@@ -148,6 +152,7 @@ public sealed class LeaseStore : ILeaseAttachments
 
         Invariant.Require(lease.KeyCount == 0);
         _count--;
+        IdSum = unchecked(IdSum - id);
         lease.IsRevoked = true;
         Span<byte> key = stackalloc byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(key, id);
@@ -220,11 +225,13 @@ public sealed class LeaseStore : ILeaseAttachments
     private ConcurrentDictionary<long, Lease> Load(IBucketReader from)
     {
         var leases = new ConcurrentDictionary<long, Lease>();
+        IdSum = 0;
         from.ForEach(StoreBucket.Lease, (key, value) =>
         {
             Leasepb.Lease stored = Parse(from, key, value);
             var lease = new Lease(stored.ID, stored.TTL, GrantedTtl(stored.TTL), stored.RemainingTTL);
             leases[stored.ID] = lease;
+            IdSum = unchecked(IdSum + stored.ID);
             ExpiryTracker?.OnGranted(lease);
         });
         _count = leases.Count;

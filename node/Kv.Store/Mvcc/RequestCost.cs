@@ -107,7 +107,7 @@ public readonly record struct RequestCost(
                 Math.Max(sum.SortBytes, cost.SortBytes),
                 sum.DeletedKeys + cost.DeletedKeys,
                 sum.DeletionBytes + cost.DeletionBytes);
-            if (sum.VisitedKeys > keysMax)
+            if (sum.VisitedKeys > keysMax || (sum.IsLong && sum.IsTooLargeFor(store)))
                 break;
         }
 

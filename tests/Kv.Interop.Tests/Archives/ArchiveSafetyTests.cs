@@ -151,6 +151,20 @@ public sealed class ArchiveSafetyTests : IAsyncLifetime, IDisposable
         (await NodeProgram.Ours.RunAsync("check", "--data-dir", _folder["restored"])).MustSucceed();
     }
 
+    [Fact]
+    public async Task A_zstd_window_that_outgrows_the_memory_is_named()
+    {
+        const string Script = """
+            (cat "$1"; head -c 70M /dev/zero) | zstd -qc --long=27 > "$1.zst"
+            DOTNET_GCHeapHardLimit=0x4000000 "$0" snapshot restore "$1.zst" --data-dir "$1.etcd"
+            """;
+        await CtlAsync("snapshot", "save", _folder["plain"]);
+
+        ProgramRun run = await ProgramRun.StartAsync("bash", ["-c", Script, NodeProgram.Ours.File, _folder["plain"]]);
+
+        Assert.Contains("does not fit the memory limit", run.Errors, StringComparison.Ordinal);
+    }
+
     public async ValueTask InitializeAsync()
     {
         _settings ??= new NodeSettings(_folder["node"]) { Extra = ["--bcrypt-cost=4"] };

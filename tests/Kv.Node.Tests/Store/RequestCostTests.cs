@@ -32,6 +32,20 @@ public sealed class RequestCostTests
         Assert.InRange(RequestCost.OfTxn(store.Store, txn.ToByteArray(), keysMax: 2).DeletedKeys, 3, 599);
     }
 
+    [Fact]
+    public void A_transaction_is_measured_only_until_it_is_too_large()
+    {
+        using var store = new StoreHarness();
+        store.Apply(Some.Txn(Some.Puts(8000)));
+        store.Store.AnswerBytesMax = 1024;
+        var all = new RequestOp { RequestRange = new() { Key = "\0".Bytes(), RangeEnd = "\0".Bytes() } };
+
+        var cost = RequestCost.OfTxn(
+            store.Store, new TxnRequest { Success = { all, all, all } }.ToByteArray(), RequestCost.AllKeys);
+
+        Assert.Equal((8000, true), (cost.VisitedKeys, cost.IsTooLargeFor(store.Store)));
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(10)]

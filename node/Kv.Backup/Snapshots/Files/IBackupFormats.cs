@@ -15,6 +15,6 @@ public interface IBackupFormats
     /// <param name="identities">The text of an identity file; null if none was given.</param>
     Task<Stream> DecryptAsync(Stream content, string name, string? identities, CancellationToken cancellationToken);
 
-    /// <param name="isGzip">Otherwise it is zstd.</param>
-    Stream Decompress(Stream content, string name, bool isGzip);
+    /// <param name="start">The first bytes of the content, which tell its format.</param>
+    Stream Decompress(Stream content, string name, byte[] start);
 }

@@ -8,7 +8,7 @@ namespace Kv.Backup;
 /// <param name="identities">Returns the text of the age identity file, or null if none was given.</param>
 public sealed class SnapshotDecoding(IBackupFormats? formats, Func<string?> identities)
 {
-    public const int StartBytes = 4;
+    public const int StartBytes = 6;
 
     // The file may be a pipe, which can be read only once.
     private readonly Lazy<string?> _identities = new(identities);
@@ -32,7 +32,7 @@ public sealed class SnapshotDecoding(IBackupFormats? formats, Func<string?> iden
 
         if (start is [0xFD, (byte)'7', (byte)'z', ..] or [(byte)'B', (byte)'Z', (byte)'h', ..])
             throw new IOException($"{name} is compressed with xz or bzip2; decompress it first");
-        return IsCompressed(start) ? formats.Decompress(content, name, isGzip: start[0] == 0x1F) : content;
+        return IsCompressed(start) ? formats.Decompress(content, name, start) : content;
     }
 
     private static bool IsEncrypted(ReadOnlySpan<byte> start) =>
