@@ -15,6 +15,9 @@ public interface IPeerRepairs
 
     StateReport ReportStates();
 
+    /// <summary>Serves a <see cref="RepairStep.Barrier"/>. Returns null if no entry was committed in time.</summary>
+    Task<ulong?> CommitBarrierAsync();
+
     /// <summary>Opens a snapshot of the database for a peer that is repairing itself. Returns null if this member is
     /// damaged too.</summary>
     Task<StoreSnapshot?> OpenDatabaseAsync(NodeId member);

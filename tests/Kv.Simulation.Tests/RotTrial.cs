@@ -13,7 +13,7 @@ using Kv.Testing.Members;
 
 namespace Kv.Simulation.Tests;
 
-/// <summary>One run in which page files rot, among restarts, partitions, compactions and changes of members. In the
+/// <summary>One run in which the files rot, among restarts, partitions, compactions and changes of members. In the
 /// end, every member must have the keys of a store that only applied the log.</summary>
 internal sealed class RotTrial : IDisposable
 {

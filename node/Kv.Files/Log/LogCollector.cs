@@ -33,7 +33,7 @@ internal sealed class LogCollector(LogSnapshot? from)
             RecordType.Entry => TryAddEntry(frame.Content, place),
             RecordType.State => TryAddState(frame.Content),
             RecordType.Snapshot => TryAddSnapshot(frame.Content, place),
-            RecordType.Checksum => true,
+            RecordType.Checksum => frame.Content.IsEmpty,
             _ => throw new CorruptDataException(
                 place.ToString(),
                 $"the record has unknown type {(int)frame.Type}; a newer version may have written it"),
@@ -88,7 +88,7 @@ internal sealed class LogCollector(LogSnapshot? from)
             CorruptDataException.Throw(
                 place.ToString(),
                 $"the WAL ends at entry {LastIndex}, but records that entries up to {State.Commit} are committed; "
-                + LogRemedy.Replace);
+                + Remedy.ReplaceMember);
         }
     }
 
@@ -136,7 +136,8 @@ internal sealed class LogCollector(LogSnapshot? from)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"entries {LastIndex + 1} to {entry.Index - 1} are missing before this record; " + LogRemedy.Replace);
+                $"entries {LastIndex + 1} to {entry.Index - 1} are missing before this record; "
+                + Remedy.ReplaceMember);
         }
 
         LastIndex = entry.Index;

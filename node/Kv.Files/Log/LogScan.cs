@@ -18,7 +18,17 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
     {
         LogEnd end = default;
         for (int i = 0; i < segments.Count; i++)
-            end = ScanSegment(segments[i], isFirst: i == 0, isLast: i == segments.Count - 1 && !hasLaterSegments);
+        {
+            try
+            {
+                end = ScanSegment(segments[i], isFirst: i == 0, isLast: i == segments.Count - 1 && !hasLaterSegments);
+            }
+            catch (IOException fault) when (LinuxCalls.IsBadSector(fault))
+            {
+                throw new CorruptDataException(segments[i].Path, fault.Message);
+            }
+        }
+
         return end;
     }
 
@@ -70,7 +80,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
                 CorruptDataException.Throw(
                     place.ToString(),
                     "this segment does not continue the previous segment, which was truncated or replaced; "
-                    + LogRemedy.Replace);
+                    + Remedy.ReplaceMember);
             }
 
             return null;
@@ -89,7 +99,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             place.ToString(),
             (isEmpty ? "the WAL was emptied: " : "the start of the segment is damaged: ")
             + "the record that identifies the member is missing, which a crash cannot cause; "
-            + LogRemedy.Replace);
+            + Remedy.ReplaceMember);
     }
 
     private void ThrowDamaged(LogPosition place, string fault, Tail tail, bool isLast)
@@ -108,6 +118,6 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
         CorruptDataException.Throw(
             place.ToString(),
             $"{fault}{after}; {why}; the last good entry is {collector.LastIndex}; "
-            + LogRemedy.CutAt(place, collector.LastIndex));
+            + Remedy.ReplaceMember);
     }
 }

@@ -27,7 +27,7 @@ public sealed class LogWriter : IDisposable
     private bool _isAfterSync = true;
     private bool _isUsable = true;
 
-    private LogWriter(OpenSegments segments, LogMetadata metadata, LogOptions options)
+    internal LogWriter(OpenSegments segments, LogMetadata metadata, LogOptions options)
     {
         _segments = segments;
         _metadata = metadata;

@@ -97,7 +97,7 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         disk.CreateDirectory(directory);
         disk.SyncAncestor(Path.GetDirectoryName(directory)!);
         DropSpares(); // they may be deleted or damaged too
-        ulong last = CurrentName.Sequence;
+        ulong last = _open.Count > 0 ? CurrentName.Sequence : 0;
         foreach (SegmentName name in SegmentName.In(disk, directory, withAside: true))
         {
             last = Math.Max(last, name.Sequence);

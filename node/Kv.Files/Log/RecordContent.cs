@@ -2,7 +2,8 @@ using Kv.Wire;
 
 namespace Kv.Files.Log;
 
-/// <summary>Parses the payloads of WAL records. Each method returns false if the payload is malformed.</summary>
+/// <summary>Parses the payloads of WAL records. Each method returns false if the payload is malformed. No
+/// checksum covers a record's type, and one bit turns an entry into a hard state, so each refuses the other.</summary>
 internal static class RecordContent
 {
     public static bool TryReadMetadata(ReadOnlySpan<byte> content, out LogMetadata metadata)
@@ -50,7 +51,10 @@ internal static class RecordContent
         }
 
         entry = new LogEntry((int)Math.Min(type, int.MaxValue), term, index, default);
-        return !reader.IsMalformed && index > 0;
+
+        // Only normal entries are empty, because neither etcd nor kv-node enters joint consensus.
+        bool isState = type > 0 && data.IsEmpty;
+        return !reader.IsMalformed && index > 0 && !isState;
     }
 
     public static bool TryReadState(ReadOnlySpan<byte> content, out LogState state)
@@ -72,11 +76,14 @@ internal static class RecordContent
                 case 3:
                     commit = reader.UInt64();
                     break;
+                case 4:
+                    state = default;
+                    return false;
             }
         }
 
         state = new LogState(term, vote, commit);
-        return !reader.IsMalformed;
+        return !reader.IsMalformed && (term > 0 || vote == 0);
     }
 
     public static bool TryReadSnapshot(ReadOnlySpan<byte> content, out LogSnapshot snapshot)

@@ -117,7 +117,7 @@ internal static class TornTail
 
     /// <summary>Parses a frame without verifying its checksum, which depends on all earlier records. A false match is
     /// very unlikely, because the length, padding, type and content length must all agree.</summary>
-    private static bool TryParseAt(ReadOnlySpan<byte> rest, int at, out Frame frame, out int end)
+    public static bool TryParseAt(ReadOnlySpan<byte> rest, int at, out Frame frame, out int end)
     {
         frame = default;
         end = 0;

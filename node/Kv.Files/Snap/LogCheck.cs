@@ -21,7 +21,7 @@ public static class LogCheck
         summary = null;
         if (!LogReader.Exists(disk, directory))
         {
-            findings.Add(Damage(directory, $"the WAL is missing (no *.wal file); {LogRemedy.Replace}"));
+            findings.Add(Damage(directory, $"the WAL is missing (no *.wal file); {Remedy.ReplaceMember}"));
             return findings;
         }
 
@@ -95,7 +95,7 @@ public static class LogCheck
             if (summary.Snapshots.Count == 0)
             {
                 findings.Add(Damage(
-                    directory, $"the WAL has no snapshot record to start reading from; {LogRemedy.Replace}"));
+                    directory, $"the WAL has no snapshot record to start reading from; {Remedy.ReplaceMember}"));
                 return;
             }
 

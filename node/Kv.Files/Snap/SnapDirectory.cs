@@ -41,7 +41,16 @@ public static class SnapDirectory
     {
         using IFile file = disk.Open(path, FileAccessMode.Read);
         byte[] bytes = new byte[file.Length];
-        file.Read(0, bytes);
+        try
+        {
+            file.Read(0, bytes);
+        }
+        catch (IOException error) when (LinuxCalls.IsBadSector(error))
+        {
+            fault = error.Message;
+            return null;
+        }
+
         return SnapFile.Decode(bytes, out fault);
     }
 

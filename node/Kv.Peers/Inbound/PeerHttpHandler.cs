@@ -19,7 +19,7 @@ namespace Kv.Peers.Inbound;
 /// POST /leases, /leases/internal    renew a lease, query its TTL
 /// GET  /downgrade/enabled, /version
 /// </code>
-/// <see cref="PeerRepairHandler"/> has three more, which etcd lacks.</summary>
+/// <see cref="PeerRepairHandler"/> has four more, which etcd lacks.</summary>
 internal sealed class PeerHttpHandler
 {
     private readonly ProcessGate _gate;
@@ -93,6 +93,7 @@ internal sealed class PeerHttpHandler
             "/members/hashkv" => await _members.HashAsync(call),
             PeerRepairHandler.CheckPath when _repairs is not null => await _repairs.CheckAsync(call),
             PeerRepairHandler.StatesPath when _repairs is not null => _repairs.ReportStates(call),
+            PeerRepairHandler.BarrierPath when _repairs is not null => await _repairs.CommitBarrierAsync(call),
             PeerRepairHandler.DatabasePath when _repairs is not null => await _repairs.SendDatabaseAsync(call),
             "/leases" => await _leases.KeepAliveAsync(call),
             "/leases/internal" => await _leases.TimeToLiveAsync(call),

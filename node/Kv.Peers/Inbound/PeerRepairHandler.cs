@@ -4,6 +4,7 @@ using Kv.Grpc;
 using Kv.Peers.Outbound;
 using Kv.Primitives;
 using Kv.Raft;
+using Kv.Replication;
 using Kv.Store;
 using Microsoft.AspNetCore.Http;
 
@@ -13,17 +14,20 @@ namespace Kv.Peers.Inbound;
 /// <code>
 /// POST /members/check[?revision=N]    204 if this member is sound, 503 if it is damaged
 /// GET  /members/states                hashes of the state at recent applied indexes
+/// POST /members/barrier?member=ID     commits an entry without that member, and returns its index; errors as below
 /// GET  /members/database?member=ID    the database file; 409 or 503 to try again, and any other error is final
 /// </code></summary>
 internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transport, IPeerRepairs repairs)
 {
     public const string CheckPath = "/members/check";
     public const string StatesPath = "/members/states";
+    public const string BarrierPath = "/members/barrier";
     public const string DatabasePath = "/members/database";
 
     private const int PieceBytes = 256 * 1024;
 
     private readonly ConcurrencyLimit _transfers = new(1);
+    private readonly ConcurrencyLimit _barriers = new(4);
 
     public async ValueTask<PlainResponse> CheckAsync(PlainHttpCall call)
     {
@@ -42,6 +46,29 @@ internal sealed class PeerRepairHandler(IPeerMember member, PeerTransport transp
         ? PlainResponse.OnlyGet()
         : RefuseOtherCluster(call)
             ?? new PlainResponse(StatusCodes.Status200OK, "application/octet-stream", repairs.ReportStates().Encode());
+
+    public async ValueTask<PlainResponse> CommitBarrierAsync(PlainHttpCall call)
+    {
+        if (!HttpMethods.IsPost(call.Method))
+            return PeerHttpHandler.OnlyPost();
+        _ = PeerHeaders.TryParseId(call.Query("member").ToString(), out NodeId asker);
+        if ((RefuseOtherCluster(call) ?? Refuse(asker)) is { } refusal)
+            return refusal;
+        if (!RepairProtocol.CanCommitWithout(asker.Value, member.Members))
+            return PlainResponse.Refuse(StatusCodes.Status412PreconditionFailed, "every quorum needs this member");
+        if (!_barriers.TryTake())
+            return PlainResponse.Refuse(StatusCodes.Status409Conflict, "it is helping other members");
+        try
+        {
+            return await repairs.CommitBarrierAsync() is { } index
+                ? PlainResponse.Of(StatusCodes.Status200OK, "text/plain", index.ToString(CultureInfo.InvariantCulture))
+                : PlainResponse.Refuse(StatusCodes.Status503ServiceUnavailable, "the other members have no quorum");
+        }
+        finally
+        {
+            _barriers.Return();
+        }
+    }
 
     /// <summary>Returns null if the file was sent.</summary>
     public async ValueTask<PlainResponse?> SendDatabaseAsync(PlainHttpCall call)

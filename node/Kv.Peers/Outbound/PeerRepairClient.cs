@@ -42,6 +42,20 @@ public sealed class PeerRepairClient(PeerClient client, LogMetadata self)
             : null;
     }
 
+    /// <summary>Asks for a <see cref="RepairStep.Barrier"/>.</summary>
+    /// <returns>Its index, or else the reason for a permanent refusal. A temporary refusal throws.</returns>
+    public async Task<(ulong? Index, string? Refusal)> AskForBarrierAsync(Uri peer, CancellationToken cancellationToken)
+    {
+        string path = $"/members/barrier?member={PeerHeaders.ToText(self.NodeId)}";
+        using HttpResponseMessage response =
+            await client.SendInClusterAsync(HttpMethod.Post, peer, path, self.ClusterId, null, cancellationToken);
+        if (response.StatusCode != HttpStatusCode.OK)
+            return (null, await ReadRefusalAsync(response, cancellationToken));
+        return ulong.TryParse(await PeerClient.ReadAsync(response, cancellationToken), out ulong index) && index > 0
+            ? (index, null)
+            : throw new HttpRequestException("its answer is not an index");
+    }
+
     /// <summary>Writes a peer's database file to <paramref name="file"/>.</summary>
     /// <param name="received">Gets the number of bytes so far.</param>
     /// <returns>Null on success, or else the reason for a permanent refusal. A temporary refusal throws.</returns>

@@ -45,6 +45,9 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
         || (damage.Place.StartsWith(Snapshots, StringComparison.Ordinal)
             && damage.Place.AsSpan(Snapshots.Length).Contains(".snap.db", StringComparison.Ordinal));
 
+    public bool IsInLog(CorruptDataException damage) =>
+        !IsInDatabase(damage) && damage.Place.StartsWith(Log, StringComparison.Ordinal);
+
     public string ReceivedPageFile(ulong index) =>
         Path.Combine(Snapshots, index.ToString("x16", CultureInfo.InvariantCulture) + ".snap.db");
 

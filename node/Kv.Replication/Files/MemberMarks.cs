@@ -4,7 +4,7 @@ using Kv.Files;
 
 namespace Kv.Replication;
 
-/// <summary>The evidence against a database file.</summary>
+/// <summary>The evidence against a member's files.</summary>
 public enum DamageKind
 {
     /// <summary>The file is missing, or what was read from it is invalid or does not fit the WAL.</summary>
@@ -15,6 +15,9 @@ public enum DamageKind
 
     /// <summary>The file passes its checks, but most voters have other data.</summary>
     Outvoted,
+
+    /// <summary>The WAL is damaged or lacks entries, so the member may have forgotten what it has promised.</summary>
+    Log,
 }
 
 /// <summary>Why a member's database file is out of service.</summary>
@@ -27,13 +30,16 @@ public sealed record DatabaseDamage(string Finding, DamageKind Kind = DamageKind
     public static DatabaseDamage Of(CorruptDataException damage) =>
         new(damage.Message, damage.MayBeCached ? DamageKind.Disk : DamageKind.Rows);
 
+    public static DatabaseDamage AtStart(CorruptDataException damage, MemberFiles files) =>
+        files.IsInLog(damage) ? new(damage.Message, DamageKind.Log) : Of(damage);
+
     public static DatabaseDamage Outvoted(string finding, IReadOnlyList<ulong> majority) =>
         new(finding, DamageKind.Outvoted) { OutvotedBy = majority };
 }
 
 /// <summary>Marker files that record whether a member's database is damaged or an unconfirmed copy. Thread-safe.
 /// <code>
-/// member/damaged              line 1: "rows", "disk", or "outvoted" and the majority's IDs; line 2: the finding
+/// member/damaged              line 1: "rows", "disk", "log", or "outvoted" and the majority's IDs; line 2: the finding
 /// member/unconfirmed-INDEX    empty; the file came from a peer at that index, and has not been compared since
 /// </code></summary>
 public sealed class MemberMarks(IDisk disk, MemberFiles files)
@@ -96,7 +102,7 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
     {
         string kind = damage.Kind == DamageKind.Outvoted
             ? $"outvoted {string.Join(' ', damage.OutvotedBy.Select(id => $"{id:x}"))}"
-            : damage.Kind == DamageKind.Disk ? "disk" : "rows";
+            : damage.Kind == DamageKind.Disk ? "disk" : damage.Kind == DamageKind.Log ? "log" : "rows";
         string unfinished = files.DamageMark + ".tmp";
         using (IFile file = disk.Open(unfinished, FileAccessMode.Create))
         {
@@ -117,16 +123,21 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
         string[] lines = Encoding.UTF8.GetString(bytes, 0, file.Read(0, bytes)).Split('\n', 2);
         string[] words = lines[0].Split(' ');
         string finding = lines is [_, { Length: > 0 } text] ? text.Trim() : "no finding is recorded";
+        DamageKind kind = words[0] switch { "disk" => DamageKind.Disk, "log" => DamageKind.Log, _ => DamageKind.Rows };
         return words.Length > 1
             ? DatabaseDamage.Outvoted(finding, Array.ConvertAll(words[1..], ParseNumber))
-            : new DatabaseDamage(finding, words[0] == "disk" ? DamageKind.Disk : DamageKind.Rows);
+            : new DatabaseDamage(finding, kind);
     }
 
     /// <exception cref="CorruptDataException">The database file is marked as damaged.</exception>
     public void RequireUndamaged()
     {
         if (ReadDamage() is { } damage)
-            CorruptDataException.Throw(files.PageFile, $"{FindingOf(damage)} (recorded in {files.DamageMark})");
+        {
+            CorruptDataException.Throw(
+                damage.Kind == DamageKind.Log ? files.Log : files.PageFile,
+                $"{FindingOf(damage)} (recorded in {files.DamageMark})");
+        }
 
         string FindingOf(DatabaseDamage damage) => damage.Finding.StartsWith(files.PageFile, StringComparison.Ordinal)
             ? damage.Finding[files.PageFile.Length..].TrimStart(':', ',', ' ')

@@ -8,7 +8,7 @@ namespace Kv.Replication;
 
 /// <summary>Checks at startup that the WAL and the database file are consistent, and prepares both. Writes reach the
 /// WAL first, so the database may be behind and catches up by replay. If it is ahead, part of the WAL has been lost and
-/// the node refuses to start.</summary>
+/// the member needs a repair.</summary>
 public static class MemberLog
 {
     /// <summary>Creates the WAL of a new member, with committed entries that add the initial members. A member that
@@ -48,7 +48,8 @@ public static class MemberLog
             CorruptDataException.Throw(
                 files.Log,
                 $"the WAL is missing or empty, but the database file {files.PageFile} exists. The latest acknowledged "
-                + "writes may be only in the WAL. Put the WAL back, or point --wal-dir at it. " + IfLost(files));
+                + "writes may be only in the WAL. Put the WAL back, or point --wal-dir at it. If it is lost, run "
+                + "'kv-node data rejoin', and the member recovers from its peers. " + IfLost(files));
         }
 
         if (log is null)
@@ -103,6 +104,11 @@ public static class MemberLog
             membership.Keys,
             Repair(backend, membership));
     }
+
+    /// <summary>Whether the WAL reaches the database's last entry. Changes nothing.</summary>
+    /// <exception cref="CorruptDataException">The WAL is damaged, or begins too late.</exception>
+    public static bool Continues(IDisk disk, MemberFiles files, ulong applied) => applied <=
+        LogReader.Read(disk, files.Log, StartingPoint(LogReader.Summarize(disk, files.Log), applied, files)).LastIndex;
 
     internal static bool HasDatabase(IDisk disk, MemberFiles files)
     {

@@ -14,10 +14,12 @@ namespace Kv.Replication;
 /// <code>
 /// step                                                  the start after a crash in this step
 /// mark the database as a copy, set the old file aside   repairs again
-/// remove the mark of the damage                         finds no database, and repairs again
 /// record a snapshot, if the WAL lacks the copy's entry  the same
+/// remove the mark of the damage                         finds no database, and repairs again
 /// rename the copy to db                                 continues from the copy
-/// </code></summary>
+/// </code>
+/// A WAL that does not open is replaced in the second step. If entries may be lost, a mark says so until then.
+/// </summary>
 public sealed class DatabaseRepair : IDisposable
 {
     private const int CopyBytes = 1 << 20;
@@ -26,19 +28,41 @@ public sealed class DatabaseRepair : IDisposable
     private readonly IDisk _disk;
     private readonly MemberFiles _files;
     private readonly DatabaseDamage _damage;
-    private readonly LogSummary _summary;
-    private readonly LogContents _contents;
-    private readonly LogWriter _log;
-    private ulong? _applied;
+    private readonly LogSummary _summary = new(default, default, [], 0, 0);
+    private readonly LogContents _contents = new(default, default, default, [], [], 0, null);
 
-    private DatabaseRepair(IDisk disk, MemberFiles files, DatabaseDamage damage, LogSummary summary, LogOptions options)
+    // Exactly one of the two is set.
+    private readonly LogWriter? _log;
+    private readonly LogRebuild? _rebuild;
+    private ulong? _applied;
+    private ulong _barrier;
+
+    private DatabaseRepair(IDisk disk, MemberFiles files, DatabaseDamage damage, LogOptions options)
     {
-        (_disk, _files, _damage, _summary) = (disk, files, damage, summary);
-        LogSnapshot newest = summary.Snapshots.DefaultIfEmpty().MaxBy(static snapshot => snapshot.Index);
-        _contents = LogWriter.Open(disk, files.Log, newest, options, out _log);
+        (_disk, _files, _damage) = (disk, files, damage);
+        try
+        {
+            if (LogReader.Exists(disk, files.Log))
+            {
+                _summary = LogReader.Summarize(disk, files.Log);
+                LogSnapshot newest = _summary.Snapshots.DefaultIfEmpty().MaxBy(static snapshot => snapshot.Index);
+                _contents = LogWriter.Open(disk, files.Log, newest, options, out _log);
+            }
+        }
+        catch (CorruptDataException found)
+        {
+            Loss = found;
+        }
+
+        _rebuild = _log is null ? new LogRebuild(disk, files, options) : null;
+        Identity = _rebuild?.Remains.Identity ?? _summary.Metadata;
     }
 
-    public LogMetadata Identity => _summary.Metadata;
+    /// <summary>Zeros if the WAL no longer has it. The caller then finds it out before a barrier.</summary>
+    public LogMetadata Identity { get; set; }
+
+    /// <summary>Whether the WAL itself is in doubt, whatever the database says.</summary>
+    public bool IsLogSuspect => _rebuild is not null || _damage.Kind == DamageKind.Log;
 
     /// <summary>The name under which the damaged file is kept.</summary>
     public string SetAside => IsOutvoted ? _files.OutvotedPageFile : _files.DamagedPageFile;
@@ -53,19 +77,20 @@ public sealed class DatabaseRepair : IDisposable
 
     private bool IsOutvoted => _damage.Kind == DamageKind.Outvoted;
 
-    /// <summary>Returns null if there is no WAL, and so no member to repair.</summary>
-    /// <exception cref="CorruptDataException">The WAL is damaged too.</exception>
+    /// <summary>Returns null if there is no WAL, unless a mark says that it is lost. Its path may be wrong.</summary>
     /// <exception cref="IOException">Another process uses the WAL.</exception>
     public static DatabaseRepair? Begin(IDisk disk, MemberFiles files, DatabaseDamage damage, LogOptions options) =>
-        LogReader.Exists(disk, files.Log)
-            ? new DatabaseRepair(disk, files, damage, LogReader.Summarize(disk, files.Log), options)
+        LogReader.Exists(disk, files.Log) || new MemberMarks(disk, files).ReadDamage() is { Kind: DamageKind.Log }
+            ? new DatabaseRepair(disk, files, damage, options)
             : null;
 
-    /// <summary>The members, as the WAL and the <c>.snap</c> file have them. The list lacks this member if that file is
-    /// lost, or if the member was still joining.</summary>
+    /// <summary>The members, as the WAL and the <c>.snap</c> file have them, or the database if the WAL is suspect. The
+    /// list lacks this member if those files are lost, or if the member was still joining.</summary>
     public IReadOnlyList<ClusterMember> ReadMembers()
     {
-        string path = SnapDirectory.PathOf(_files.Snapshots, _contents.From);
+        if (IsLogSuspect && LogRebuild.ReadOwn(_disk, _files, CheckedMembers) is [_, ..] stored)
+            return stored;
+        string path = _rebuild is null ? SnapDirectory.PathOf(_files.Snapshots, _contents.From) : NewestSnapFile();
         SnapFile? file = _disk.FileExists(path) ? SnapDirectory.Load(_disk, path, out _) : null;
         var members = (MembershipRecovery.TryRead(file?.Document ?? default)?.Members ?? [])
             .ToDictionary(static member => member.Id);
@@ -85,7 +110,8 @@ public sealed class DatabaseRepair : IDisposable
     /// <summary>Whether this peer may supply the copy. After a lost hash vote, it must belong to the
     /// majority.</summary>
     public bool MayCopyFrom(ulong member) =>
-        member != Identity.NodeId && (!IsOutvoted || _damage.OutvotedBy.Contains(member));
+        member != Identity.NodeId && _rebuild is not { Remains.IsForeign: true }
+        && (!IsOutvoted || _damage.OutvotedBy.Contains(member));
 
     /// <summary>Carries out the part of a step that needs only the disk. The caller does the rest.</summary>
     public void Run(RepairStep step)
@@ -96,7 +122,19 @@ public sealed class DatabaseRepair : IDisposable
                 verify.Result = Verify();
                 break;
             case RepairStep.FindLostEntries evidence:
-                evidence.AreLost = AreEntriesLost();
+                evidence.Result = FindEvidence();
+                break;
+            case RepairStep.KeepRestOfLog keep:
+                keep.Source = DoesLogOpen() ? RepairSource.InPlace
+                    : _rebuild?.TryHeal(() => Verify() == FileCondition.Sound) == true ? RepairSource.RestOfLog
+                    : null;
+                keep.HadReadErrors = _rebuild is { Remains.HasReadErrors: true };
+                break;
+            case RepairStep.RequireIndex require:
+                _barrier = require.Index;
+                require.IsOwnAhead = IsLogSuspect && _barrier > 0
+                    && LogRebuild.ReadOwn(_disk, _files, LogRebuild.SnapshotOf)?.Id.Index >= _barrier
+                    && Verify() == FileCondition.Sound;
                 break;
             case RepairStep.Rewrite rewrite:
                 rewrite.IsDone = TryRewrite(rewrite.From == RepairSource.PageCache);
@@ -137,7 +175,11 @@ public sealed class DatabaseRepair : IDisposable
     public bool TryReplace(string copy, [NotNullWhen(false)] out string? finding) =>
         TryReplace(copy, isFromPeer: true, out finding);
 
-    public void Dispose() => _log.Dispose();
+    public void Dispose()
+    {
+        _log?.Dispose();
+        _rebuild?.Dispose();
+    }
 
     private FileCondition Verify()
     {
@@ -163,6 +205,19 @@ public sealed class DatabaseRepair : IDisposable
         }
     }
 
+    private bool DoesLogOpen()
+    {
+        try
+        {
+            return LogRebuild.ReadOwn(_disk, _files, LogRebuild.SnapshotOf) is { } own
+                && MemberLog.Continues(_disk, _files, own.Id.Index);
+        }
+        catch (CorruptDataException)
+        {
+            return false;
+        }
+    }
+
     private bool IsDiskLikeCache()
     {
         using IFile file = _disk.Open(_files.PageFile, FileAccessMode.Read);
@@ -177,23 +232,29 @@ public sealed class DatabaseRepair : IDisposable
         return true;
     }
 
-    // The index may itself be the damage. It is believed all the same, because a wrong refusal loses no write.
-    private bool? AreEntriesLost()
+    private string NewestSnapFile() => Path.Combine(
+        _files.Snapshots,
+        _disk.List(_files.Snapshots).LastOrDefault(name => name.EndsWith(".snap", StringComparison.Ordinal)) ?? "-");
+
+    // The index may itself be the damage. It is believed all the same, because that only costs a barrier.
+    private LogEvidence FindEvidence()
     {
+        if (IsLogSuspect)
+            return LogEvidence.Lost;
         try
         {
-            ulong applied = _applied ??= _disk.FileExists(_files.PageFile) ? ReadApplied() : 0;
+            ulong applied = _applied ??= MemberLog.HasDatabase(_disk, _files) ? ReadApplied() : 0;
             Loss = applied > _contents.LastIndex ? MemberLog.LostEntries(_files, _contents.LastIndex, applied) : null;
-            return Loss is not null;
+            return Loss is not null ? LogEvidence.Lost : applied > 0 ? LogEvidence.Whole : LogEvidence.None;
         }
         catch (CorruptDataException)
         {
             _applied = 0;
-            return false;
+            return LogEvidence.None;
         }
         catch (IOException)
         {
-            return null;
+            return LogEvidence.Unreadable;
         }
     }
 
@@ -248,17 +309,24 @@ public sealed class DatabaseRepair : IDisposable
         }
 
         // Recording the copy in the WAL would hide the loss for good.
-        if (finding is null && (isFromPeer ? AreEntriesLost() == true : snapshot!.Id.Index > _contents.LastIndex))
-            finding = "this member's WAL has lost entries, so the member must be replaced";
+        bool isLost = isFromPeer ? FindEvidence() == LogEvidence.Lost : snapshot?.Id.Index > _contents.LastIndex;
+        if (isFromPeer && snapshot?.Id.Index < _barrier)
+            finding ??= $"it ends before entry {_barrier}";
+        if (isLost && !(isFromPeer && _barrier > 0))
+            finding ??= "this member's WAL has lost entries, so only a quorum of running peers can repair it";
         if (finding is not null)
             return false;
         var marks = new MemberMarks(_disk, _files);
         if (isFromPeer)
             marks.MarkCopy(snapshot!.Id.Index);
+        if (isFromPeer && _barrier > 0)
+            marks.MarkDamage(IsOutvoted ? _damage : _damage with { Kind = isLost ? DamageKind.Log : _damage.Kind });
         PutAside();
+        if (_log is null)
+            _rebuild!.BeginAfter(Identity, snapshot!);
+        else if (snapshot!.Id.Index > _contents.From.Index && TermAt(snapshot.Id.Index) != snapshot.Id.Term)
+            Record(_log, snapshot);
         marks.ClearDamage();
-        if (snapshot!.Id.Index > _contents.From.Index && TermAt(snapshot.Id.Index) != snapshot.Id.Term)
-            Record(snapshot);
         _disk.Rename(copy, _files.PageFile);
         _disk.SyncDirectory(_files.Snapshots);
         return true;
@@ -267,8 +335,8 @@ public sealed class DatabaseRepair : IDisposable
     private string? FindFault(StoreSnapshot store, out Snapshot snapshot)
     {
         bool hasChecksum = store.CheckRows();
-        var id = new EntryId(store.Term, store.Index);
-        snapshot = new Snapshot(id, ConfStates.Of(store), store.ToV2StoreJson());
+        snapshot = LogRebuild.SnapshotOf(store);
+        EntryId id = snapshot.Id;
         if (!hasChecksum || id.Term == 0)
             return "it has no checksum";
         if (store.Members.Find(Identity.NodeId) is null)
@@ -311,14 +379,14 @@ public sealed class DatabaseRepair : IDisposable
 
     // Records the copy in the WAL like a snapshot from the leader. Any entry that this discards is either in the copy
     // or was never committed.
-    private void Record(Snapshot snapshot)
+    private void Record(LogWriter log, Snapshot snapshot)
     {
-        new SnapshotFiles(_disk, _files).RecordReceived(_log, snapshot);
-        LogState state = _log.State;
-        _log.AppendState(state.Term >= snapshot.Id.Term
+        new SnapshotFiles(_disk, _files).RecordReceived(log, snapshot);
+        LogState state = log.State;
+        log.AppendState(state.Term >= snapshot.Id.Term
             ? state with { Commit = snapshot.Id.Index }
             : new LogState(snapshot.Id.Term, Vote: 0, snapshot.Id.Index));
-        _log.Sync();
+        log.Sync();
     }
 
     private void Copy(string from, string to, bool isFromCache)
@@ -333,6 +401,12 @@ public sealed class DatabaseRepair : IDisposable
         }
 
         target.Sync();
+    }
+
+    private static IReadOnlyList<ClusterMember> CheckedMembers(StoreSnapshot store)
+    {
+        store.CheckRows();
+        return store.Members.Members;
     }
 
     private static ClusterMember? ReadMember(ConfChange change) =>

@@ -12,7 +12,7 @@ namespace Kv.Replication;
 public sealed record RepairCase(
     DamageKind Kind, bool IsMarked, int SourceCount, int EarlierCount = 0, bool IsOutvotedAgain = false);
 
-/// <summary>Decides what a member does about its database, at a start and while it runs. It is a pure state machine in
+/// <summary>Decides what a member does about its files, at a start and while it runs. It is a pure state machine in
 /// the form of iterators: each yields a step, and continues with the result that the caller has put into it. The node
 /// and the simulator only carry out the steps.</summary>
 /// <remarks>A member whose hash differs from a peer's first checks its own rows. It then asks the suspects to check and
@@ -22,7 +22,9 @@ public sealed record RepairCase(
 /// result.
 /// <para>A member that leaves marks its file and restarts. The mark is only a suspicion, so the file is used again if
 /// it passes its checks. Otherwise a peer's file replaces it. That copy may share the damage of its source, so it does
-/// not count towards a majority until a comparison confirms it.</para></remarks>
+/// not count towards a majority until a comparison confirms it.</para>
+/// <para>Unless its old file shows that the WAL has all applied entries, the member takes only a copy from after a
+/// <see cref="RepairStep.Barrier"/>.</para></remarks>
 public static class RepairProtocol
 {
     // After this many repairs in a row, each further one starts after a pause that doubles, so that a bad disk does not
@@ -42,7 +44,7 @@ public static class RepairProtocol
     private static readonly TimeSpan RetryMax = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PauseMax = TimeSpan.FromMinutes(5);
 
-    /// <summary>The database does not open. The last step is <see cref="Reopen"/> or <see cref="Refuse"/>.</summary>
+    /// <summary>The files do not open. The last step is <see cref="Reopen"/> or <see cref="Refuse"/>.</summary>
     public static IEnumerable<RepairStep> AtStart(RepairCase found) =>
         Until(new Attempt(found).Run(), static step => step is Reopen or Refuse);
 
@@ -74,6 +76,10 @@ public static class RepairProtocol
     /// <see cref="AppliedStates"/> confirm it by the keys alone.</summary>
     public static bool ConfirmsCopy(ulong self, HashVote keys, HashVote states) =>
         keys.Confirms(self) && (!states.HasDifference || states.Confirms(self));
+
+    /// <summary>Whether the other voters are a quorum, as a barrier needs.</summary>
+    public static bool CanCommitWithout(ulong member, IReadOnlyList<ClusterMember> members) =>
+        2 * members.Count(each => !each.IsLearner && each.Id != member) > members.Count(static each => !each.IsLearner);
 
     public static TimeSpan PauseAfter(int earlierCount) => earlierCount < PromptRepairs
         ? TimeSpan.Zero
@@ -131,8 +137,9 @@ public static class RepairProtocol
     {
         private readonly bool[] _hasRefused = new bool[found.SourceCount];
 
-        // No check of its own can clear an outvoted file.
-        private bool _isOwnRuledOut = found.Kind == DamageKind.Outvoted;
+        // No check of its own can clear an outvoted file, or bring back entries.
+        private bool _isOwnRuledOut =
+            found is { Kind: DamageKind.Outvoted } or { Kind: DamageKind.Log, IsMarked: true };
         private RepairObstacle? _obstacle;
         private int _round;
 
@@ -142,7 +149,8 @@ public static class RepairProtocol
                 yield return new Refuse(RepairObstacle.OutvotedBefore);
             if (PauseAfter(found.EarlierCount) is { Ticks: > 0 } pause)
                 yield return new Wait(pause);
-            bool isOwnFirst = found is { Kind: DamageKind.Disk, EarlierCount: < PromptRepairs };
+            bool isOwnFirst = found is { Kind: DamageKind.Disk, EarlierCount: < PromptRepairs }
+                or { Kind: DamageKind.Log };
             for (; ; _round++)
             {
                 foreach (RepairStep step in isOwnFirst ? TryOwnFile().Concat(TryPeers()) : TryPeers())
@@ -153,7 +161,7 @@ public static class RepairProtocol
 
                 if (_obstacle is { } obstacle && (_isOwnRuledOut || _round >= UnreadableRounds))
                 {
-                    bool isUnreadable = !_isOwnRuledOut && obstacle == RepairObstacle.NoSource;
+                    bool isUnreadable = !_isOwnRuledOut && obstacle != RepairObstacle.NoRoom;
                     yield return new Refuse(isUnreadable ? RepairObstacle.Unreadable : obstacle);
                 }
 
@@ -162,10 +170,20 @@ public static class RepairProtocol
             }
         }
 
-        private IEnumerable<RepairStep> TryOwnFile()
+        private IEnumerable<RepairStep> TryOwnFile() =>
+            _isOwnRuledOut ? [] : found.Kind == DamageKind.Log ? TryOwnLog() : TryOwnDatabase();
+
+        private IEnumerable<RepairStep> TryOwnLog()
         {
-            if (_isOwnRuledOut)
-                yield break;
+            var keep = new KeepRestOfLog();
+            yield return keep;
+            _isOwnRuledOut = !keep.HadReadErrors;
+            if (keep.Source is { } source)
+                yield return new Reopen(source);
+        }
+
+        private IEnumerable<RepairStep> TryOwnDatabase()
+        {
             var verify = new Verify();
             yield return verify;
 
@@ -193,26 +211,38 @@ public static class RepairProtocol
             if (_obstacle is not null)
                 yield break;
 
-            // With a peer's file, the member would vote as if it had never acknowledged the lost entries.
             var evidence = new FindLostEntries();
             yield return evidence;
-            if (evidence.AreLost == true)
-                _obstacle = RepairObstacle.EntriesLost;
-            if (evidence.AreLost ?? _round < EvidenceRounds)
+            if (evidence.Result == LogEvidence.Unreadable && _round < EvidenceRounds)
                 yield break;
 
             for (int source = 0; source < found.SourceCount && _obstacle is null; source++)
             {
-                foreach (RepairStep step in _hasRefused[source] ? [] : TryPeer(source))
+                foreach (RepairStep step in _hasRefused[source] ? [] : TryPeer(source, evidence.Result))
                     yield return step;
             }
 
             if (Array.TrueForAll(_hasRefused, static each => each))
-                _obstacle = RepairObstacle.NoSource;
+                _obstacle = evidence.Result == LogEvidence.Lost ? RepairObstacle.EntriesLost : RepairObstacle.NoSource;
         }
 
-        private IEnumerable<RepairStep> TryPeer(int source)
+        private IEnumerable<RepairStep> TryPeer(int source, LogEvidence evidence)
         {
+            if (evidence != LogEvidence.Whole)
+            {
+                var barrier = new RepairStep.Barrier(source);
+                yield return barrier;
+
+                // Where no barrier is possible, a WAL is trusted unless something speaks against it.
+                _hasRefused[source] = barrier.IsRefused && evidence == LogEvidence.Lost;
+                if (_hasRefused[source] || barrier is { Index: null, IsRefused: false })
+                    yield break;
+                var require = new RequireIndex(barrier.Index ?? 0);
+                yield return require;
+                if (require.IsOwnAhead)
+                    yield return new Refuse(RepairObstacle.AheadOfPeers);
+            }
+
             var fetch = new Fetch(source);
             yield return fetch;
             _hasRefused[source] = fetch.Result == FetchResult.Refused;

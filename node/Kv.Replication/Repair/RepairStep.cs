@@ -14,6 +14,18 @@ public enum FileCondition
     Unreadable,
 }
 
+/// <summary>What the database file says about the end of the WAL.</summary>
+public enum LogEvidence
+{
+    /// <summary>A read has failed.</summary>
+    Unreadable,
+
+    /// <summary>The file is missing, or too damaged to tell.</summary>
+    None,
+    Whole,
+    Lost,
+}
+
 public enum FetchResult
 {
     /// <summary>The peer may send a usable file later.</summary>
@@ -27,6 +39,7 @@ public enum FetchResult
 public enum RepairObstacle
 {
     EntriesLost,
+    AheadOfPeers,
     OutvotedBefore,
     NoSource,
     NoRoom,
@@ -41,6 +54,9 @@ public enum RepairSource
     PageCache,
     Disk,
     Peer,
+
+    /// <summary>The file was not replaced, and the WAL's damage was in records that are no longer needed.</summary>
+    RestOfLog,
 }
 
 /// <summary>What <see cref="RepairProtocol"/> asks of a member that is not running. The caller sets the result before
@@ -59,8 +75,34 @@ public abstract record RepairStep
     /// <summary>Asks whether the old file has applied entries that the WAL lacks.</summary>
     public sealed record FindLostEntries : RepairStep
     {
-        /// <summary>Null if a read has failed.</summary>
-        public bool? AreLost { get; set; }
+        public LogEvidence Result { get; set; }
+    }
+
+    /// <summary>Reads the WAL again, and heals it if it still has all that the member has promised.</summary>
+    public sealed record KeepRestOfLog : RepairStep
+    {
+        /// <summary>Null if the WAL is still of no use.</summary>
+        public RepairSource? Source { get; set; }
+
+        public bool HadReadErrors { get; set; }
+    }
+
+    /// <summary>Asks a peer to commit an entry without this member. A database with that entry outweighs every vote
+    /// and acknowledgement that the member has given before. DESIGN.md has the argument.</summary>
+    public sealed record Barrier(int Source) : RepairStep
+    {
+        /// <summary>The entry's index or a later one; null if none was committed.</summary>
+        public ulong? Index { get; set; }
+
+        /// <summary>Whether the peer never can: it is too old, or no quorum exists without this member.</summary>
+        public bool IsRefused { get; set; }
+    }
+
+    /// <summary>Admits only copies that have reached a barrier.</summary>
+    public sealed record RequireIndex(ulong Index) : RepairStep
+    {
+        /// <summary>Whether the member's sound database goes further, and so has writes that the others lack.</summary>
+        public bool IsOwnAhead { get; set; }
     }
 
     /// <summary>Copies the file, and installs the copy if it passes the checks.</summary>

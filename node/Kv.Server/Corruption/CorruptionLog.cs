@@ -124,7 +124,7 @@ internal static partial class CorruptionLog
     [LoggerMessage(LogLevel.Warning, "checked the database file in place")]
     public static partial void Verified(ILogger log, FileCondition result);
 
-    [LoggerMessage(LogLevel.Warning, "the database has passed its checks, and needs no repair; check the disk")]
+    [LoggerMessage(LogLevel.Warning, "the file has passed its checks, and needs no repair; check the disk")]
     public static partial void Cleared(ILogger log);
 
     [LoggerMessage(LogLevel.Warning, "deleted the file of an earlier repair to make room")]
@@ -132,6 +132,21 @@ internal static partial class CorruptionLog
 
     [LoggerMessage(LogLevel.Error, "the database is damaged; this member stops serving and restarts to repair it")]
     public static partial void DamagedDatabase(ILogger log, string finding);
+
+    [LoggerMessage(LogLevel.Error, "this member has lost entries; it stops serving and restarts to fetch them")]
+    public static partial void LostEntries(ILogger log, string finding);
+
+    [LoggerMessage(LogLevel.Warning, "repairing the WAL; this member does not vote meanwhile")]
+    public static partial void StartingLogRepair(ILogger log, string finding);
+
+    [LoggerMessage(LogLevel.Warning, "replaced the damaged WAL; no entry or vote was lost")]
+    public static partial void KeptRestOfLog(ILogger log, string finding);
+
+    [LoggerMessage(
+        LogLevel.Error,
+        "this member may have lost entries, so it waits for a quorum of the others; start them. If they are damaged "
+        + "or lost too, start the best member with --force-new-cluster, after 'kv-node data accept' if it is damaged")]
+    public static partial void AwaitingQuorum(ILogger log);
 
     [LoggerMessage(LogLevel.Error, "a file is damaged; this member still runs, but may not start again")]
     public static partial void DamagedFile(ILogger log, string finding, string remedy);

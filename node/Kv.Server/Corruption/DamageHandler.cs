@@ -42,7 +42,10 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
     {
         if (Interlocked.Exchange(ref _isFound, 1) != 0)
             return;
-        CorruptionLog.DamagedDatabase(log, damage.Finding);
+        if (damage.Kind == DamageKind.Log)
+            CorruptionLog.LostEntries(log, damage.Finding);
+        else
+            CorruptionLog.DamagedDatabase(log, damage.Finding);
         Leaving = Task.Run(async () =>
         {
             var marks = new MemberMarks(disk, files);

@@ -67,6 +67,22 @@ internal sealed class DifferenceResolver(
 
     public StateReport ReportStates() => states.Report(member.Marks);
 
+    // Listing the alarms changes nothing, and etcd's members know that entry.
+    public async Task<ulong?> CommitBarrierAsync()
+    {
+        try
+        {
+            await proposer.ProposeAsync(new InternalRaftRequest { Alarm = new AlarmRequest() });
+            await maintenance.CommitAsync();
+            using var store = StoreSnapshot.Begin(member.Store.Backend);
+            return store.Index;
+        }
+        catch (RpcException)
+        {
+            return null;
+        }
+    }
+
     public async Task<StoreSnapshot?> OpenDatabaseAsync(NodeId asker)
     {
         await maintenance.CommitAsync();

@@ -11,7 +11,7 @@ using Kv.Store;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Carries out the steps of <see cref="RepairProtocol"/> for a member whose database does not open.</summary>
+/// <summary>Carries out the steps of <see cref="RepairProtocol"/> for a member whose files do not open.</summary>
 internal sealed class StartupRepair(
     NodeConfiguration configuration,
     IDisk disk,
@@ -22,9 +22,11 @@ internal sealed class StartupRepair(
 {
     private const string Replace = "remove this member if it is still listed, and add it with an empty data directory";
 
+    private static readonly TimeSpan BarrierTimeout = TimeSpan.FromSeconds(30);
+
     private readonly MemberFiles _files = configuration.Storage.Files;
 
-    /// <summary>Opens the member. Each time that fails because the database is damaged, repairs it and tries again.
+    /// <summary>Opens the member. Each time that fails because a file is damaged, repairs it and tries again.
     /// </summary>
     /// <param name="countRepair">Returns the number of repairs shortly before this one.</param>
     /// <exception cref="MemberExitException">The member cannot repair itself.</exception>
@@ -36,7 +38,7 @@ internal sealed class StartupRepair(
             {
                 return await open();
             }
-            catch (CorruptDataException found) when (_files.IsInDatabase(found))
+            catch (CorruptDataException found) when (_files.IsInDatabase(found) || _files.IsInLog(found))
             {
                 await RepairAsync(found, countRepair(), stop);
             }
@@ -46,12 +48,16 @@ internal sealed class StartupRepair(
     private async Task RepairAsync(CorruptDataException found, int earlier, CancellationToken stop)
     {
         DatabaseDamage? mark = new MemberMarks(disk, _files).ReadDamage();
-        DatabaseDamage damage = mark ?? DatabaseDamage.Of(found);
+        DatabaseDamage damage = mark ?? DatabaseDamage.AtStart(found, _files);
         using DatabaseRepair repair = DatabaseRepair.Begin(disk, _files, damage, new LogOptions())
-            ?? throw CannotRepair(ExitReason.EntriesLost, found, "it has no WAL", Remedy.ReplaceMember);
+            ?? throw (damage.Kind == DamageKind.Log
+                ? new MemberExitException(ExitReason.EntriesLost, found.Message)
+                : CannotRepair(ExitReason.EntriesLost, found, "it has no WAL", Remedy.ReplaceMember));
         string[] urls = configuration.Bootstrap.ForcesNewCluster ? [] : FindSources(repair);
         var attempt = new Attempt(found, damage.Kind, repair, urls, disk.FileExists(_files.PageFile));
-        if (urls.Length > 0 || mark is not null)
+        if (urls.Length > 0 && damage.Kind == DamageKind.Log)
+            CorruptionLog.StartingLogRepair(diagnostics.Log, WithoutAdvice(found));
+        else if (urls.Length > 0 || mark is not null)
             CorruptionLog.StartingRepair(diagnostics.Log, damage.Finding, RepairProtocol.PauseAfter(earlier));
         var known = new RepairCase(damage.Kind, mark is not null, urls.Length, earlier, repair.IsOutvotedAgain);
         foreach (RepairStep step in RepairProtocol.AtStart(known))
@@ -59,7 +65,7 @@ internal sealed class StartupRepair(
             stop.ThrowIfCancellationRequested();
             progress.Enter(step switch
             {
-                RepairStep.Verify or RepairStep.Rewrite => StartPhase.Verifying,
+                RepairStep.Verify or RepairStep.Rewrite or RepairStep.KeepRestOfLog => StartPhase.Verifying,
                 RepairStep.Reopen => StartPhase.Opening,
                 _ => StartPhase.Waiting, // a fetch waits until its first bytes arrive
             });
@@ -76,6 +82,11 @@ internal sealed class StartupRepair(
                 attempt.Condition = verify.Result;
                 CorruptionLog.Verified(diagnostics.Log, verify.Result);
                 break;
+            case RepairStep.Barrier barrier:
+                attempt.LastUrl = attempt.Urls[barrier.Source];
+                await AskForBarrierAsync(barrier, attempt, stop);
+                attempt.LacksQuorum = barrier is { Index: null, IsRefused: false };
+                break;
             case RepairStep.Fetch fetch:
                 attempt.LastUrl = attempt.Urls[fetch.Source];
                 fetch.Result = await FetchAsync(attempt, stop);
@@ -84,12 +95,18 @@ internal sealed class StartupRepair(
                 CorruptionLog.DeletedDamaged(diagnostics.Log, _files.DamagedPageFile);
                 break;
             case RepairStep.Wait wait:
-                if (wait.IsOverdue && attempt.Condition != FileCondition.Unreadable)
+                if (wait.IsOverdue && attempt.LacksQuorum)
+                    CorruptionLog.AwaitingQuorum(diagnostics.Log);
+                else if (wait.IsOverdue && attempt.Condition != FileCondition.Unreadable)
                     CorruptionLog.StillWaiting(diagnostics.Log);
                 await Task.Delay(wait.Time, time, stop);
                 break;
             case RepairStep.Reopen { Source: RepairSource.InPlace }:
                 CorruptionLog.Cleared(diagnostics.Log);
+                break;
+            case RepairStep.Reopen { Source: RepairSource.RestOfLog }:
+                CorruptionLog.KeptRestOfLog(diagnostics.Log, WithoutAdvice(attempt.Found));
+                DataCheckMetrics.SetToNow(diagnostics.Metrics.DataChecks.Repaired, time);
                 break;
             case RepairStep.Reopen { Source: var source }:
                 string from = source == RepairSource.Peer ? attempt.LastUrl
@@ -106,6 +123,14 @@ internal sealed class StartupRepair(
     private string[] FindSources(DatabaseRepair repair)
     {
         IReadOnlyList<ClusterMember> members = repair.ReadMembers();
+        ulong? self = members.FirstOrDefault(member => configuration.Member.AdvertisePeerUrls
+            .Any(url => member.PeerUrls.Contains(url.ToString())))?.Id;
+        if (repair.Identity.NodeId == 0)
+            repair.Identity = new LogMetadata(self ?? 0, ClusterId: 0);
+
+        // A WAL that is another member's must stay as it is.
+        if (repair.IsLogSuspect && (repair.Identity.NodeId == 0 || (self is { } id && id != repair.Identity.NodeId)))
+            return [];
         IEnumerable<string> flagged = members.Any(member => member.Id == repair.Identity.NodeId)
             ? []
             : configuration.Bootstrap.Members.Where(member => member.Name != configuration.Member.Name)
@@ -115,6 +140,34 @@ internal sealed class StartupRepair(
             .. members.Where(member => repair.MayCopyFrom(member.Id)).OrderBy(member => member.IsLearner)
                 .SelectMany(member => member.PeerUrls).Concat(flagged).Distinct(),
         ];
+    }
+
+    private async Task AskForBarrierAsync(RepairStep.Barrier barrier, Attempt attempt, CancellationToken stop)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(BarrierTimeout);
+        try
+        {
+            (LogMetadata self, string? refusal) = (attempt.Repair.Identity, "it is not a URL");
+            if (PeerUrl.TryParse(attempt.LastUrl, out Uri? url))
+            {
+                // Only the WAL stores the cluster's ID. A peer grants a barrier only to a member that it lists.
+                if (self.ClusterId == 0)
+                    self = self with { ClusterId = (await peers.GetMembersAsync(url, limit.Token)).ClusterId };
+                (barrier.Index, refusal) = await new PeerRepairClient(peers, self).AskForBarrierAsync(url, limit.Token);
+            }
+
+            barrier.IsRefused = refusal is not null;
+            if (refusal is null)
+                attempt.Repair.Identity = self;
+            else
+                attempt.Refusals[attempt.LastUrl] = refusal;
+        }
+        catch (Exception fault) when (fault is HttpRequestException or OperationCanceledException)
+        {
+            stop.ThrowIfCancellationRequested();
+            CorruptionLog.FailedToFetch(diagnostics.Log, attempt.LastUrl, fault.Message);
+        }
     }
 
     private async Task<FetchResult> FetchAsync(Attempt attempt, CancellationToken stop)
@@ -129,7 +182,7 @@ internal sealed class StartupRepair(
                 : "it is not a URL";
             if (refusal is not null)
             {
-                attempt.Refusals.Add($"{attempt.LastUrl} ({refusal})");
+                attempt.Refusals[attempt.LastUrl] = refusal;
                 return FetchResult.Refused;
             }
 
@@ -158,9 +211,11 @@ internal sealed class StartupRepair(
         ExitReason reason = attempt.Kind == DamageKind.Outvoted ? ExitReason.Outvoted : ExitReason.DatabaseDamaged;
         return obstacle switch
         {
-            RepairObstacle.EntriesLost => new MemberExitException(
+            RepairObstacle.EntriesLost => ExplainLoss(attempt),
+            RepairObstacle.AheadOfPeers => new MemberExitException(
                 ExitReason.EntriesLost,
-                $"{attempt.Repair.Loss!.Message}. The database has failed a check too, so its index may be wrong"),
+                $"{WithoutAdvice(found)}. The member does not repair itself, because its database has entries that the "
+                + $"cluster lacks. Keep a copy of {_files.PageFile}; then {Replace}"),
             RepairObstacle.OutvotedBefore => CannotRepair(
                 reason, found, "it was outvoted before", $"move {attempt.Repair.SetAside} away, or {Replace}"),
             RepairObstacle.NoRoom => CannotRepair(
@@ -177,9 +232,25 @@ internal sealed class StartupRepair(
                 reason, found, "--force-new-cluster is set", $"use another member, or {AdviceForSole(attempt)}"),
             _ when attempt.Urls.Length == 0 => CannotRepair(reason, found, "it has no peer", AdviceForSole(attempt)),
             _ => CannotRepair(
-                reason, found, $"no peer can send a database: {string.Join(", ", attempt.Refusals)}", Replace),
+                reason, found, $"no peer can send a database: {attempt.ListRefusals()}", Replace),
         };
     }
+
+    private MemberExitException ExplainLoss(Attempt attempt)
+    {
+        CorruptDataException loss = attempt.Repair.Loss ?? attempt.Found;
+        string too = attempt.Kind == DamageKind.Log ? "" : ". The database has failed a check too";
+        string advice = attempt.Urls.Length > 0
+            ? $"No peer can repair it: {attempt.ListRefusals()}; {Replace}"
+            : $"If there is no better copy, 'kv-node data accept {_files.Root}' keeps what is left";
+        return new MemberExitException(
+            loss.Place == _files.Log ? ExitReason.EntriesLost : ExitReason.LogDamaged,
+            $"{loss.Message}{too}. {advice}");
+    }
+
+    // The advice is for a member that cannot repair itself.
+    private static string WithoutAdvice(CorruptDataException found) =>
+        found.Message.Split([$"; {Remedy.ReplaceMember}", ". Put the "], StringSplitOptions.None)[0];
 
     private static MemberExitException CannotRepair(
         ExitReason reason, CorruptDataException found, string why, string advice) => new(
@@ -198,10 +269,14 @@ internal sealed class StartupRepair(
     private sealed record Attempt(
         CorruptDataException Found, DamageKind Kind, DatabaseRepair Repair, string[] Urls, bool HadFile)
     {
-        public List<string> Refusals { get; } = [];
+        public Dictionary<string, string> Refusals { get; } = [];
+
+        public bool LacksQuorum { get; set; }
 
         public string LastUrl { get; set; } = "";
 
         public FileCondition? Condition { get; set; }
+
+        public string ListRefusals() => string.Join(", ", Refusals.Keys.Select(url => $"{url} ({Refusals[url]})"));
     }
 }

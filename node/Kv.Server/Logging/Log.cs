@@ -274,7 +274,7 @@ internal static partial class Log
 
     [LoggerMessage(LogLevel.Error,
         "this member's log is missing an entry that it acknowledged to the leader; if its data directory was emptied "
-        + "or replaced by an older copy, remove this member and add it again with an empty data directory")]
+        + "or replaced by an older copy, it will fetch the data from its peers")]
     public static partial void FoundEntryMissing(
         ILogger log, NodeId remotePeerId, ulong claimedIndex, ulong localMemberLastIndex);
 

@@ -67,6 +67,12 @@ internal sealed class DataChecks(
         services.Reconfiguration.IsVerified =
             new LearnerCheck(_monitor, TimeProvider.System, onFault, stop).AdmitsAsync;
         damage.HandOver = () => network.HandOverAsync(services.Leadership, CancellationToken.None);
+        var losses = new LostEntryWatch(TimeProvider.System, configuration.Timing.Election);
+        replicated.Contradicted += contradiction =>
+        {
+            if (losses.OnFound(contradiction) is { } loss)
+                damage.OnFound(loss);
+        };
         return resolver;
     }
 

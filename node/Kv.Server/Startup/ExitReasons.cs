@@ -22,8 +22,7 @@ internal static class ExitReasons
         MemberExitException exit => exit.Reason,
         CorruptDataException damage when files.IsInDatabase(damage) => ExitReason.DatabaseDamaged,
         CorruptDataException damage when damage.Place == files.Log => ExitReason.EntriesLost,
-        CorruptDataException damage when damage.Place.StartsWith(files.Log, StringComparison.Ordinal) =>
-            ExitReason.LogDamaged,
+        CorruptDataException damage when files.IsInLog(damage) => ExitReason.LogDamaged,
         DiskFullException or IOException { HResult: NoSpace or NoQuota } => ExitReason.DiskFull,
         IOException { HResult: InputOutput } => ExitReason.DiskError,
         IOException { HResult: NoMemory or NoAccess or NoSystemFiles or NoFiles }

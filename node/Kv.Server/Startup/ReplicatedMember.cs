@@ -70,10 +70,11 @@ internal sealed class ReplicatedMember : IDisposable
             network, timing.Heartbeat, diagnostics.Metrics.Server.Role, TimeProvider.System, diagnostics.Log);
         ReplicaOptions options = ToReplica(configuration) with { Disk = member.Disk };
         HeapLimit.Fitted(options, MemoryLimits.Fit);
+        Contradicted = new ContradictionReporter(diagnostics, TimeProvider.System).OnFound;
         var replica = new Replica(raft, timed, _logLane, applier, ids, options)
         {
             Removed = onRemoved,
-            Contradicted = new ContradictionReporter(diagnostics, TimeProvider.System).OnFound,
+            Contradicted = found => Contradicted(found),
             Compacted = index => Log.CompactedRaftLogs(diagnostics.Log, index),
             DiskStalled = stall => DiskLog.Stalled(diagnostics.Log, stall.Operation, stall.Path, stall.Blocked),
             DiskRecovered = stall => DiskLog.Recovered(diagnostics.Log, stall.Operation, stall.Path, stall.Blocked),
@@ -81,6 +82,9 @@ internal sealed class ReplicatedMember : IDisposable
         (View, States) = (replica.View, applier.States);
         _loop = new ReplicaLoop(replica, Inbox, TimeProvider.System, timing.Heartbeat, onFault);
     }
+
+    /// <summary>Runs on the Raft thread. Add to it only before the start.</summary>
+    public Action<Contradiction> Contradicted { get; set; }
 
     public Inbox Inbox { get; }
 

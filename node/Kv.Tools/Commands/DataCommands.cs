@@ -23,7 +23,25 @@ internal sealed class DataCommands(
     };
 
     public Command Build() =>
-        new("data", "Manages a stopped node's data directory") { Inspect(), Detach(), Accept(), Install() };
+        new("data", "Manages a stopped node's data directory") { Inspect(), Detach(), Accept(), Install(), Rejoin() };
+
+    private Command Rejoin()
+    {
+        var command = new Command("rejoin", "Makes a member with a lost or older log recover from its peers") { _data };
+        command.SetAction(parsed => guard(() =>
+        {
+            MemberFiles files = FilesOf(parsed);
+            UserFile.RequireDatabase(disk, "open", files.PageFile);
+            using IFile pages = disk.Open(files.PageFile, FileAccessMode.Read);
+            if (!pages.TryLock())
+                throw new CommandFailedException($"{files.Root} is in use; stop the member first");
+            new MemberMarks(disk, files).MarkDamage(new("'data rejoin' has declared the WAL lost", DamageKind.Log));
+            error.WriteLine(
+                "at its next start, the member waits for a quorum of the others, and fetches their data. To take "
+                + $"this back, delete {files.DamageMark}");
+        }));
+        return command;
+    }
 
     private Command Install()
     {
@@ -50,9 +68,9 @@ internal sealed class DataCommands(
     private Command Accept()
     {
         var path = new Argument<string>("path") { Description = "a data directory, or a database or snapshot file" };
-        var command = new Command("accept", "Takes damaged rows as they are, when no better copy exists") { path };
-        command.SetAction(
-            parsed => guard(() => error.WriteLine(RowAcceptance.Run(disk, parsed.GetRequiredValue(path)))));
+        var command = new Command("accept", "Takes damaged data as it is, when no better copy exists") { path, _wal };
+        command.SetAction(parsed => guard(() =>
+            error.WriteLine(DamageAcceptance.Run(disk, parsed.GetRequiredValue(path), parsed.GetValue(_wal) ?? ""))));
         return command;
     }
 

@@ -85,7 +85,7 @@ public sealed class SelfRepairTests
     }
 
     [Fact]
-    public async Task A_member_whose_database_cannot_be_opened_waits_for_a_peer()
+    public async Task A_member_whose_database_cannot_be_opened_waits_for_a_quorum()
     {
         await using TestCluster cluster = await StartAsync("ours ours ours");
         foreach (string name in new[] { "m1", "m2", "m3" })
@@ -94,9 +94,12 @@ public sealed class SelfRepairTests
 
         await using NodeProcess waiting = cluster.Launch("m3");
         await MustSayAsync(waiting, "failed to fetch a database from a peer; will retry");
-        await cluster.RestartAsync("m2");
+        await using (NodeProcess first = cluster.Launch("m1"))
+        {
+            await cluster.RestartAsync("m2");
+            await MustSayAsync(waiting, "repaired the database");
+        }
 
-        await MustSayAsync(waiting, "repaired the database");
         await PutAsync(cluster, "m2", "b", "needs the vote of m3");
     }
 

@@ -164,7 +164,7 @@ public sealed class DatabaseRepairTests
     }
 
     [Fact]
-    public void No_copy_replaces_a_file_that_shows_lost_entries()
+    public void Without_a_barrier_no_copy_replaces_a_file_that_shows_lost_entries()
     {
         using var world = new World(seed: 1, missed: 30);
         var options = new BackendOptions { CommitLane = new InlineLane(), Pages = new() { AcceptsRows = true } };
@@ -176,7 +176,7 @@ public sealed class DatabaseRepairTests
 
         DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-8000");
 
-        Assert.Equal(new RepairStep.Refuse(RepairObstacle.EntriesLost), world.RunAlone(Rows, peers: 2));
+        Assert.Equal(new RepairStep.Refuse(RepairObstacle.EntriesLost), world.RunAlone(Rows, 2, FetchResult.Refused));
         Assert.Contains("has lost entries", world.Repair(Rows), StringComparison.Ordinal);
     }
 
@@ -216,6 +216,97 @@ public sealed class DatabaseRepairTests
         Assert.Equal(damage.Kind, new MemberMarks(world.Disk, Files).ReadDamage()?.Kind);
     }
 
+    [Fact]
+    public void A_member_with_a_damaged_log_does_not_start_behind_the_barrier_after_a_power_cut_at_any_step()
+    {
+        const ulong Barrier = 40;
+        var lost = new DatabaseDamage("lost", DamageKind.Log);
+        bool hasCrashed = true;
+        for (int operation = 1; hasCrashed; operation++)
+        {
+            Assert.InRange(operation, 1, 100);
+            using var world = new World(operation, missed: 30);
+            DiskDamage.Replace(world.Disk, world.Segments[0], "BALANCE-1000", "BALANCE-7000");
+            Assert.Contains("has lost entries", world.Repair(lost), StringComparison.Ordinal);
+            Assert.Contains("ends before", world.Repair(lost, barrier: 999), StringComparison.Ordinal);
+            world.Disk.CrashAtOperation = world.Disk.OperationCount + operation;
+            hasCrashed = Record.Exception(() => Assert.Null(world.Repair(lost, barrier: Barrier))) is { } fault
+                && Assert.IsType<SimulatedCrashException>(fault) is not null;
+            world.Disk.Crash();
+
+            if (Record.Exception(() => MemberLog.Find(world.Disk, Files)) is CorruptDataException)
+                Assert.Null(world.Repair(lost, barrier: Barrier));
+
+            Assert.True(world.Cluster.Start(world.Id).Status.LastEntry.Index >= Barrier);
+            world.Cluster.Elect();
+            world.Cluster.AssertEqual();
+        }
+    }
+
+    [Fact]
+    public void What_is_left_of_a_log_counts_as_whole_only_if_it_has_every_promise()
+    {
+        using var world = new World(seed: 1, missed: 0);
+        LogContents sound = LogReader.Read(world.Disk, Files.Log, default);
+        LogEntry applied = sound.Entries[^4];
+        using IFile file = world.Disk.Open(world.Segments[^1], FileAccessMode.ReadWrite);
+        byte[] bytes = new byte[file.Length];
+        int used = bytes.AsSpan(0, file.Read(0, bytes)).LastIndexOfAnyExcept((byte)0), whole = 0;
+        using var log = new DamagedLog(world.Disk, Files.Log, SteppedMember.LogOptions);
+        for (int at = 0; at <= used; at++)
+        {
+            file.Write(at, [(byte)(bytes[at] ^ 1)]);
+            LogRemains left = log.Read(applied.Index, applied.Term);
+            file.Write(at, [bytes[at]]);
+            if (!left.IsWhole)
+                continue;
+            whole++;
+            Assert.Equal((at, sound.State), (at, left.State));
+            Assert.Equal(sound.Entries.TakeLast(3).Select(Describe), left.Entries.Select(Describe));
+        }
+
+        Assert.InRange(whole, used / 2, used - 100);
+
+        static string Describe(LogEntry entry) => $"{entry.Index} {entry.Term} {Convert.ToHexString(entry.Data.Span)}";
+    }
+
+    [Theory]
+    [InlineData(LogEvidence.Whole, false, true)]
+    [InlineData(LogEvidence.None, false, false)]
+    [InlineData(LogEvidence.Unreadable, false, false)]
+    [InlineData(LogEvidence.Lost, false, false)]
+    [InlineData(LogEvidence.None, true, true)]
+    [InlineData(LogEvidence.Lost, true, false)]
+    public void Without_a_quorum_of_the_others_only_a_member_whose_log_is_trusted_takes_a_copy(
+        LogEvidence evidence, bool isRefused, bool fetches)
+    {
+        bool hasFetched = false;
+        foreach (RepairStep step in RepairProtocol.AtStart(new(DamageKind.Rows, IsMarked: false, 2)).Take(200))
+        {
+            (step as RepairStep.FindLostEntries)?.Result = evidence;
+            (step as RepairStep.Barrier)?.IsRefused = isRefused;
+            hasFetched |= step is RepairStep.Fetch;
+        }
+
+        Assert.Equal(fetches, hasFetched);
+    }
+
+    [Theory]
+    [InlineData(5, true)]
+    [InlineData(99, false)]
+    public void A_sound_database_that_goes_beyond_the_cluster_is_kept(ulong barrier, bool isAhead)
+    {
+        using var world = new World(seed: 1, missed: 0);
+        DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
+        using DatabaseRepair repair =
+            DatabaseRepair.Begin(world.Disk, Files, Rows with { Kind = DamageKind.Log }, SteppedMember.LogOptions)!;
+        var step = new RepairStep.RequireIndex(barrier);
+
+        repair.Run(step);
+
+        Assert.Equal(isAhead, step.IsOwnAhead);
+    }
+
     /// <summary>A cluster with a stopped follower whose database has a changed value, and a copy of the leader's.
     /// </summary>
     private sealed class World : IDisposable
@@ -245,10 +336,17 @@ public sealed class DatabaseRepairTests
 
         public SimulatedDisk Disk => Cluster.Disk(Id);
 
+        public string[] Segments =>
+        [
+            .. Disk.List(Files.Log).Where(name => name.EndsWith(".wal", StringComparison.Ordinal))
+                .Select(name => Path.Combine(Files.Log, name)),
+        ];
+
         /// <returns>Why the copy was refused, or null.</returns>
-        public string? Repair(DatabaseDamage damage, Action? copied = null)
+        public string? Repair(DatabaseDamage damage, Action? copied = null, ulong barrier = 0)
         {
             using DatabaseRepair repair = DatabaseRepair.Begin(Disk, Files, damage, SteppedMember.LogOptions)!;
+            repair.Run(new RepairStep.RequireIndex(barrier));
             using (IFile file = Disk.Open(Copy, FileAccessMode.Create))
             {
                 file.Write(0, _copy);
@@ -271,6 +369,7 @@ public sealed class DatabaseRepairTests
             {
                 repair.Run(last = step);
                 (step as RepairStep.Fetch)?.Result = answer;
+                (step as RepairStep.Barrier)?.IsRefused = answer == FetchResult.Refused;
             }
 
             Disk.CapacityBytes = long.MaxValue;

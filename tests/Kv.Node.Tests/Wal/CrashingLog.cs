@@ -62,7 +62,7 @@ internal sealed class CrashingLog(SimulatedDisk disk, Random random, LogOptions 
                 AppendEntry();
                 break;
             case < 14:
-                ulong term = _state.Term + (random.Next(4) == 0 ? 1UL : 0);
+                ulong term = _state.Term + (random.Next(4) == 0 || _state.Term == 0 ? 1UL : 0);
                 _state = new LogState(term, (ulong)random.Next(3), (ulong)random.NextInt64((long)_state.Commit,
                     (long)_lastIndex + 1));
                 _writer!.AppendState(_state);

@@ -35,15 +35,18 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
             && world.Chance(0.5) ? leader : world.Pick(choices);
         if (world.Chance(0.05))
             FailReads();
-        if (victim.PutLogBack is not null || !victim.Disk.FileExists(Host.Files.PageFile))
+        if (victim.HasLogFault || !victim.Disk.FileExists(Host.Files.PageFile))
             return;
-        victim.UseDisk(() => Strike(victim));
+        if (world.Chance(0.8))
+            victim.UseDisk(() => Strike(victim));
         if (victim.Process is not { Member.Store.Backend.ConsistentIndex: > 0 })
             return;
         if (!_earlierLogs.TryGetValue(victim.Id, out Dictionary<string, byte[]>? log))
             _earlierLogs[victim.Id] = ReadLog(victim.Disk);
         else if (world.Chance(0.15))
             LoseEntries(victim, log);
+        else if (world.Chance(0.2))
+            DamageLog(victim);
         else if (world.Chance(0.1))
             victim.UseDisk(() => LoseDatabase(victim));
     }
@@ -77,6 +80,7 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
     {
         host.Crash();
         Dictionary<string, byte[]> whole = ReadLog(host.Disk);
+        ulong committed = LogReader.Summarize(host.Disk, Host.Files.Log).State.Commit;
         WriteLog(host.Disk, earlier);
         ulong applied = 0;
         if (Record.Exception(() => applied = StoreSnapshot.ReadIndex(host.Disk, Host.Files.PageFile)) is not null
@@ -88,8 +92,36 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
         }
 
         world.Trace.Note(world.Now, host.Id, TraceKind.Fault, more: "an older WAL");
-        host.IsRotten = true;
-        host.PutLogBack = () => WriteLog(host.Disk, whole);
+        (host.IsRotten, host.HasLogFault, host.CommittedBeforeFault) = (true, true, committed);
+
+        // Beside a WAL without snapshots, a missing database is simply built again.
+        if (world.Chance(0.3) && LogReader.Summarize(host.Disk, Host.Files.Log).Snapshots.Any(each => each.Index > 0))
+            LoseDatabase(host);
+    }
+
+    // Damage that looks like a torn last write cannot be detected, so it is taken back.
+    private void DamageLog(Host host)
+    {
+        host.Crash();
+        Dictionary<string, byte[]> whole = ReadLog(host.Disk), log = ReadLog(host.Disk);
+        ulong committed = LogReader.Summarize(host.Disk, Host.Files.Log).State.Commit;
+        string name = world.Pick([.. log.Keys.Where(static name => name.EndsWith(".wal", StringComparison.Ordinal))]);
+        int at = world.Random.Next(UsedBytes(log[name]));
+        if (world.Chance(0.6))
+            log[name][at] ^= (byte)(1 << world.Random.Next(8));
+        else if (world.Chance(0.6))
+            log[name].AsSpan(at, Math.Min(SectorBytes, log[name].Length - at)).Clear();
+        else
+            log[name] = log[name][..(world.Chance(0.5) ? 0 : at)];
+        WriteLog(host.Disk, log);
+        if (Record.Exception(() => LogReader.Summarize(host.Disk, Host.Files.Log)) is null)
+        {
+            WriteLog(host.Disk, whole);
+            return;
+        }
+
+        world.Trace.Note(world.Now, host.Id, TraceKind.Fault, at, more: $"a damaged {name}");
+        (host.IsRotten, host.HasLogFault, host.CommittedBeforeFault) = (true, true, committed);
     }
 
     private void LoseDatabase(Host host)

@@ -81,8 +81,11 @@ internal sealed class Host
     /// <summary>Whether reads past the page cache have failed more often in a row than a member retries.</summary>
     public bool HadReadErrors { get; set; }
 
-    /// <summary>Null unless the WAL has been replaced by an older one.</summary>
-    public Action? PutLogBack { get; set; }
+    /// <summary>Whether the WAL is damaged or has been replaced by an older one, and is not repaired yet.</summary>
+    public bool HasLogFault { get; set; }
+
+    /// <summary>The commit index in the WAL before its fault.</summary>
+    public ulong CommittedBeforeFault { get; set; }
 
     public MemberMarks Marks => new(Disk, Files);
 
@@ -94,33 +97,19 @@ internal sealed class Host
         {
             Process = MemberProcess.Start(_world, this);
         }
-        catch (CorruptDataException damage) when (Options.Repairs is not null && Files.IsInDatabase(damage))
+        catch (CorruptDataException damage) when (
+            Options.Repairs is not null && (Files.IsInDatabase(damage) || Files.IsInLog(damage)))
         {
             _repair = new RepairDriver(_world, this, damage);
             return;
         }
-        catch (CorruptDataException) when (PutLogBack is not null)
-        {
-            OnLogRefused();
-            return;
-        }
 
-        if (PutLogBack is not null)
+        if (Process.View.LastEntry.Index < CommittedBeforeFault)
             throw new SimulationFailedException($"member {Id} runs, although it has lost entries");
+        (HasLogFault, CommittedBeforeFault) = (false, 0);
         _world.Trace.Note(_world.Now, Id, TraceKind.Started, (long)Process.View.Term);
         Options.Repairs?.OnStarted(Process);
     });
-
-    /// <summary>Acts as the administrator of a member that reports lost entries. If the WAL is whole, the damage has
-    /// hit the index in the database, so that file goes.</summary>
-    public void OnLogRefused()
-    {
-        Kill();
-        if (PutLogBack is null)
-            Disk.DeleteFile(Files.PageFile);
-        PutLogBack?.Invoke();
-        PutLogBack = null;
-    }
 
     /// <summary>Runs work outside the process's lanes, during which the disk may fail.</summary>
     public void UseDisk(Action work)

@@ -1,12 +1,14 @@
+using Etcdserverpb;
 using Kv.Files;
 using Kv.Files.Log;
 using Kv.Replication;
 using Kv.Simulation.Tests.World;
 using Kv.Store;
+using Kv.Testing.Members;
 
 namespace Kv.Simulation.Tests.Hosts;
 
-/// <summary>A process whose database does not open. It carries out the steps of <see cref="RepairProtocol"/>, and any
+/// <summary>A process whose files do not open. It carries out the steps of <see cref="RepairProtocol"/>, and any
 /// fault can come between two of them.</summary>
 internal sealed class RepairDriver : Process
 {
@@ -25,9 +27,13 @@ internal sealed class RepairDriver : Process
         if (!host.IsRotten && !host.HadReadErrors)
             throw new SimulationFailedException($"the sound member {host.Id} does not open: {found.Message}");
         DatabaseDamage? mark = host.Marks.ReadDamage();
-        DatabaseDamage damage = mark ?? DatabaseDamage.Of(found);
+        DatabaseDamage damage = mark ?? DatabaseDamage.AtStart(found, Host.Files);
         _repair = DatabaseRepair.Begin(host.Disk, Host.Files, damage, host.Options.Log)
             ?? throw new SimulationFailedException($"member {host.Id} has no WAL: {found.Message}");
+
+        // A real member finds a lost identity by its peer URL.
+        if (_repair.Identity == default)
+            _repair.Identity = new LogMetadata(host.Id, MemberPlan.ClusterId);
 
         // A member that was still joining has the others from its flags.
         ulong[] known = [.. _repair.ReadMembers().Select(static member => member.Id)];
@@ -78,8 +84,9 @@ internal sealed class RepairDriver : Process
                 End();
                 _host.Start();
                 break;
-            case RepairStep.Refuse { Obstacle: RepairObstacle.EntriesLost } when _host.IsRotten:
-                _host.OnLogRefused();
+            case RepairStep.Barrier barrier:
+                AskForBarrier(barrier, _sources[barrier.Source].Process);
+                After(World.Between(StepMost, 10 * StepMost), Step);
                 break;
             case RepairStep.Refuse refuse:
                 throw new SimulationFailedException($"member {_host.Id} cannot repair itself: {refuse.Obstacle}");
@@ -87,6 +94,21 @@ internal sealed class RepairDriver : Process
                 After((step as RepairStep.Wait)?.Time ?? World.Between(TimeSpan.Zero, StepMost), Step);
                 break;
         }
+    }
+
+    // An answer that comes after the next step is lost.
+    private void AskForBarrier(RepairStep.Barrier barrier, MemberProcess? peer)
+    {
+        if (peer is null || !_checks.Reaches(_host, peer))
+            return;
+        StoreParts store = peer.Member.Store;
+        peer.Do(() => peer.Edge.Serve(new InternalRaftRequest { Alarm = new AlarmRequest() }, (error, _) =>
+        {
+            if (error == KvError.None)
+                store.Backend.ForceCommit(Answer(store.Backend.ConsistentIndex));
+        }));
+
+        Action Answer(ulong index) => () => barrier.Index = index;
     }
 
     private bool TryFetch(Host source)
@@ -100,7 +122,7 @@ internal sealed class RepairDriver : Process
             file.Sync();
         }
 
-        LogState before = LogReader.Summarize(_host.Disk, Host.Files.Log).State;
+        LogState before = _repair.IsLogSuspect ? default : LogReader.Summarize(_host.Disk, Host.Files.Log).State;
         if (!_repair.TryReplace(copy, out string? finding))
         {
             World.Trace.Note(World.Now, _host.Id, TraceKind.Fault, more: finding);

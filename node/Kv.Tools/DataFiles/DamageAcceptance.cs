@@ -1,0 +1,86 @@
+using Kv.Files;
+using Kv.Files.Log;
+using Kv.Files.Pages;
+using Kv.Primitives;
+using Kv.Replication;
+using Kv.Store;
+
+namespace Kv.Tools.DataFiles;
+
+/// <summary>Gives a database file the checksum of the rows that it has now. Only a meta page is written. A file whose
+/// tree is damaged is refused. A WAL that is damaged or lacks entries is replaced by what is left of it.</summary>
+internal static class DamageAcceptance
+{
+    /// <param name="path">A data directory or a file.</param>
+    /// <returns>A message for the user that says what was done.</returns>
+    public static string Run(IDisk disk, string path, string walDirectory)
+    {
+        MemberFiles? files = disk.DirectoryExists(path) ? new MemberFiles(path, walDirectory) : null;
+        string file = files?.PageFile ?? path;
+        UserFile.RequireDatabase(disk, "open", file);
+        MemberMarks? marks = files is null ? null : new MemberMarks(disk, files);
+        using LogRebuild? log = files is null ? null : new LogRebuild(disk, files, new LogOptions());
+        List<string> done = [];
+        if (marks?.ReadDamage() is not null || !IsSound(disk, file))
+        {
+            AcceptRows(disk, file);
+            done.Add($"accepted the rows of {file}; some may be wrong"
+                + (files is null ? ". To restore it, add --skip-hash-check" : ""));
+        }
+
+        // A WAL in another directory is left alone, unless the database has no damage that would explain the command.
+        if (files is not null && (done.Count == 0 || LogReader.Exists(disk, files.Log)) && !IsLogSound(disk, files))
+            done.Add(AcceptLog(log!, files));
+        marks?.ClearDamage();
+        return done.Count > 0 ? string.Join('\n', done) : $"{file} has no known damage: nothing to accept";
+    }
+
+    private static string AcceptLog(LogRebuild log, MemberFiles files) => log.TryKeepRemains()
+        ? $"replaced {files.Log}, and kept {log.Remains.Entries.Count} entries that the database lacked"
+            + (log.Remains.IsWhole ? "" : "; later writes may be lost")
+        : throw new CommandFailedException(
+            $"{files.Log} is missing, or does not identify this member. Check --wal-dir, or create a new data "
+            + $"directory with 'kv-node snapshot restore --skip-hash-check {files.PageFile}'");
+
+    private static bool IsLogSound(IDisk disk, MemberFiles files)
+    {
+        try
+        {
+            return LogReader.Exists(disk, files.Log)
+                && MemberLog.Continues(disk, files, StoreSnapshot.ReadIndex(disk, files.PageFile));
+        }
+        catch (CorruptDataException damage) when (files.IsInLog(damage))
+        {
+            return false;
+        }
+    }
+
+    private static void AcceptRows(IDisk disk, string file)
+    {
+        try
+        {
+            using var pages = PageFile.Open(disk, file, new PageFileOptions { AcceptsRows = true });
+            using WriteTransaction write = pages.BeginWrite();
+            write.Commit();
+        }
+        catch (CorruptDataException damage)
+        {
+            throw new CommandFailedException(
+                $"cannot accept a file whose structure is damaged: {damage.Message}. Use another member's data, the "
+                + "archive or a snapshot");
+        }
+    }
+
+    private static bool IsSound(IDisk disk, string file)
+    {
+        try
+        {
+            using var pages = PageFile.Open(disk, file, new PageFileOptions { ReadOnly = true });
+            return pages.Verify().IsClean;
+        }
+        catch (CorruptDataException)
+        {
+            return false;
+        }
+    }
+}
