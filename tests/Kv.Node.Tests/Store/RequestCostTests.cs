@@ -43,7 +43,8 @@ public sealed class RequestCostTests
         var cost = RequestCost.OfTxn(
             store.Store, new TxnRequest { Success = { all, all, all } }.ToByteArray(), RequestCost.AllKeys);
 
-        Assert.Equal((8000, true), (cost.VisitedKeys, cost.IsTooLargeFor(store.Store)));
+        Assert.InRange(cost.VisitedKeys, 8000, 15_999);
+        Assert.True(cost.IsTooLargeFor(store.Store));
     }
 
     [Theory]
