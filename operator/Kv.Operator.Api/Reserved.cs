@@ -14,8 +14,8 @@ public static class Reserved
     /// </summary>
     public static readonly string[] Flags =
     [
-        "name", "data-", "wal-dir", "listen-", "initial-cluster", "initial-advertise-", "advertise-", "discovery",
-        "force-new-cluster", "unsafe-", "config-file", "proxy", "version", "help", "strict-reconfig-check",
+        "name", "data-dir", "data-marker", "wal-dir", "listen-", "initial-cluster", "initial-advertise-", "advertise-",
+        "discovery", "force-new-cluster", "unsafe-", "config-file", "proxy", "version", "help", "strict-reconfig-check",
         "quota-backend-bytes", "auth-token=", "cert-file", "key-file", "trusted-ca-file", "client-cert-auth",
         "auto-tls", "peer-cert-", "peer-key-file", "peer-trusted-ca-file", "peer-client-", "peer-auto-tls",
     ];
