@@ -39,7 +39,9 @@ simulate() { # FOLDER [SEED]
         sed -i -E '/\[FAIL\]/ { N; s/.*\(seed: ([0-9]+)\).*\n */seed \1: / }' run.log
         return 1
     fi
-    if [ $# = 2 ]; then run "$1" --seed "$2"; else run "$1" --from 1 --seeds "$seeds_max"; fi
+    local rot=()
+    [[ $name != repair-* ]] || rot=(--rot 1)
+    if [ $# = 2 ]; then run "$1" --seed "$2" "${rot[@]}"; else run "$1" --from 1 --seeds "$seeds_max" "${rot[@]}"; fi
 }
 
 is_found() { # NAME

@@ -144,6 +144,8 @@ internal sealed class ClusterPart(
 
         if (_status.CertificatesExpireAt is { } expiry)
             facts.Add(("Certificates expire", DisplayFormat.Time(expiry)));
+        if (_status.Members is { Count: > 0 } members && members.All(member => member.CheckedAt is not null))
+            facts.Add(("Data checked", DisplayFormat.Time(members.Min(member => member.CheckedAt))));
         if (_status.LastRecovery is { } last)
             facts.Add(("Last recovery", Markup.Of($"{DisplayFormat.Time(last.EndedAt)}: {last.Outcome}")));
         IEnumerable<Markup> lines = facts.Select(fact =>

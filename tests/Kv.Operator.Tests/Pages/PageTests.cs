@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Pages;
 
@@ -12,7 +13,22 @@ public sealed partial class PageTests
 
     public static TheoryData<string> Scenes => [.. PageSamples.All.Keys];
 
-    /// <summary>The browser tests render and screenshot each sample, so this gives them every state.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_data_counts_as_checked_once_every_member_has_checked_it(bool hasSecond)
+    {
+        PageData data = PageSamples.All.Values.First(each => each.Data.Clusters is [{ Status: not null }]).Data;
+        V1KvCluster cluster = KubernetesJson.Clone(data.Clusters[0]);
+        cluster.Status.Members =
+        [
+            new() { Name = "a-0", CheckedAt = DateTime.UnixEpoch },
+            new() { Name = "a-1", CheckedAt = hasSecond ? DateTime.UnixEpoch : null },
+        ];
+
+        Assert.Equal(hasSecond ? 1 : 0, Count(Write(data with { Clusters = [cluster] }), "Data checked"));
+    }
+
     [Fact]
     public void A_busy_cluster_keeps_its_last_ten_events_and_displaces_no_others()
     {
@@ -27,6 +43,7 @@ public sealed partial class PageTests
         Assert.Equal("quiet", events.List()[^1].Regarding.Uid);
     }
 
+    /// <summary>The browser tests render and screenshot each sample, so this gives them every state.</summary>
     [Fact]
     public void Every_state_has_a_scene_of_its_own()
     {
