@@ -4,15 +4,20 @@
 #   source tests/quick-start.sh         start it, and set up this shell
 #   source tests/quick-start.sh down    stop it, delete its data, and unset the variables
 #
-# Needs Linux with user namespaces and the .NET SDK, but no root. The sandbox's files are in ./.sandbox, and other
-# shells can source .sandbox/env. Set KV_SANDBOX_PROGRAM to use a kv-sandbox that is already built.
+# Needs Linux and the .NET SDK, but no root. Without user namespaces or kubectl, it starts three plain members instead
+# of the sandbox. The files are in ./.sandbox, and other shells can source .sandbox/env.
+# Set KV_SANDBOX_PROGRAM to use a kv-sandbox that is already built.
 
 # The work is done in a child process, so that a failure does not end the user's shell.
 if [ "${BASH_SOURCE[0]:-}" != "$0" ]; then
     bash "${BASH_SOURCE[0]:-$0}" "$@" || return
     case ${1:-up} in
         up) source .sandbox/env ;;
-        down) unset KUBECONFIG ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY; hash -r ;;
+        down)
+            case ${KUBECONFIG:-} in */.sandbox/kubeconfig) unset KUBECONFIG ;; esac
+            unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
+            hash -r
+            ;;
     esac
     return
 fi
@@ -21,62 +26,135 @@ set -euo pipefail
 root=$(cd -P "$(dirname "$0")/.." && pwd)
 source "$root/tests/tools/prerequisites.sh"
 sandbox=${KV_SANDBOX_PROGRAM:-$root/artifacts/bin/Kv.Sandbox/release/kv-sandbox}
-folder=$PWD/.sandbox
+node=${KV_NODE:-${sandbox%/*}/kv-node}
+folder=$(pwd -P)/.sandbox
+
+fail() {
+    echo "$*" >&2
+    exit 1
+}
+
+check_machine() {
+    local docker="With only Docker, run 'docker compose up --build --wait'. See docs/start/docker.md."
+    [ "$(uname -s)" = Linux ] || fail "kv-node runs only on Linux. $docker"
+    need_dotnet || fail "$docker"
+    [[ $'\n'$(dotnet --list-sdks) == *$'\n'10.0.* ]] || fail "Install the .NET 10 SDK (dotnet-sdk-10.0). $docker"
+}
+
+# Sets obstacle to the reason why the sandbox cannot run here, with its cure.
+find_obstacle() {
+    local error setting=kernel.apparmor_restrict_unprivileged_userns
+    obstacle=
+    if ! has unshare; then
+        obstacle="The sandbox needs unshare, from the package util-linux."
+    elif ! error=$(unshare --user --map-root-user --mount true 2>&1); then
+        obstacle="The sandbox needs user namespaces, which this machine refuses ($error)."
+        obstacle+=$'\n'"On Ubuntu, this allows them for all users until a reboot: sudo sysctl $setting=0"
+    elif ! need_kubectl || ! kubectl version --client &> /dev/null; then
+        obstacle="The sandbox needs kubectl on the PATH."
+    fi
+}
 
 build() {
     [ -z "${KV_SANDBOX_PROGRAM:-}" ] || return 0
-    echo "Building the sandbox, the operator and the node. The first build takes a minute or two."
-    dotnet build "$root/tests/Kv.Sandbox" -c Release -v q --nologo
+    echo "Building the programs. The first build takes a minute or two."
+    dotnet build "$root/tests/Kv.Sandbox" -c Release -v q --nologo -clp:NoSummary
 }
 
 # etcdctl is a script, so that the variables that kv-node needs stay out of the user's shell.
-write_programs() {
+write_environment() { # [VARIABLE VALUE]...
     mkdir "$folder/bin"
-    ln -s "$(readlink -f "$(command -v kubectl)")" "$folder/bin/kubectl"
     printf '#!/usr/bin/env bash\nDOTNET_ROOT=%q LD_LIBRARY_PATH=%q exec %q etcdctl "$@"\n' \
-        "$DOTNET_ROOT" "${LD_LIBRARY_PATH:-}" "${KV_NODE:-${sandbox%/*}/kv-node}" > "$folder/bin/etcdctl"
+        "$DOTNET_ROOT" "${LD_LIBRARY_PATH:-}" "$node" > "$folder/bin/etcdctl"
     chmod +x "$folder/bin/etcdctl"
-}
-
-write_environment() {
-    local address certificates=$folder/certificates/default/demo
-    address=$(kubectl --kubeconfig "$folder/kubeconfig" --cache-dir "$folder/kubectl-cache" \
-        get service demo -o jsonpath='{.spec.clusterIP}')
     {
+        echo 'unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY'
         printf 'export PATH=%q:"$PATH"\n' "$folder/bin"
-        printf 'export %s=%q\n' KUBECONFIG "$folder/kubeconfig" ETCDCTL_ENDPOINTS "https://$address:2379" \
-            ETCDCTL_CACERT "$certificates/ca.crt" ETCDCTL_CERT "$certificates/tls.crt" \
-            ETCDCTL_KEY "$certificates/tls.key"
+        printf 'export %s=%q\n' "$@"
     } > "$folder/env"
 }
 
+start_sandbox() {
+    local address kubectl certificates=$folder/certificates/default/demo
+    kubectl=$(readlink -f "$(command -v kubectl)")
+    # The sandbox suggests commands with flags that would conflict with the variables set here.
+    "$sandbox" up "$root/docs/examples/cluster.yaml" --detach | sed -u '/^Commands to try:/,$d'
+    address=$("$kubectl" --kubeconfig "$folder/kubeconfig" --cache-dir "$folder/kubectl-cache" \
+        get service demo -o jsonpath='{.spec.clusterIP}')
+    write_environment KUBECONFIG "$folder/kubeconfig" ETCDCTL_ENDPOINTS "https://$address:2379" \
+        ETCDCTL_CACERT "$certificates/ca.crt" ETCDCTL_CERT "$certificates/tls.crt" ETCDCTL_KEY "$certificates/tls.key"
+    ln -s "$kubectl" "$folder/bin/kubectl"
+}
+
+# Waits for the member's own log line, because an answer on its port could come from another program.
+await_member() { # NAME PROCESS
+    local end=$((SECONDS + 120))
+    until grep -qs 'ready to serve client requests' "$folder/$1.log"; do
+        if ! kill -0 "$2" 2> /dev/null || [ "$SECONDS" -ge "$end" ]; then
+            tail -n 3 "$folder"/*.log >&2
+            fail "The member $1 did not start."
+        fi
+        sleep 0.2
+    done
+}
+
+# kv-sandbox down finds these members as it finds its own processes: by the file pid and the variable KV_SANDBOX.
+start_plain_members() {
+    local network=http://127.$((RANDOM % 250 + 1)).$((RANDOM % 250)) client=23790 peer=23800 n members=()
+    [ ! -f "$folder/pid" ] || "$sandbox" down > /dev/null
+    [ -z "$(ls -A "$folder" 2> /dev/null)" ] || fail "$folder contains files that are not from a sandbox. Move it."
+    mkdir -p "$folder"
+    trap '"$sandbox" down > /dev/null' EXIT
+    unset "${!ETCD_@}" # they could point to the data of another etcd
+    for n in 1 2 3; do
+        KV_SANDBOX=$folder setsid "$node" --name "m$n" --data-dir "$folder/m$n" \
+            --initial-cluster "m1=$network.1:$peer,m2=$network.2:$peer,m3=$network.3:$peer" \
+            --{listen,initial-advertise}-peer-urls="$network.$n:$peer" \
+            --{listen,advertise}-client-urls="$network.$n:$client" &> "$folder/m$n.log" < /dev/null &
+        members[n]=$!
+        printf %s $! > "$folder/pid"
+    done
+    for n in 1 2 3; do await_member "m$n" "${members[n]}"; done
+    write_environment ETCDCTL_ENDPOINTS "$network.1:$client,$network.2:$client,$network.3:$client"
+    trap - EXIT
+}
+
+# Any process counts, because a user may have killed a plain member to see the others go on.
+is_running() {
+    local processes='[0-9]*'
+    [ -f "$folder/env" ] || return 1
+    [ ! -f "$folder/kubeconfig" ] || processes=$(< "$folder/pid")
+    grep -qszxF "KV_SANDBOX=$folder" /proc/$processes/environ
+}
+
 up() {
+    check_machine
     need_nghttp2
-    need_kubectl
-    has unshare || { echo "unshare is not on the PATH. Install the package util-linux." >&2; exit 1; }
-    if [ -f "$folder/env" ] && grep -qsaF "KV_SANDBOX=" "/proc/$(< "$folder/pid")/environ"; then
-        echo "Using the sandbox that is running in $folder."
+    if is_running; then
+        echo "Using the cluster that is running in $folder."
     else
+        find_obstacle
+        [ -z "$obstacle" ] || printf '%s\n' "$obstacle" "Starting three plain members instead."
         build
-        # The sandbox suggests commands with flags that would conflict with the variables set here.
-        "$sandbox" up "$root/docs/examples/cluster.yaml" --detach | sed -u '/^Commands to try:/,$d'
-        write_programs
-        write_environment
+        if [ -z "$obstacle" ]; then start_sandbox; else start_plain_members; fi
     fi
     source "$folder/env"
     echo '$ etcdctl put hello world; etcdctl get hello'
     etcdctl put hello world
     etcdctl get hello
     echo
-    echo "The cluster is ready. Try 'kubectl get kvc,pods' or 'etcdctl member list'."
+    if [ -f "$folder/kubeconfig" ]; then
+        echo "The cluster is ready. Try 'kubectl get kvc,pods' or 'etcdctl member list'."
+    else
+        echo "The cluster is ready, without the operator, kubectl and TLS. Try 'etcdctl endpoint status -w table'."
+    fi
     echo "If you did not source this script, or in another shell, first run: source $folder/env"
     echo "To stop the cluster and delete its data: source $0 down"
 }
 
-need_dotnet
 case ${1:-up}:$# in
     up:[01]) up ;;
-    down:1) if [ -x "$sandbox" ]; then "$sandbox" down; else echo "There is no sandbox in $folder."; fi ;;
+    down:1) if [ -x "$sandbox" ]; then need_dotnet; "$sandbox" down; else echo "There is no sandbox in $folder."; fi ;;
     -h:1 | --help:1) sed -n '2,/^$/s/^# \?//p' "$0" ;;
     *) echo "usage: source tests/quick-start.sh [down]" >&2; exit 2 ;;
 esac

@@ -32,6 +32,7 @@ public sealed class QuickStartTests : IDisposable
         """;
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(170);
+    private static readonly string SandboxProgram = Path.Combine(AppContext.BaseDirectory, "kv-sandbox");
 
     private readonly TempDirectory _folder = new();
 
@@ -39,20 +40,46 @@ public sealed class QuickStartTests : IDisposable
     [OutsideGate("The scenarios of the gate run the same sandbox.")]
     public async Task The_quick_start_leads_to_a_put_a_get_a_snapshot_and_a_restore()
     {
-        string sandbox = Path.Combine(AppContext.BaseDirectory, "kv-sandbox");
         try
         {
-            string output = await FollowAsync(FollowTests.Of(SandboxPage), InSandbox, sandbox);
+            string output = await FollowAsync(FollowTests.Of(SandboxPage), InSandbox, SandboxProgram);
 
             Assert.Contains("OK\nhello\nworld\n", output, StringComparison.Ordinal);
             Assert.Contains("/demo-restored condition met\nhello\nworld\n", output, StringComparison.Ordinal);
+            Assert.DoesNotMatch("Unhealthy|Failed", output);
             Assert.False(Directory.Exists(_folder[".sandbox"]));
         }
         finally
         {
-            // A detached sandbox outlives a shell that failed or timed out.
-            if (Directory.Exists(_folder[".sandbox"]))
-                await FollowAsync([], """cd "$KV_FOLDER" && "$KV_PROGRAM" down""", sandbox);
+            await StopAsync();
+        }
+    }
+
+    [Fact]
+    [OutsideGate("ClusterTests starts three members without Kubernetes.")]
+    public async Task Without_user_namespaces_the_quick_start_runs_three_plain_members()
+    {
+        const string Script =
+            """
+            unshare() { echo 'unshare: Operation not permitted' >&2; return 1; }
+            export -f unshare
+            export KUBECONFIG=mine ETCD_WAL_DIR=$PWD/other ETCDCTL_CACERT=missing
+            source tests/quick-start.sh
+            test "$(etcdctl member list | grep -c ', started,')" = 3
+            source tests/quick-start.sh
+            source tests/quick-start.sh down
+            test "$KUBECONFIG" = mine -a ! -e other -a ! -e .sandbox
+            ! grep -qszxF "KV_SANDBOX=$PWD/.sandbox" /proc/*/environ
+            """;
+        try
+        {
+            string output = await FollowAsync(DocCommand.Split("", Script.Split('\n')), InSandbox, SandboxProgram);
+
+            Assert.Matches("(?s)needs user namespaces.*hello\nworld\n.*without the operator.*is running", output);
+        }
+        finally
+        {
+            await StopAsync();
         }
     }
 
@@ -66,6 +93,13 @@ public sealed class QuickStartTests : IDisposable
     }
 
     public void Dispose() => _folder.Dispose();
+
+    /// <summary>A detached sandbox outlives a shell that failed or timed out.</summary>
+    private async Task StopAsync()
+    {
+        if (Directory.Exists(_folder[".sandbox"]))
+            await FollowAsync([], """cd "$KV_FOLDER" && "$KV_PROGRAM" down""", SandboxProgram);
+    }
 
     private Task<string> FollowAsync(
         IEnumerable<DocCommand> commands, string prelude, string program, params string[] namespaces)

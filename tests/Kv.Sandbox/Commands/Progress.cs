@@ -27,7 +27,8 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
         DateTime end = DateTime.UtcNow + timeout;
         while (true)
         {
-            await ShowEventsAsync(cancellationToken);
+            bool isLate = DateTime.UtcNow > end;
+            await ShowEventsAsync(isLate, cancellationToken);
             List<string> unready = [];
             foreach (JsonObject each in Clusters(applied))
             {
@@ -38,7 +39,7 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
 
             if (unready.Count == 0)
                 return;
-            if (DateTime.UtcNow > end)
+            if (isLate)
                 throw new TimeoutException("Timed out waiting for these clusters:\n" + string.Join('\n', unready));
             await timer.WaitForNextTickAsync(cancellationToken);
         }
@@ -92,13 +93,15 @@ internal sealed class Progress(IAnsiConsole console, SandboxCluster cluster, Sto
         console.Write(table);
     }
 
-    private async Task ShowEventsAsync(CancellationToken cancellationToken)
+    private async Task ShowEventsAsync(bool isLate, CancellationToken cancellationToken)
     {
         JsonObject events = await cluster.Client.GetAsync(ObjectPath.Core("events"), cancellationToken);
         foreach (JsonObject each in events.Items("items").OrderBy(
             each => each.Text("metadata", "creationTimestamp"), StringComparer.Ordinal))
         {
-            if (!_shown.Add(each.Text("metadata", "uid") ?? ""))
+            // A healthy pod also waits for its volume and fails its first probes, so these only explain a timeout.
+            bool isUsual = each.Text("reason") is "Unhealthy" or "FailedMount";
+            if ((isUsual && !isLate) || !_shown.Add(each.Text("metadata", "uid") ?? ""))
                 continue;
             string kind = each.Text("involvedObject", "kind")?.ToLowerInvariant() ?? "";
             string about = $"{kind}/{each.Text("involvedObject", "name")}";
