@@ -11,12 +11,17 @@ namespace Kv.Grpc.Discovery;
 ///   question  name type:2 class:2
 ///   answer    name type:2 class:2 ttl:4 length:2 prefix name
 /// </code></summary>
-public static unsafe partial class DnsQuery
+public static unsafe class DnsQuery
 {
-    private const string Library = "libc";
     private const int InternetClass = 1;
     private const int HeaderBytes = 12;
     private const int NameBytesMax = 1025;
+
+    private static readonly delegate* unmanaged<byte*, int, int, byte*, int, int> Search =
+        (delegate* unmanaged<byte*, int, int, byte*, int, int>)FindFunction("res_search");
+
+    private static readonly delegate* unmanaged<byte*, byte*, byte*, byte*, int, int> Expand =
+        (delegate* unmanaged<byte*, byte*, byte*, byte*, int, int>)FindFunction("dn_expand");
 
     /// <summary>Blocks until the name server responds. Empty if the lookup fails or finds no records.</summary>
     /// <param name="type">A record type whose data ends with a name, such as SRV or PTR.</param>
@@ -25,7 +30,9 @@ public static unsafe partial class DnsQuery
     public static IReadOnlyList<(byte[] Prefix, string Name)> Lookup(string name, int type, int prefixBytes)
     {
         byte[] message = new byte[ushort.MaxValue];
-        int length = Search(name, InternetClass, type, message, message.Length);
+        int length;
+        fixed (byte* question = Encoding.UTF8.GetBytes(name + '\0'), answer = message)
+            length = Search(question, InternetClass, type, answer, message.Length);
         try
         {
             return length < HeaderBytes ? [] : Parse(message.AsSpan(0, length), type, prefixBytes);
@@ -66,9 +73,9 @@ public static unsafe partial class DnsQuery
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(offset, message.Length);
         byte[] name = new byte[NameBytesMax];
-        fixed (byte* start = message)
+        fixed (byte* start = message, expanded = name)
         {
-            int length = Expand(start, start + message.Length, start + offset, name, name.Length);
+            int length = Expand(start, start + message.Length, start + offset, expanded, name.Length);
             ArgumentOutOfRangeException.ThrowIfNegative(length);
             offset += length;
         }
@@ -76,9 +83,9 @@ public static unsafe partial class DnsQuery
         return Encoding.ASCII.GetString(name, 0, Array.IndexOf(name, (byte)0));
     }
 
-    [LibraryImport(Library, EntryPoint = "res_search", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Search(string name, int recordClass, int type, [Out] byte[] message, int length);
-
-    [LibraryImport(Library, EntryPoint = "dn_expand")]
-    private static partial int Expand(byte* message, byte* end, byte* compressed, [Out] byte[] name, int length);
+    // Before glibc 2.34, the resolver is a library of its own, and its functions have a prefix.
+    private static nint FindFunction(string name) =>
+        NativeLibrary.TryGetExport(NativeLibrary.Load("libc.so.6"), name, out nint function)
+            ? function
+            : NativeLibrary.GetExport(NativeLibrary.Load("libresolv.so.2"), $"__{name}");
 }
