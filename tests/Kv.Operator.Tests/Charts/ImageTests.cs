@@ -59,6 +59,21 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
             Assert.True(new FileInfo($"{root}/usr/local/bin/{name}") is { Exists: true, LinkTarget: null }, name);
     }
 
+    /// <summary>The tarball has the same files. To mend a failure, add the function to glibc.c.</summary>
+    [Fact]
+    public async Task The_programs_of_the_node_image_need_no_glibc_after_2_28()
+    {
+        string app = $"{await images.MountAsync("node")}/app";
+        string[] files = [$"{app}/kv-node", $"{app}/backup/kv-backup", .. Directory.GetFiles($"{app}/backup", "*.so")];
+        var timeout = TimeSpan.FromSeconds(60);
+
+        string symbols = await Tool.RunAsync(new ProcessStartInfo("objdump", ["-T", .. files]), timeout);
+        string headers = await Tool.RunAsync(new ProcessStartInfo("objdump", ["-p", files[0]]), timeout);
+
+        Assert.Empty(NewerGlibc().Matches(symbols + headers).Select(match => match.Value));
+        Assert.Matches(@"(?s)NEEDED +libpthread\..*NEEDED +libdl\..*NEEDED +librt\..*NEEDED +libc\.", headers);
+    }
+
     /// <summary>Even with a writable root file system, the image's user may write only to the data volume and the base
     /// image's world-writable directories. The image must contain no build tools.</summary>
     [Theory]
@@ -163,6 +178,9 @@ public sealed partial class ImageTests(BuiltImages images) : IClassFixture<Built
 
     [GeneratedRegex("(?i)token|secret|password|key")]
     private static partial Regex SecretWords();
+
+    [GeneratedRegex(@"GLIBC_(2\.(29|[3-9]\d)|ABI).*")]
+    private static partial Regex NewerGlibc();
 
     private static async Task UntilReadyAsync(Process node)
     {
