@@ -17,6 +17,8 @@ public sealed class BackupFormats : IBackupFormats
     public Func<Stream, Stream> CreateEncoder(bool compresses, IReadOnlyList<string> recipients)
     {
         byte[][] keys = [.. recipients.Distinct().Select(AgeKeys.ParseRecipient)];
+        if (keys.Length > 0)
+            AgePayload.RequireCipher();
         return output =>
         {
             Stream target = keys.Length > 0 ? new AgeWriter(output, keys) : output;
@@ -29,8 +31,11 @@ public sealed class BackupFormats : IBackupFormats
     }
 
     public async Task<Stream> DecryptAsync(
-        Stream content, string name, string? identities, CancellationToken cancellationToken) =>
-        await AgeReader.OpenAsync(content, name, AgeKeys.ParseIdentities(identities), cancellationToken);
+        Stream content, string name, string? identities, CancellationToken cancellationToken)
+    {
+        AgePayload.RequireCipher();
+        return await AgeReader.OpenAsync(content, name, AgeKeys.ParseIdentities(identities), cancellationToken);
+    }
 
     public Stream Decompress(Stream content, string name, byte[] start) =>
         new DecompressingReader(content, name, start);

@@ -9,13 +9,14 @@ namespace Kv.Backup.Cli;
 /// <see cref="BackupProgram"/> describes how kv-node hands a command to this program.</summary>
 internal static class Program
 {
-    private static int Main(string[] arguments)
+    private static Task<int> Main(string[] arguments)
     {
         ProxyVariables.Install();
-        return new NodeCommands(new RealDisk(), Console.Out, Console.Error)
+        var commands = new NodeCommands(new RealDisk(), Console.Out, Console.Error)
         {
             BackupFormats = new BackupFormats(),
             ArchiveCommands = ArchiveCommands.All,
-        }.Run(ProcessInput.Arguments(arguments));
+        };
+        return FipsMode.ExplainFailureAsync(() => Task.FromResult(commands.Run(ProcessInput.Arguments(arguments))));
     }
 }

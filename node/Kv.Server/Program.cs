@@ -18,11 +18,19 @@ internal static class Program
         ProxyVariables.Install();
         (string program, string[] arguments) = InvokedName.Resolve(ProcessInput.Arguments(commandLine));
         if (program == InvokedName.Etcdctl)
-            return await Etcdctl.RunAsync(arguments, new CertificateReader(), NodeCommands.Run);
+        {
+            return await FipsMode.ExplainFailureAsync(
+                () => Etcdctl.RunAsync(arguments, new CertificateReader(), NodeCommands.Run));
+        }
+
         if (program == InvokedName.Etcdutl || NodeCommands.IsCommand(arguments))
-            return NodeCommands.Run(arguments, Console.Out, Console.Error);
+        {
+            return await FipsMode.ExplainFailureAsync(
+                () => Task.FromResult(NodeCommands.Run(arguments, Console.Out, Console.Error)));
+        }
+
         if (arguments is ["probe", string url])
-            return await HealthProbe.RunAsync(url, Console.Out, Console.Error);
+            return await FipsMode.ExplainFailureAsync(() => HealthProbe.RunAsync(url, Console.Out, Console.Error));
         if (ProxyCommands.IsCommand(arguments))
             return await ProxyCommands.RunAsync(arguments);
 

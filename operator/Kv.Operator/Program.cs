@@ -92,6 +92,12 @@ internal static class Program
             return ExitRefused;
         }
 
+        if (FipsMode.LacksProvider())
+        {
+            Console.Error.WriteLine($"{FipsMode.MissingProvider}.");
+            return ExitFailed;
+        }
+
         await using WebApplication app = OperatorHost.Build(options, telemetry);
         try
         {

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Kv.Client;
 using Kv.Plugin.Commands;
 
 namespace Kv.Plugin;
@@ -13,7 +14,8 @@ internal static class Program
 
         // kubectl asks a program of this name for completions.
         bool completes = Path.GetFileNameWithoutExtension(Environment.GetCommandLineArgs()[0]) == "kubectl_complete-kv";
-        return await new CommandTree(interrupted.Token).RunAsync(completes ? ["__complete", .. arguments] : arguments);
+        return await FipsMode.ExplainFailureAsync(
+            () => new CommandTree(interrupted.Token).RunAsync(completes ? ["__complete", .. arguments] : arguments));
 
         // The first signal lets the command clean up. The second one ends it.
         void Interrupt(PosixSignalContext signal)

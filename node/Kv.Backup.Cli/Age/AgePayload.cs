@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using Kv.Primitives;
 
 namespace Kv.Backup.Cli.Age;
 
@@ -21,6 +22,22 @@ internal sealed class AgePayload(byte[] fileKey, byte[] salt) : IDisposable
 
     /// <summary>The number of chunks that were sealed or opened.</summary>
     public long Count { get; private set; }
+
+    /// <exception cref="CommandFailedException">OpenSSL refuses the cipher.</exception>
+    public static void RequireCipher()
+    {
+        try
+        {
+            // IsSupported is true even in FIPS mode.
+            using var cipher = new ChaCha20Poly1305(new byte[32]);
+        }
+        catch (Exception fault) when (fault is CryptographicException or PlatformNotSupportedException)
+        {
+            throw new CommandFailedException(
+                "age encryption needs ChaCha20-Poly1305, which OpenSSL refuses in FIPS mode. Run the command without "
+                + "FIPS mode, or store backups without recipients in a bucket that encrypts them");
+        }
+    }
 
     public static byte[] DeriveKey(byte[] secret, byte[] salt, string purpose) =>
         HKDF.DeriveKey(HashAlgorithmName.SHA256, secret, 32, salt, Encoding.ASCII.GetBytes(purpose));

@@ -1,3 +1,4 @@
+using Kv.Client;
 using Kv.Files;
 using Kv.Files.Log;
 using Kv.Primitives;
@@ -58,6 +59,8 @@ internal static class ServerMain
     {
         try
         {
+            if (FipsMode.LacksProvider())
+                throw new MemberExitException(ExitReason.Environment, FipsMode.MissingProvider);
             using var node = new Node(configuration, log, new ProcessControl(lines.Dispose));
             return await node.RunAsync();
         }
