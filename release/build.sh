@@ -2,11 +2,12 @@
 # Builds the whole release into one folder: the images as OCI archives, the charts, the plugin, a tarball for hosts,
 # install.sh and checksums.
 #
-#   release/build.sh [OPTION...] [options of buildah build]
+#   release/build.sh [OPTION...] [options of buildah build, or of docker buildx build]
 #
 #   --out FOLDER    where to write it; default: artifacts/release. The folder must be empty, or hold an earlier release.
 #   --this-machine  builds only for this machine's system and architecture, which takes half the time
 #   --local-bases   the same, and pulls no base image: makes larger ones from this machine's Debian and .NET. Needs root.
+#   --docker        builds the images with Docker's buildx; the default if there is Docker, but no buildah
 #   --url URL       where the files will be published; adds the plugin's krew manifest
 #
 # With --local-bases, KV_IMAGE_STORAGE can name the images that tests/tools/build-images.sh has already built.
@@ -14,13 +15,14 @@ set -euo pipefail
 caller=$PWD script=$(realpath "$0")
 source "$(dirname "$0")/common.sh"
 machine=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
-out=$PWD/artifacts/release bases=pulled url= plugins=() storage=() build_options=()
+out=$PWD/artifacts/release bases=pulled builder=buildah url= plugins=() storage=() build_options=()
 
 parse_arguments() {
     while [ $# -gt 0 ]; do
         case $1 in
             --out) out=$(cd "$caller" && realpath -m "${2:?--out needs a folder}"); shift ;;
             --url) url=${2:?--url needs a URL}; shift ;;
+            --docker) builder=docker ;;
             --local-bases) bases=local ;&
             --this-machine) architectures=("$machine") plugins=("linux/$machine") ;;
             -h | --help) sed -n '2,/^set /s/^# \?//p' "$script"; exit ;;
@@ -30,6 +32,8 @@ parse_arguments() {
     done
     [[ ${build_options[0]:--} == -* ]] || fail "unexpected argument ${build_options[0]}. To name a folder, use --out."
     [[ $bases == pulled || ${#build_options[@]} == 0 ]] || fail "--local-bases does not take ${build_options[0]}."
+    [[ $bases == pulled || $builder == buildah ]] || fail "--local-bases needs buildah, so leave out --docker."
+    [[ $bases == local || -n $(type -P buildah) || -z $(type -P docker) ]] || builder=docker
 }
 
 buildah() { command buildah "${storage[@]}" "$@"; }
@@ -80,12 +84,30 @@ use_local_bases() {
 }
 
 # The name inside an archive is the one that kind and containerd give the image when they load it.
-write_image() { # IMAGE
-    echo "Building the image $1"
+write_image_with_buildah() { # IMAGE
     buildah manifest rm "localhost/kv-release/$1" &> /dev/null || true # left by an earlier build
     "build_on_${bases}_bases" "$1"
     buildah manifest push --quiet --all --format oci "localhost/kv-release/$1" \
         "oci-archive:$draft/${1/:/-}.oci.tar:localhost/kvoperator/$1"
+}
+
+write_image_with_docker() { # IMAGE
+    local program=${1%:*} platforms options
+    options=(--file "Dockerfile.${program#kv-}")
+    [[ $1 != *-etcd ]] || options+=(--target etcd)
+    printf -v platforms 'linux/%s,' "${architectures[@]}"
+    docker buildx build --builder kv-release --platform "${platforms%,}" --provenance=false \
+        --output "type=oci,dest=-,name=localhost/kvoperator/$1" "${options[@]}" "${build_options[@]}" . \
+        > "$draft/${1/:/-}.oci.tar" || fail "could not build $1."
+}
+
+# With Docker's classic image store, the default builder writes neither OCI archives nor several platforms.
+# This builder stays, because it holds the cache.
+use_docker() {
+    docker buildx version > /dev/null || fail "install Docker's buildx plugin, or buildah."
+    docker buildx inspect kv-release &> /dev/null ||
+        docker buildx create --name kv-release --driver docker-container > /dev/null ||
+        fail "could not create the builder kv-release. Check that Docker runs, and that you may use it."
 }
 
 # The programs for hosts are those of the image, so that both are the same build.
@@ -95,8 +117,10 @@ write_tarball() { # ARCHITECTURE
     mkdir -p "$layout/files"
     tar -xf "$draft/kv-node-$version.oci.tar" -C "$layout"
     blob() { echo "$layout/blobs/${1/://}"; }
-    manifest=$(jq -er --arg wanted "$1" '.manifests[] | select(.platform.architecture == $wanted).digest' \
-        "$(blob "$(jq -r '.manifests[0].digest' "$layout/index.json")")")
+    manifest=$(jq -r '.manifests[0].digest' "$layout/index.json")
+    # For a single platform, Docker writes no list.
+    jq -e .layers "$(blob "$manifest")" > /dev/null || manifest=$(jq -er --arg wanted "$1" \
+        '.manifests[] | select(.platform.architecture == $wanted).digest' "$(blob "$manifest")")
     for layer in $(jq -r '.layers[].digest' "$(blob "$manifest")"); do
         ! grep -q '^app/' <<< "$(tar -tf "$(blob "$layer")")" || tar -xf "$(blob "$layer")" -C "$layout/files" app
     done
@@ -110,7 +134,7 @@ write_tarball() { # ARCHITECTURE
 
 parse_arguments "$@"
 command -v helm > /dev/null || PATH=$(bash tests/tools/get-kubectl.sh):$PATH
-require buildah helm dotnet jq tar sha256sum
+require "$builder" helm dotnet jq tar sha256sum
 helm version > /dev/null || fail "install Helm first." # the fetched one runs only on amd64
 # A build that fails, even on a full disk, leaves the earlier release as it is.
 draft=$out/.kv-release-draft
@@ -121,7 +145,11 @@ rm -rf "$draft"
 mkdir -p "$draft"
 
 [ "$bases" = pulled ] || use_local_bases
-for image in "${images[@]}"; do write_image "$image"; done
+[ "$builder" = buildah ] || use_docker
+for image in "${images[@]}"; do
+    echo "Building the image $image"
+    "write_image_with_$builder" "$image"
+done
 for architecture in "${architectures[@]}"; do write_tarball "$architecture"; done
 echo "Building the plugin"
 bash release/build-plugin.sh "$draft" "$url" "${plugins[@]}"

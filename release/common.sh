@@ -13,7 +13,7 @@ fail() {
 
 require() { # PROGRAM...
     local program missing=()
-    for program in "$@"; do command -v "$program" > /dev/null || missing+=("$program"); done
+    for program in "$@"; do type -P "$program" > /dev/null || missing+=("$program"); done
     [ "${#missing[@]}" = 0 ] || fail "install these programs first: ${missing[*]}"
 }
 

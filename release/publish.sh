@@ -23,7 +23,7 @@ for image in "${images[@]}"; do
     archived=$(tar -xOf "$out/${image/:/-}.oci.tar" index.json | jq -r '.manifests[0].digest')
     buildah manifest push --quiet --all --format oci --digestfile "$scratch/digest" \
         "localhost/kv-release/$image" "oci-archive:$scratch/stored.tar" && [ "$(< "$scratch/digest")" = "$archived" ] ||
-        fail "buildah's storage does not hold the $image of $out. Run release/build.sh without --local-bases."
+        fail "buildah's storage does not hold the $image of $out. Run release/build.sh without --local-bases or --docker."
 done
 rm -f "$out/digests.txt"
 

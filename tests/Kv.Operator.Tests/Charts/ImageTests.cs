@@ -10,6 +10,7 @@ namespace Kv.Operator.Tests.Charts;
 
 /// <summary>Builds the Dockerfiles with buildah on local Debian and .NET base images. Checks the images' contents and
 /// configuration, and that they run as non-root with a read-only root file system.</summary>
+[Collection(nameof(BuiltImages))]
 public sealed partial class ImageTests(BuiltImages images) : IClassFixture<BuiltImages>
 {
     private static readonly string[] OfTheBase = ["/tmp", "/var/tmp", "/run/lock"];

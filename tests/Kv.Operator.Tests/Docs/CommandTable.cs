@@ -80,6 +80,8 @@ internal static class CommandTable
         ("docker build", Verification.Test(
             "Kv.Operator.Tests/Charts/ImageTests.cs",
             "An_image_runs_as_non_root_and_has_the_expected_metadata")), // built with these commands
+        ("docker", Verification.Test(
+            "Kv.Operator.Tests/Delivery/ComposeTests.cs", "The_commands_for_Docker_run_three_members_and_then_one")),
         ("release", Verification.Not("it needs cosign, syft or crane, and a public registry")),
         ("cosign verify", Verification.Not("there is no registry with signed images")),
         ("kind load", Verification.Not("kind needs a Docker engine")),
