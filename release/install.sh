@@ -3,17 +3,20 @@
 #
 #   ./install.sh REGISTRY [OPTION...] [options of helm upgrade]
 #
-#   REGISTRY      a host with an optional port and path, such as ghcr.io/you. Log in first, with skopeo or docker.
-#   --insecure    allows a registry that has plain HTTP or an unknown certificate
-#   --overwrite   replaces another build of this release in the registry. Members get it when they restart.
-#   --push-only   installs nothing
+#   REGISTRY            a host with an optional port and path, such as ghcr.io/you. Log in first, with skopeo or docker.
+#   --flat              pushes to REGISTRY/kv-node instead of REGISTRY/kvoperator/kv-node. Docker Hub implies it.
+#   --pull-secret NAME  the pull secret of the operator and of all pods that it creates. Create it in the namespace
+#                       kv-operator, and in each namespace that has a cluster.
+#   --insecure          allows a registry that has plain HTTP or an unknown certificate
+#   --overwrite         replaces another build of this release in the registry. Members get it when they restart.
+#   --push-only         installs nothing
 #
 # The Helm release and its namespace are both named kv-operator. An upgrade keeps the values that you gave before.
 # Needs skopeo, kubectl, and Helm 3.14 or later. Choose another cluster with KUBECONFIG or HELM_KUBECONTEXT.
 set -eo pipefail # Bash 3 takes an empty array for an unset variable
 version=@RELEASE@ etcd_version=@ETCD_VERSION@ images=(@IMAGES@)
 folder=$(dirname "$(realpath "$0")")
-installs=yes overwrites=no push_options=() helm_options=()
+installs=yes overwrites=no flat=no secret= push_options=() helm_options=()
 
 fail() {
     echo "install.sh: $*" >&2
@@ -27,19 +30,51 @@ case ${1:-} in
     '' | -*) usage >&2; exit 2 ;;
 esac
 registry=${1%/}
-for argument in "${@:2}"; do
-    case $argument in
+shift
+while [ $# -gt 0 ]; do
+    case $1 in
+        --flat) flat=yes ;;
+        --pull-secret=*) set -- --pull-secret "${1#*=}" "${@:2}"; continue ;;
+        --pull-secret)
+            [[ $2 =~ ^[a-z0-9][a-z0-9.-]*$ ]] || fail "--pull-secret needs the name of a Secret."
+            secret=$2
+            helm_options+=(--set-string "imagePullSecrets[0].name=$2,members.imagePullSecrets[0].name=$2")
+            shift
+            ;;
         --insecure) push_options+=(--dest-tls-verify=false) ;;
         --overwrite) overwrites=yes ;;
         --push-only) installs=no ;;
-        -n* | --namespace* | --kube-* | --kubeconfig* | --dry-run*) fail "$argument is not supported. See --help." ;;
-        *) helm_options+=("$argument") ;;
+        -n* | --namespace* | --kube-* | --kubeconfig* | --dry-run*) fail "$1 is not supported. See --help." ;;
+        *) helm_options+=("$1") ;;
     esac
+    shift
 done
 
 # Container tools send a name without a host to Docker Hub.
 [[ $registry =~ ^(localhost|[^/]+[.:][^/]+)(/[a-z0-9._/-]+)?$ && $registry != *://* ]] ||
     fail "'$registry' is not a registry. Give a host without a scheme and a path in lower case, such as ghcr.io/you."
+
+host=${registry%%/*} pull_advice=
+push_advice="Check that you are logged in. For a registry without TLS, add --insecure."
+case $host in
+    docker.io | *.docker.io)
+        [[ $registry =~ ^[^/]+/[^/]+$ ]] || fail "Docker Hub allows only your account as the path: docker.io/you."
+        flat=yes push_advice="Log in to $host with an access token that may write to the account ${registry#*/}."
+        ;;
+    ghcr.io)
+        push_advice="Log in to ghcr.io with a classic access token that has the scope write:packages."
+        pull_advice="New packages on ghcr.io are private, until you change that in their settings. "
+        ;;
+esac
+path=$registry/kvoperator names=
+[ "$flat" = no ] || path=$registry names=,image.repository=kv-operator,members.repository=kv-node
+if [[ $host == *.dkr[.-]ecr[.-]* ]]; then
+    prefix=$path/ prefix=${prefix#*/}
+    push_advice="ECR needs the repositories ${prefix}kv-node and ${prefix}kv-operator first: use"
+    push_advice+=" 'aws ecr create-repository'. A login with 'aws ecr get-login-password' lasts 12 hours."
+    pull_advice="On EKS, the role of the nodes must be allowed to pull from ECR. "
+fi
+
 [ -f "$folder/SHA256SUMS" ] || fail "$folder is not a release. Run release/build.sh, and use the install.sh that it writes."
 command -v skopeo > /dev/null || fail "install skopeo first."
 
@@ -54,7 +89,7 @@ done
 
 install_operator() { # HELM-OPTION...
     helm upgrade --install kv-operator "$folder/$chart" --namespace kv-operator --create-namespace \
-        --reset-then-reuse-values --set-string "image.registry=$registry,members.registry=$registry" \
+        --reset-then-reuse-values --set-string "image.registry=$registry,members.registry=$registry$names" \
         "${helm_options[@]}" "$@"
 }
 
@@ -92,14 +127,17 @@ check_installation() {
     local manual="Use --push-only, and upgrade with Helm yourself." wanted present
     command -v helm > /dev/null || fail "install Helm first."
     wanted=$(install_operator --dry-run=server) || fail "Helm cannot install the operator. No image was pushed."
-    grep -qF "image: $registry/kvoperator/kv-operator:$version" <<< "$wanted" &&
-        grep -qF -- "--image-repository=$registry/kvoperator/kv-node" <<< "$wanted" ||
-        fail "the Helm values name other images, by a repository, a tag or a digest. $manual"
+    grep -qF "image: $path/kv-operator:$version" <<< "$wanted" &&
+        grep -qF -- "--image-repository=$path/kv-node" <<< "$wanted" ||
+        fail "the Helm values name other images, by a repository, a tag or a digest." \
+            "If you installed with --flat, give it again. $manual"
     ! grep -qx 'kind: CustomResourceDefinition' <<< "$wanted" || check_definitions
     present=$(present_repositories) || fail "cannot find out which images members run. $manual"
-    ! present=$(grep -vxF -m 1 -e "$registry/kvoperator/kv-node" -e '' <<< "$present") ||
+    ! present=$(grep -vxF -m 1 -e "$path/kv-node" -e '' <<< "$present") ||
         fail "members get their images from $present, and another registry would restart them." \
-            "First copy the images that they run to $registry. $manual"
+            "First copy the images that they run to $path. $manual"
+    [ -z "$secret" ] || get secret "$secret" --namespace kv-operator > /dev/null ||
+        fail "cannot read the Secret $secret in the namespace kv-operator. Create both first. No image was pushed."
 }
 
 digest_of() { skopeo inspect --raw "${push_options[@]/--dest-/--}" "$1" | sha256sum | cut -c -64; }
@@ -116,15 +154,15 @@ pushed_digest() { # IMAGE
 }
 
 push() { # IMAGE TARGET
-    echo "Pushing $registry/kvoperator/$2"
+    echo "Pushing $path/$2"
     skopeo copy --quiet --all "${push_options[@]}" "oci-archive:$folder/$(archive_of "$1")" "$target/$2" ||
-        fail "could not push to $registry. Check that you are logged in. For a registry without TLS, add --insecure."
+        fail "could not push to $path. $push_advice"
 }
 
 [ "$installs" = no ] || check_installation
 
 # If a tag moves, members that run it get other code at their next restart, without a snapshot.
-target=docker://$registry/kvoperator missing=()
+target=docker://$path missing=()
 for image in "${images[@]}"; do
     built=$(digest_of "oci-archive:$folder/$(archive_of "$image")") pushed=
     if [ "$overwrites" = no ] && ! pushed=$(pushed_digest "$image" 2> /dev/null); then
@@ -149,5 +187,5 @@ for image in "${images[@]}"; do
 done
 
 [ "$installs" = no ] || install_operator --wait ||
-    fail "the operator did not start. Run 'kubectl describe pods --namespace kv-operator'. If the nodes need a login" \
-        "for the registry, set imagePullSecrets. Then run this script again."
+    fail "the operator did not start. Run 'kubectl describe pods --namespace kv-operator'." \
+        "${pull_advice}If the nodes need a login for the registry, add --pull-secret. Then run this script again."

@@ -71,6 +71,8 @@ members:
   registry: ""
   # -- Repository of the kv-node image, without registry or tag. Each cluster's version is used as the tag.
   repository: kvoperator/kv-node
+  # -- Pull secrets for members, Jobs and archivers, as a list of { name: ... }. Each must exist in the cluster's namespace.
+  imagePullSecrets: []
   # -- Version of kv-node for new clusters that do not set one. Defaults to the chart's appVersion.
   defaultVersion: ""
   # -- Address that members listen on. The default includes IPv6. Use "$(POD_IP)" to listen only on the pod IP;

@@ -87,6 +87,11 @@ spec:
             # The name without a registry is not published. Members use it only if it was loaded onto their nodes.
             - { name: KV_OPERATOR_PULL_DEFAULT_IMAGE, value: "false" }
             {{- end }}
+            {{- with .Values.members.imagePullSecrets }}
+            {{- /* Not a flag, which the image of an earlier release would refuse. */}}
+            - name: KV_OPERATOR_IMAGE_PULL_SECRETS
+              value: "{{ range $index, $secret := . }}{{ if $index }},{{ end }}{{ $secret.name }}{{ end }}"
+            {{- end }}
             {{- $given := list }}
             {{- range .Values.extraEnv }}{{ $given = append $given .name }}{{ end }}
             {{- if not (has "NODE_NAME" $given) }}

@@ -71,7 +71,7 @@ public sealed record OperatorOptions
     [
         ("namespaces", "Comma-separated namespaces to watch (default: all).", (options, text) => options with
         {
-            Namespaces = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),
+            Namespaces = Items(text),
         }),
         ("health-address", "Listen address for /healthz and /readyz (default: 0.0.0.0:8081).",
             (options, text) => options with { HealthAddress = IPEndPoint.Parse(text) }),
@@ -106,6 +106,8 @@ public sealed record OperatorOptions
             {
                 Defaults = options.Defaults with { PullsDefaultImage = bool.Parse(text) },
             }),
+        ("image-pull-secrets", "Comma-separated pull secrets for clusters that do not set spec.imagePullSecrets.",
+            (options, text) => options with { Defaults = options.Defaults with { ImagePullSecrets = Items(text) } }),
         ("default-version", "kv-node release for new clusters that set neither spec.version nor spec.image.",
             (options, text) => options with { Defaults = options.Defaults with { DefaultVersion = text } }),
         ("cluster-domain", "DNS domain of the Kubernetes cluster (default: cluster.local).",
@@ -168,6 +170,9 @@ public sealed record OperatorOptions
             return options;
         }
     }
+
+    private static string[] Items(string text) =>
+        text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     private static int Number(string text, int minimum, int maximum) =>
         int.TryParse(text, CultureInfo.InvariantCulture, out int number) && number >= minimum && number <= maximum

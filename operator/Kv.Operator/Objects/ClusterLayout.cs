@@ -165,6 +165,11 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
             ? nameof(ImagePullPolicy.Never)
             : Spec.ImagePullPolicy.ToString();
 
+    public IList<V1LocalObjectReference>? PullSecrets() =>
+        Spec.ImagePullSecrets is null && defaults.ImagePullSecrets.Count > 0
+            ? [.. defaults.ImagePullSecrets.Select(name => new V1LocalObjectReference { Name = name })]
+            : Spec.ImagePullSecrets;
+
     public string PeerUrlOf(string member) => $"{PeerScheme}://{HostOf(member)}:{PeerPort}";
 
     public string ClientUrlOf(string member) => $"{ClientScheme}://{HostOf(member)}:{ClientPort}";

@@ -50,6 +50,7 @@ public static class MemberPod
 
         // Added outside the template, because these do not justify restarting members.
         container.ImagePullPolicy = layout.PullPolicyOf(layout.MemberImage);
+        pod.Spec.ImagePullSecrets = layout.PullSecrets();
         container.Env =
         [
             .. container.Env!,

@@ -16,6 +16,9 @@ public sealed record OperatorDefaults
     /// </summary>
     public bool PullsDefaultImage { get; init; } = true;
 
+    /// <summary>The pull secrets of clusters that name none. Each must exist in the cluster's namespace.</summary>
+    public IReadOnlyList<string> ImagePullSecrets { get; init; } = [];
+
     /// <summary>The release or etcd version for new clusters that do not specify one.</summary>
     public string DefaultVersion { get; init; } = Releases.Current;
 

@@ -88,7 +88,7 @@ internal static class BackupJob
         RestartPolicy = "Never",
         AutomountServiceAccountToken = false,
         EnableServiceLinks = false,
-        ImagePullSecrets = layout.Spec.ImagePullSecrets,
+        ImagePullSecrets = layout.PullSecrets(),
         NodeSelector = layout.Spec.Scheduling?.NodeSelector,
         Tolerations = layout.Spec.Scheduling?.Tolerations,
         PriorityClassName = layout.Spec.Scheduling?.PriorityClassName,

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Kv.Operator.Hosting;
 using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Plugin.Clusters;
@@ -68,6 +69,19 @@ public sealed class ProductionValuesTests : IDisposable
         Assert.Equal(policy, container.Text("imagePullPolicy"));
         Assert.Equal(
             doMembersPull, container.Items("env").All(each => each.Text("name") != "KV_OPERATOR_PULL_DEFAULT_IMAGE"));
+    }
+
+    [Fact]
+    public async Task The_operator_reads_the_pull_secrets_that_the_chart_gives_it()
+    {
+        const string Secrets = "members.imagePullSecrets[0].name=one,members.imagePullSecrets[1].name=two";
+        JsonObject container = (await _helm.RenderAsync(ChartFiles.Operator, "--set", Secrets))
+            .Single(each => each.Text("kind") == "Deployment").Items("spec", "template", "spec", "containers").Single();
+
+        var options = OperatorOptions.Parse(
+            [], name => container.Items("env").FirstOrDefault(each => each.Text("name") == name).Text("value"), out _);
+
+        Assert.Equal(["one", "two"], options.Defaults.ImagePullSecrets);
     }
 
     public void Dispose() => _helm.Dispose();

@@ -128,6 +128,22 @@ public sealed class GoldenTests
         Assert.Equal(MemberPod.HashOf(new ClusterLayout(cluster, Defaults)), MemberPod.HashOf(layout));
     }
 
+    [Theory]
+    [InlineData("small", "shared")]
+    [InlineData("full", "registry")]
+    public void Pods_without_a_pull_secret_get_the_default_and_that_restarts_no_member(string name, string secret)
+    {
+        V1KvCluster cluster = Layout(name).Cluster;
+        var layout = new ClusterLayout(cluster, Defaults with { ImagePullSecrets = ["shared"] });
+
+        V1Pod member = MemberPod.Build(layout, "demo-0", PodStart.FormCluster, "", isServing: true);
+        V1Job job = Operator.Snapshots.BackupJob.Build(layout, cluster, "job", serviceAccount: null);
+
+        Assert.Equal(secret, Assert.Single(member.Spec.ImagePullSecrets).Name);
+        Assert.Equal(secret, Assert.Single(job.Spec.Template.Spec.ImagePullSecrets).Name);
+        Assert.Equal(MemberPod.HashOf(new ClusterLayout(cluster, Defaults)), MemberPod.HashOf(layout));
+    }
+
     [Fact]
     public void A_newer_default_version_does_not_change_the_pod_hash()
     {
