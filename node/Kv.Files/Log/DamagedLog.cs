@@ -18,11 +18,13 @@ public sealed class DamagedLog : IDisposable
         {
             foreach (SegmentName name in disk.DirectoryExists(directory) ? SegmentName.In(disk, directory) : [])
             {
+                if (name.Sequence == ulong.MaxValue)
+                    CorruptDataException.Throw(directory, "'kv-node data detach' has not finished; run it again");
                 _files.Add(disk.Open(Path.Combine(directory, name.ToString()), FileAccessMode.ReadWrite));
                 _segments.Add(name, _files[^1]);
             }
         }
-        catch (IOException)
+        catch (Exception fault) when (fault is IOException or CorruptDataException)
         {
             _segments.Dispose();
             throw;

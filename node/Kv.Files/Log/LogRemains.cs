@@ -27,7 +27,7 @@ public sealed class LogRemains
     /// <summary>The last hard state that can be read.</summary>
     public LogState State { get; private set; }
 
-    /// <summary>The entries that follow the database's last one, up to the next damage.</summary>
+    /// <summary>The entries that follow the database's last one without a gap.</summary>
     public IReadOnlyList<LogEntry> Entries => _entries;
 
     /// <summary>The last snapshot record that the database covers.</summary>
@@ -125,9 +125,13 @@ public sealed class LogRemains
             return true;
         }
 
-        if (entry.Index > LastIndex + 1)
+        if (entry.Index > LastIndex + 1 || entry.Term < _applied.Term)
             return false;
+
+        // A lost record may have replaced the predecessor. Entries of one term always belong together.
         int kept = (int)(entry.Index - _applied.Index - 1);
+        if (!_hasApplied && kept > 0 && _entries[kept - 1].Term != entry.Term)
+            return false;
         _entries.RemoveRange(kept, _entries.Count - kept);
         _entries.Add(entry with { Data = data.ToArray() });
         return true;

@@ -25,7 +25,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             }
             catch (IOException fault) when (LinuxCalls.IsBadSector(fault))
             {
-                throw new CorruptDataException(segments[i].Path, fault.Message);
+                throw new CorruptDataException(segments[i].Path, fault.Message) { MayBeCached = true };
             }
         }
 

@@ -63,6 +63,13 @@ public sealed class PageFile : IDisposable
 
     internal CommittedState Current => _current;
 
+    /// <summary>Searches a file that may have bad sectors. Returns false if the search has met one.</summary>
+    public static bool TrySearch(IDisk disk, string path, Action<ReadTransaction> search)
+    {
+        using PageFile pages = Open(disk, path, new PageFileOptions { ReadOnly = true });
+        return new PageProbe(pages).Run(pages._current, search) is null;
+    }
+
     /// <summary>Opens the file, or creates it if it is missing or empty. Throws <see cref="PageFileLockedException"/>
     /// if another process has locked it, and <see cref="CorruptDataException"/> if it is corrupt.
     /// Unless it is read-only, all rows are compared with the checksum, or give it if it is not known.</summary>

@@ -27,6 +27,15 @@ public sealed record DatabaseDamage(string Finding, DamageKind Kind = DamageKind
     /// <summary>The IDs of the majority whose hash differs. Empty if the member detected the damage itself.</summary>
     public IReadOnlyList<ulong> OutvotedBy { get; private init; } = [];
 
+    /// <summary>Whether a person or a replaced file has vouched for the WAL, so that a copy needs no barrier.</summary>
+    public bool IsLogTrusted { get; private init; }
+
+    /// <summary>Whether the database has entries that the cluster lacks, so that no copy may replace it.</summary>
+    public bool IsAhead { get; init; }
+
+    public static DatabaseDamage WithTrustedLog(string finding) =>
+        new(finding, DamageKind.Disk) { IsLogTrusted = true };
+
     public static DatabaseDamage Of(CorruptDataException damage) =>
         new(damage.Message, damage.MayBeCached ? DamageKind.Disk : DamageKind.Rows);
 
@@ -39,7 +48,8 @@ public sealed record DatabaseDamage(string Finding, DamageKind Kind = DamageKind
 
 /// <summary>Marker files that record whether a member's database is damaged or an unconfirmed copy. Thread-safe.
 /// <code>
-/// member/damaged              line 1: "rows", "disk", "log", or "outvoted" and the majority's IDs; line 2: the finding
+/// member/damaged              line 1: "rows", "disk", "log", "trusted-log", "ahead", or "outvoted" and IDs
+///                             line 2: the finding
 /// member/unconfirmed-INDEX    empty; the file came from a peer at that index, and has not been compared since
 /// </code></summary>
 public sealed class MemberMarks(IDisk disk, MemberFiles files)
@@ -100,9 +110,13 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
 
     public void MarkDamage(DatabaseDamage damage)
     {
-        string kind = damage.Kind == DamageKind.Outvoted
-            ? $"outvoted {string.Join(' ', damage.OutvotedBy.Select(id => $"{id:x}"))}"
-            : damage.Kind == DamageKind.Disk ? "disk" : damage.Kind == DamageKind.Log ? "log" : "rows";
+        string kind = damage switch
+        {
+            { Kind: DamageKind.Outvoted } => $"outvoted {string.Join(' ', damage.OutvotedBy.Select(id => $"{id:x}"))}",
+            { Kind: DamageKind.Log } => damage.IsAhead ? "ahead" : "log",
+            { Kind: DamageKind.Disk } => damage.IsLogTrusted ? "trusted-log" : "disk",
+            _ => "rows",
+        };
         string unfinished = files.DamageMark + ".tmp";
         using (IFile file = disk.Open(unfinished, FileAccessMode.Create))
         {
@@ -123,10 +137,14 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
         string[] lines = Encoding.UTF8.GetString(bytes, 0, file.Read(0, bytes)).Split('\n', 2);
         string[] words = lines[0].Split(' ');
         string finding = lines is [_, { Length: > 0 } text] ? text.Trim() : "no finding is recorded";
-        DamageKind kind = words[0] switch { "disk" => DamageKind.Disk, "log" => DamageKind.Log, _ => DamageKind.Rows };
-        return words.Length > 1
-            ? DatabaseDamage.Outvoted(finding, Array.ConvertAll(words[1..], ParseNumber))
-            : new DatabaseDamage(finding, kind);
+        return words switch
+        {
+            [_, _, ..] => DatabaseDamage.Outvoted(finding, Array.ConvertAll(words[1..], ParseNumber)),
+            ["log" or "ahead"] => new(finding, DamageKind.Log) { IsAhead = words[0] == "ahead" },
+            ["trusted-log"] => DatabaseDamage.WithTrustedLog(finding),
+            ["disk"] => new(finding, DamageKind.Disk),
+            _ => new(finding),
+        };
     }
 
     /// <exception cref="CorruptDataException">The database file is marked as damaged.</exception>

@@ -15,10 +15,10 @@ namespace Kv.Replication;
 /// step                                                  the start after a crash in this step
 /// mark the database as a copy, set the old file aside   repairs again
 /// record a snapshot, if the WAL lacks the copy's entry  the same
-/// remove the mark of the damage                         finds no database, and repairs again
-/// rename the copy to db                                 continues from the copy
+/// mark the WAL as trusted                               repairs again, without a barrier
+/// rename the copy to db, remove the mark                verifies the copy, and continues from it
 /// </code>
-/// A WAL that does not open is replaced in the second step. If entries may be lost, a mark says so until then.
+/// A WAL that does not open is replaced in the second step. Until then, a mark keeps the old file's evidence.
 /// </summary>
 public sealed class DatabaseRepair : IDisposable
 {
@@ -123,18 +123,18 @@ public sealed class DatabaseRepair : IDisposable
                 break;
             case RepairStep.FindLostEntries evidence:
                 evidence.Result = FindEvidence();
+                if (_damage.IsLogTrusted && evidence.Result != LogEvidence.Lost)
+                    evidence.Result = LogEvidence.Whole;
                 break;
             case RepairStep.KeepRestOfLog keep:
-                keep.Source = DoesLogOpen() ? RepairSource.InPlace
+                keep.Source = DoesLogOpen(keep) ? RepairSource.InPlace
                     : _rebuild?.TryHeal(() => Verify() == FileCondition.Sound) == true ? RepairSource.RestOfLog
                     : null;
-                keep.HadReadErrors = _rebuild is { Remains.HasReadErrors: true };
+                keep.HadReadErrors |= _rebuild is { Remains.HasReadErrors: true };
                 break;
             case RepairStep.RequireIndex require:
                 _barrier = require.Index;
-                require.IsOwnAhead = IsLogSuspect && _barrier > 0
-                    && LogRebuild.ReadOwn(_disk, _files, LogRebuild.SnapshotOf)?.Id.Index >= _barrier
-                    && Verify() == FileCondition.Sound;
+                require.IsOwnAhead = _damage.IsAhead || TryMarkAhead();
                 break;
             case RepairStep.Rewrite rewrite:
                 rewrite.IsDone = TryRewrite(rewrite.From == RepairSource.PageCache);
@@ -205,15 +205,27 @@ public sealed class DatabaseRepair : IDisposable
         }
     }
 
-    private bool DoesLogOpen()
+    // The cluster's index grows, so a later start could no longer tell.
+    private bool TryMarkAhead()
+    {
+        bool isAhead = IsLogSuspect && _barrier > 0
+            && LogRebuild.ReadOwn(_disk, _files, LogRebuild.SnapshotOf)?.Id.Index >= _barrier
+            && Verify() == FileCondition.Sound;
+        if (isAhead)
+            new MemberMarks(_disk, _files).MarkDamage(new(_damage.Finding, DamageKind.Log) { IsAhead = true });
+        return isAhead;
+    }
+
+    private bool DoesLogOpen(RepairStep.KeepRestOfLog step)
     {
         try
         {
             return LogRebuild.ReadOwn(_disk, _files, LogRebuild.SnapshotOf) is { } own
                 && MemberLog.Continues(_disk, _files, own.Id.Index);
         }
-        catch (CorruptDataException)
+        catch (CorruptDataException damage)
         {
+            step.HadReadErrors = damage.MayBeCached;
             return false;
         }
     }
@@ -243,7 +255,8 @@ public sealed class DatabaseRepair : IDisposable
             return LogEvidence.Lost;
         try
         {
-            ulong applied = _applied ??= MemberLog.HasDatabase(_disk, _files) ? ReadApplied() : 0;
+            ulong applied = _applied ??=
+                MemberLog.HasDatabase(_disk, _files) ? StoreSnapshot.ReadIndex(_disk, _files.PageFile) : 0;
             Loss = applied > _contents.LastIndex ? MemberLog.LostEntries(_files, _contents.LastIndex, applied) : null;
             return Loss is not null ? LogEvidence.Lost : applied > 0 ? LogEvidence.Whole : LogEvidence.None;
         }
@@ -256,19 +269,6 @@ public sealed class DatabaseRepair : IDisposable
         {
             return LogEvidence.Unreadable;
         }
-    }
-
-    private ulong ReadApplied()
-    {
-        // A bad sector fails these reads. Under the mapping, it would kill the process with SIGBUS.
-        using (IFile file = _disk.Open(_files.PageFile, FileAccessMode.Read))
-        {
-            byte[] piece = new byte[CopyBytes];
-            for (long offset = 0; offset < file.Length; offset += CopyBytes)
-                file.Read(offset, piece);
-        }
-
-        return StoreSnapshot.ReadIndex(_disk, _files.PageFile);
     }
 
     // A transfer that a crash has interrupted would take the room of the next.
@@ -319,16 +319,21 @@ public sealed class DatabaseRepair : IDisposable
         var marks = new MemberMarks(_disk, _files);
         if (isFromPeer)
             marks.MarkCopy(snapshot!.Id.Index);
-        if (isFromPeer && _barrier > 0)
-            marks.MarkDamage(IsOutvoted ? _damage : _damage with { Kind = isLost ? DamageKind.Log : _damage.Kind });
+        var trusted = DatabaseDamage.WithTrustedLog(_damage.Finding);
+        if (!IsOutvoted)
+            marks.MarkDamage(isLost ? new(_damage.Finding, DamageKind.Log) : _barrier > 0 ? _damage : trusted);
         PutAside();
         if (_log is null)
             _rebuild!.BeginAfter(Identity, snapshot!);
         else if (snapshot!.Id.Index > _contents.From.Index && TermAt(snapshot.Id.Index) != snapshot.Id.Term)
             Record(_log, snapshot);
-        marks.ClearDamage();
+        if (IsOutvoted)
+            marks.ClearDamage(); // the next copy then needs a barrier
+        else
+            marks.MarkDamage(trusted);
         _disk.Rename(copy, _files.PageFile);
         _disk.SyncDirectory(_files.Snapshots);
+        marks.ClearDamage();
         return true;
     }
 

@@ -233,9 +233,10 @@ public static class RepairProtocol
                 var barrier = new RepairStep.Barrier(source);
                 yield return barrier;
 
-                // Where no barrier is possible, a WAL is trusted unless something speaks against it.
+                // Where no barrier is possible, a WAL is trusted unless something speaks against it. The first round
+                // gives the other peers their chance.
                 _hasRefused[source] = barrier.IsRefused && evidence == LogEvidence.Lost;
-                if (_hasRefused[source] || barrier is { Index: null, IsRefused: false })
+                if (_hasRefused[source] || (barrier.Index is null && (!barrier.IsRefused || _round == 0)))
                     yield break;
                 var require = new RequireIndex(barrier.Index ?? 0);
                 yield return require;

@@ -144,9 +144,9 @@ internal static partial class CorruptionLog
 
     [LoggerMessage(
         LogLevel.Error,
-        "this member may have lost entries, so it waits for a quorum of the others; start them. If they are damaged "
-        + "or lost too, start the best member with --force-new-cluster, after 'kv-node data accept' if it is damaged")]
-    public static partial void AwaitingQuorum(ILogger log);
+        "this member may have lost entries, so it waits for a quorum of the others; start them. If they cannot "
+        + "return, stop this member and run the command on its directory, which may lose writes")]
+    public static partial void AwaitingQuorum(ILogger log, string command);
 
     [LoggerMessage(LogLevel.Error, "a file is damaged; this member still runs, but may not start again")]
     public static partial void DamagedFile(ILogger log, string finding, string remedy);

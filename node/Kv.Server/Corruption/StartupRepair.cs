@@ -96,7 +96,7 @@ internal sealed class StartupRepair(
                 break;
             case RepairStep.Wait wait:
                 if (wait.IsOverdue && attempt.LacksQuorum)
-                    CorruptionLog.AwaitingQuorum(diagnostics.Log);
+                    CorruptionLog.AwaitingQuorum(diagnostics.Log, attempt.AcceptCommand);
                 else if (wait.IsOverdue && attempt.Condition != FileCondition.Unreadable)
                     CorruptionLog.StillWaiting(diagnostics.Log);
                 await Task.Delay(wait.Time, time, stop);
@@ -241,11 +241,14 @@ internal sealed class StartupRepair(
         CorruptDataException loss = attempt.Repair.Loss ?? attempt.Found;
         string too = attempt.Kind == DamageKind.Log ? "" : ". The database has failed a check too";
         string advice = attempt.Urls.Length > 0
-            ? $"No peer can repair it: {attempt.ListRefusals()}; {Replace}"
-            : $"If there is no better copy, 'kv-node data accept {_files.Root}' keeps what is left";
+            ? $"No peer can repair it: {attempt.ListRefusals()}; {Replace}. If the others have no quorum for that"
+            : "If there is no better copy";
+        string command = attempt.Repair.Identity.ClusterId == 0
+            ? $"snapshot restore --skip-hash-check {_files.PageFile}"
+            : $"data accept {_files.Root}";
         return new MemberExitException(
             loss.Place == _files.Log ? ExitReason.EntriesLost : ExitReason.LogDamaged,
-            $"{loss.Message}{too}. {advice}");
+            $"{loss.Message}{too}. {advice}, 'kv-node {command}' keeps what is left");
     }
 
     // The advice is for a member that cannot repair itself.
@@ -276,6 +279,9 @@ internal sealed class StartupRepair(
         public string LastUrl { get; set; } = "";
 
         public FileCondition? Condition { get; set; }
+
+        public string AcceptCommand =>
+            Repair is { IsLogSuspect: false, Loss: null } ? "kv-node data accept --log-only" : "kv-node data accept";
 
         public string ListRefusals() => string.Join(", ", Refusals.Keys.Select(url => $"{url} ({Refusals[url]})"));
     }

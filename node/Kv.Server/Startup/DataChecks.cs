@@ -6,6 +6,7 @@ using Kv.Server.Configuration;
 using Kv.Server.Corruption;
 using Kv.Server.Observers;
 using Kv.Server.Opening;
+using Kv.Store;
 
 namespace Kv.Server.Startup;
 
@@ -70,7 +71,10 @@ internal sealed class DataChecks(
         var losses = new LostEntryWatch(TimeProvider.System, configuration.Timing.Election);
         replicated.Contradicted += contradiction =>
         {
-            if (losses.OnFound(contradiction) is { } loss)
+            // One of two voters can elect nobody without the other, which has every committed entry.
+            IReadOnlyList<ClusterMember> members = member.Store.Members.Members;
+            bool isOneOfTwo = members.Count > 0 && !RepairProtocol.CanCommitWithout(member.MemberId, members);
+            if (!isOneOfTwo && losses.OnFound(contradiction) is { } loss)
                 damage.OnFound(loss);
         };
         return resolver;

@@ -68,9 +68,18 @@ internal sealed class DataCommands(
     private Command Accept()
     {
         var path = new Argument<string>("path") { Description = "a data directory, or a database or snapshot file" };
-        var command = new Command("accept", "Takes damaged data as it is, when no better copy exists") { path, _wal };
+        var log = new Option<bool>("--log-only") { Description = "trust the WAL, and fetch any peer's database" };
+        var command = new Command("accept", "Takes damaged data as it is, when no better copy exists")
+        {
+            path, _wal, log,
+        };
         command.SetAction(parsed => guard(() =>
-            error.WriteLine(DamageAcceptance.Run(disk, parsed.GetRequiredValue(path), parsed.GetValue(_wal) ?? ""))));
+        {
+            (string place, string wal) = (parsed.GetRequiredValue(path), parsed.GetValue(_wal) ?? "");
+            error.WriteLine(parsed.GetValue(log)
+                ? DamageAcceptance.TrustLog(disk, new MemberFiles(place, wal))
+                : DamageAcceptance.Run(disk, place, wal));
+        }));
         return command;
     }
 

@@ -35,6 +35,23 @@ internal static class DamageAcceptance
         return done.Count > 0 ? string.Join('\n', done) : $"{file} has no known damage: nothing to accept";
     }
 
+    /// <summary>Lets a member without a usable database take that of any peer, without a quorum.</summary>
+    public static string TrustLog(IDisk disk, MemberFiles files)
+    {
+        var marks = new MemberMarks(disk, files);
+        DatabaseDamage damage = marks.ReadDamage() ?? new("'data accept --log-only' has given up the database");
+        using DatabaseRepair repair = DatabaseRepair.Begin(disk, files, damage, new LogOptions())
+            ?? throw new CommandFailedException($"{files.Log} has no WAL; check the path and --wal-dir");
+        var evidence = new RepairStep.FindLostEntries();
+        repair.Run(evidence);
+        if (evidence.Result == LogEvidence.Lost)
+            throw new CommandFailedException($"cannot trust {files.Log}: it is damaged, or lacks entries");
+        if (evidence.Result == LogEvidence.Whole)
+            return $"the database shows that {files.Log} is whole: nothing to accept";
+        marks.MarkDamage(DatabaseDamage.WithTrustedLog(damage.Finding));
+        return $"accepted {files.Log}; at its next start, the member fetches the database of any peer";
+    }
+
     private static string AcceptLog(LogRebuild log, MemberFiles files) => log.TryKeepRemains()
         ? $"replaced {files.Log}, and kept {log.Remains.Entries.Count} entries that the database lacked"
             + (log.Remains.IsWhole ? "" : "; later writes may be lost")

@@ -16,9 +16,12 @@ internal static class AcceptCommand
 
     private static readonly Argument<string> Damaged = new("member") { Description = "the member whose data to keep" };
 
+    private static readonly Option<bool> LogOnly =
+        new("--log-only") { Description = "trust the member's log, and let it fetch any peer's database" };
+
     public static Subcommand It { get; } = Subcommand.Of(
         "accept", "Takes a member's damaged data as it is, when no better copy exists",
-        [Cluster, Damaged, Yes, Minutes], RunAsync);
+        [Cluster, Damaged, LogOnly, Yes, Minutes], RunAsync);
 
     private static async Task<int> RunAsync(Invocation run)
     {
@@ -34,8 +37,10 @@ internal static class AcceptCommand
         }
 
         run.Screen.Line(
-            $"{member} will keep its data with the damage, and the other members may copy it. Values may be wrong, " +
-            "and the latest writes may be lost. If you have a backup or a sound member, use that instead.",
+            run.Of(LogOnly)
+                ? $"{member} will vote with its log as it is. If that has lost its end, writes may be lost."
+                : $"{member} will keep its data with the damage, and the other members may copy it. Values may be " +
+                    "wrong, and the latest writes may be lost. A backup may be the better choice.",
             Tone.Warning);
         await run.Change.ConfirmAsync();
         ClusterChange always = run.Change with { Kubectl = run.Kubectl with { Interrupted = default } };
@@ -59,7 +64,7 @@ internal static class AcceptCommand
 
     private static async Task<string> AcceptAsync(Invocation run, Kubectl always, JsonNode member)
     {
-        string pod = $"pod/{(await always.CreateAsync(PodLike(member))).Name()}";
+        string pod = $"pod/{(await always.CreateAsync(PodLike(member, run.Of(LogOnly)))).Name()}";
         try
         {
             run.Screen.Line($"Waiting for {pod}. {run.Name} is paused meanwhile.");
@@ -77,12 +82,17 @@ internal static class AcceptCommand
     private static long? ExitCodeOf(JsonNode pod) => pod.Items("status.containerStatuses")
         .FirstOrDefault(each => each.Text("name") == Container).Number("state.terminated.exitCode");
 
-    private static JsonObject PodLike(JsonNode member)
+    private static JsonObject PodLike(JsonNode member, bool isLogOnly)
     {
         JsonObject spec = member["spec"]!.DeepClone().AsObject();
         JsonObject node = spec.Items("containers").First(each => each.Text("name") == Container).DeepClone().AsObject();
         string[] flags = [.. node.Items("args").Select(each => each.Text())];
-        node["args"] = new JsonArray("data", "accept", ValueOf("--data-dir="), "--wal-dir", ValueOf("--wal-dir="));
+        string[] arguments =
+        [
+            "data", "accept", Named("--data-dir=").Single().Split('=')[1], .. Named("--wal-dir="),
+            .. isLogOnly ? new[] { LogOnly.Name } : [],
+        ];
+        node["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
         foreach (string field in (string[])["startupProbe", "livenessProbe", "readinessProbe", "ports"])
             node.Remove(field);
         foreach (string field in (string[])["initContainers", "ephemeralContainers", "hostname", "subdomain"])
@@ -102,7 +112,6 @@ internal static class AcceptCommand
             ["spec"] = spec,
         };
 
-        string ValueOf(string flag) =>
-            Array.Find(flags, each => each.StartsWith(flag, StringComparison.Ordinal))?[flag.Length..] ?? "";
+        IEnumerable<string> Named(string flag) => flags.Where(each => each.StartsWith(flag, StringComparison.Ordinal));
     }
 }

@@ -75,6 +75,20 @@ public sealed class LostLogTests
         await cluster.MustAgreeAsync();
     }
 
+    [Fact]
+    public async Task A_member_without_a_database_needs_no_quorum_once_its_log_is_accepted()
+    {
+        await using TestCluster cluster = await StartAsync("ours ours ours");
+        await cluster.StopAsync("m2");
+        await cluster.StopAsync("m3");
+        await File.WriteAllBytesAsync(cluster.DatabaseOf("m3"), new byte[1 << 16]);
+
+        (await NodeProgram.Ours.RunAsync("data", "accept", "--log-only", cluster.DirectoryOf("m3"))).MustSucceed();
+        await cluster.RestartAsync("m3");
+
+        await MustRepairAsync(cluster, "m3");
+    }
+
     private static string SegmentOf(TestCluster cluster, string name) =>
         Directory.GetFiles(Path.Combine(cluster.DirectoryOf(name), "member", "wal"), "*.wal").Single();
 }

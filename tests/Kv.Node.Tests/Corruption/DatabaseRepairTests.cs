@@ -38,7 +38,10 @@ public sealed class DatabaseRepairTests
             if (Record.Exception(() => MemberLog.Find(world.Disk, Files)) is { } found)
             {
                 Assert.True(hasCrashed && Files.IsInDatabase(Assert.IsType<CorruptDataException>(found)));
-                Assert.Null(world.Repair(Rows));
+                DatabaseDamage mark = new MemberMarks(world.Disk, Files).ReadDamage()!;
+                Assert.True(mark.IsLogTrusted || world.Disk.FileExists(Files.PageFile));
+                if (world.RunAlone(mark, peers: 0) is not RepairStep.Reopen)
+                    Assert.Null(world.Repair(mark));
             }
 
             LogState after = LogReader.Summarize(world.Disk, Files.Log).State;
@@ -305,6 +308,7 @@ public sealed class DatabaseRepairTests
         repair.Run(step);
 
         Assert.Equal(isAhead, step.IsOwnAhead);
+        Assert.Equal(isAhead, new MemberMarks(world.Disk, Files).ReadDamage() is { IsAhead: true });
     }
 
     /// <summary>A cluster with a stopped follower whose database has a changed value, and a copy of the leader's.
