@@ -15,8 +15,9 @@ public static unsafe class CpuCache
     {
         fixed (byte* start = bytes)
         {
-            for (int offset = 0; offset < Math.Min(bytes.Length, BytesMax); offset += LineBytes)
-                Prefetch(start + (uint)offset);
+            byte* end = unchecked(start + Math.Min(bytes.Length, BytesMax));
+            for (byte* line = start; line < end; line = unchecked(line + LineBytes))
+                Prefetch(line);
         }
     }
 

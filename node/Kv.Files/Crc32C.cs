@@ -1,85 +1,118 @@
 using System.Numerics;
-using System.Runtime.InteropServices;
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 
 namespace Kv.Files;
 
 /// <summary>CRC-32 with Castagnoli's polynomial, as Go's <c>hash/crc32</c> computes it: <c>Append(Append(0, a), b)</c>
-/// is the checksum of a followed by b, so a chain may be continued from its last value.</summary>
-public static class Crc32C
+/// is the checksum of a followed by b, so a chain may be continued from its last value.
+/// <para>The CRC instruction has a latency of three cycles and a throughput of one per cycle. So the data is cut into
+/// three equal blocks, which are processed in parallel. A multiplication moves a block's checksum past the later
+/// blocks.</para></summary>
+public static unsafe class Crc32C
 {
-    // The CRC instruction has a latency of three cycles and a throughput of one per cycle, so three blocks are
-    // processed in parallel.
-    private const int BlockBytes = 192;
-    private const int ByteValues = 256;
+    private const int BlockWordsMin = 8;
+    private const int BlockWordsMax = 512;
 
-    // What each byte of a checksum becomes after a block of zeros.
-    private static readonly uint[] AfterBlock = TabulateAfterBlock();
+    // Element n moves a checksum past n + 1 words. It is x^(64n + 31), and reducing the product adds the other 33.
+    private static readonly uint[] Factors = TabulateFactors();
 
-    private interface IStep
+    private interface IProcessor
     {
         static abstract ulong Add(ulong crc, ulong word);
+
+        static abstract uint Add(uint crc, byte value);
+
+        /// <summary>Multiplies two numbers of 32 bits without carries.</summary>
+        static abstract ulong Multiply(ulong left, ulong right);
     }
 
     public static uint Compute(ReadOnlySpan<byte> data) => Append(0, data);
 
-    // Use the SSE 4.2 intrinsic directly: under native AOT, BitOperations checks the CPU's features for every word.
+    // Use the intrinsics directly: under native AOT, BitOperations checks the CPU's features for every word.
     public static uint Append(uint crc, ReadOnlySpan<byte> data) =>
-        Sse42.X64.IsSupported ? Append<X64Step>(crc, data) : Append<AnyStep>(crc, data);
+        Sse42.X64.IsSupported && Pclmulqdq.IsSupported ? Append<X64>(crc, data, Factors) : AppendPortably(crc, data);
 
-    private static uint Append<TStep>(uint crc, ReadOnlySpan<byte> data)
-        where TStep : struct, IStep
-    {
-        crc = ~crc;
-        for (; data.Length >= 3 * BlockBytes; data = data[(3 * BlockBytes)..])
-            crc = AppendBlocks<TStep>(crc, data);
-        for (; data.Length >= sizeof(ulong); data = data[sizeof(ulong)..])
-            crc = (uint)TStep.Add(crc, MemoryMarshal.Read<ulong>(data));
-        foreach (byte value in data)
-            crc = BitOperations.Crc32C(crc, value);
-        return ~crc;
-    }
+    internal static uint AppendPortably(uint crc, ReadOnlySpan<byte> data) => Append<Portable>(crc, data, Factors);
 
-    private static uint AppendBlocks<TStep>(ulong first, ReadOnlySpan<byte> blocks)
-        where TStep : struct, IStep
+    // The table is a parameter. Reading the field here may call its initializer, and for that call the compiler would
+    // keep the loop's checksums on the stack, at half the speed.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static uint Append<T>(uint crc, ReadOnlySpan<byte> data, uint[] factors)
+        where T : struct, IProcessor
     {
-        const int Words = BlockBytes / sizeof(ulong);
-        ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(blocks)[..(3 * Words)];
-        (ulong second, ulong third) = (0, 0);
-        for (int at = 0; at < Words; at++)
+        fixed (byte* start = data)
         {
-            first = TStep.Add(first, words[at]);
-            second = TStep.Add(second, words[at + Words]);
-            third = TStep.Add(third, words[at + (2 * Words)]);
-        }
+            unchecked
+            {
+                ulong first = ~crc;
+                ulong* at = (ulong*)start;
+                nuint words = (uint)data.Length / sizeof(ulong);
+                while (words >= 3 * BlockWordsMin)
+                {
+                    nuint block = Math.Min(words / 3, BlockWordsMax);
+                    nuint twoBlocks = 2 * block;
+                    (ulong second, ulong third) = (0, 0);
+                    for (ulong* end = at + block; at < end; at++)
+                    {
+                        first = T.Add(first, *at);
+                        second = T.Add(second, at[block]);
+                        third = T.Add(third, at[twoBlocks]);
+                    }
 
-        return SkipBlock(SkipBlock((uint)first) ^ (uint)second) ^ (uint)third;
+                    ulong moved = T.Multiply(first, factors[twoBlocks - 1]) ^ T.Multiply(second, factors[block - 1]);
+                    first = T.Add(0UL, moved) ^ third;
+                    at += twoBlocks;
+                    words -= 3 * block;
+                }
+
+                for (; words > 0; words--)
+                    first = T.Add(first, *at++);
+                crc = (uint)first;
+                for (byte* rest = (byte*)at; rest < start + data.Length; rest++)
+                    crc = T.Add(crc, *rest);
+                return ~crc;
+            }
+        }
     }
 
-    private static uint SkipBlock(uint crc) =>
-        AfterBlock[crc & 0xFF] ^ AfterBlock[ByteValues + ((crc >> 8) & 0xFF)]
-        ^ AfterBlock[(2 * ByteValues) + ((crc >> 16) & 0xFF)] ^ AfterBlock[(3 * ByteValues) + (crc >> 24)];
-
-    private static uint[] TabulateAfterBlock()
+    private static uint[] TabulateFactors()
     {
-        uint[] table = new uint[sizeof(uint) * ByteValues];
-        for (int index = 0; index < table.Length; index++)
-        {
-            table[index] = (uint)(index % ByteValues) << (8 * (index / ByteValues));
-            for (int at = 0; at < BlockBytes; at += sizeof(ulong))
-                table[index] = BitOperations.Crc32C(table[index], 0UL);
-        }
-
-        return table;
+        uint[] factors = new uint[2 * BlockWordsMax];
+        factors[0] = 1; // bit 0 is x^31
+        for (int index = 1; index < factors.Length; index++)
+            factors[index] = BitOperations.Crc32C(factors[index - 1], 0UL);
+        return factors;
     }
 
-    private readonly struct X64Step : IStep
+    private readonly struct X64 : IProcessor
     {
         public static ulong Add(ulong crc, ulong word) => Sse42.X64.Crc32(crc, word);
+
+        public static uint Add(uint crc, byte value) => Sse42.Crc32(crc, value);
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public static ulong Multiply(ulong left, ulong right) =>
+            Pclmulqdq.CarrylessMultiply(Vector128.CreateScalar(left), Vector128.CreateScalar(right), 0).ToScalar();
     }
 
-    private readonly struct AnyStep : IStep
+    private readonly struct Portable : IProcessor
     {
-        public static ulong Add(ulong crc, ulong word) => BitOperations.Crc32C((uint)crc, word);
+        public static ulong Add(ulong crc, ulong word) => BitOperations.Crc32C(unchecked((uint)crc), word);
+
+        public static uint Add(uint crc, byte value) => BitOperations.Crc32C(crc, value);
+
+        // Each part has only every fourth bit, so the carries of an ordinary product fall into bits that are masked.
+        public static ulong Multiply(ulong left, ulong right)
+        {
+            const ulong Bits = 0x1111_1111_1111_1111;
+            var (l0, l1, l2, l3) = (left & Bits, left & (Bits << 1), left & (Bits << 2), left & (Bits << 3));
+            var (r0, r1, r2, r3) = (right & Bits, right & (Bits << 1), right & (Bits << 2), right & (Bits << 3));
+            return unchecked((((l0 * r0) ^ (l1 * r3) ^ (l2 * r2) ^ (l3 * r1)) & Bits)
+                | (((l0 * r1) ^ (l1 * r0) ^ (l2 * r3) ^ (l3 * r2)) & (Bits << 1))
+                | (((l0 * r2) ^ (l1 * r1) ^ (l2 * r0) ^ (l3 * r3)) & (Bits << 2))
+                | (((l0 * r3) ^ (l1 * r2) ^ (l2 * r1) ^ (l3 * r0)) & (Bits << 3)));
+        }
     }
 }

@@ -205,19 +205,25 @@ internal ref struct RangeReader
         scan.Dispose();
     }
 
-    // All rows are found first, so that the next ones can be on their way from memory while one is verified.
+    // A row is verified a few lookups after it was found. It arrives from memory meanwhile, and the processor computes
+    // checksums while the next lookups wait for their pages.
     private readonly void AddRows(int first, ref BucketSeekHint hint)
     {
         const int RowsAhead = 3;
         ReadOnlySpan<KeyState> states = CollectionsMarshal.AsSpan(_states);
         SliceList slices = _reply.Slices;
-        foreach (ref readonly KeyState state in states)
-            slices.Add(_view.FindUnverified(state.Modified, ref hint));
-        for (int index = 0; index < states.Length; index++)
+        for (int index = -RowsAhead; index < states.Length; index++)
         {
-            if (index + RowsAhead < states.Length && slices[first + index + RowsAhead] is { IsInPages: true } ahead)
-                CpuCache.Prefetch(ahead.Mapped);
-            _view.Verify(states[index].Row, slices[first + index]);
+            if (index + RowsAhead < states.Length)
+            {
+                ValueSlice ahead = _view.FindUnverified(states[index + RowsAhead].Modified, ref hint);
+                slices.Add(ahead);
+                if (ahead.IsInPages)
+                    CpuCache.Prefetch(ahead.Mapped);
+            }
+
+            if (index >= 0)
+                _view.Verify(states[index].Row, slices[first + index]);
         }
     }
 
