@@ -104,4 +104,18 @@ public interface IFileView : IDisposable
     unsafe byte* Start { get; }
 
     long ReservedBytes { get; }
+
+    /// <summary>From now on, touching a page that is not in memory reads only that page.</summary>
+    void AdviseRandom()
+    {
+    }
+
+    /// <summary>Whether <see cref="Load"/> is worth its cost: the kernel does not read ahead, and this thread has had
+    /// to read from a disk since one of its last few calls.</summary>
+    bool IsCold() => false;
+
+    /// <summary>Begins to read a range into memory. It is only a hint, and never fails.</summary>
+    void Load(long offset, long bytes)
+    {
+    }
 }

@@ -20,6 +20,10 @@ internal static partial class LinuxCalls
     public const int MapNoReserve = 0x4000;
     public static readonly nint MapFailed = -1;
 
+    public const int AdviceRandom = 1;
+    public const int AdviceWillNeed = 3;
+    public const int UsageOfThread = 1;
+
     public const int LockExclusive = 2;
     public const int LockNonBlocking = 4;
     public const int LockRelease = 8;
@@ -89,6 +93,12 @@ internal static partial class LinuxCalls
     [LibraryImport(LibC, EntryPoint = "munmap", SetLastError = true)]
     public static partial int Unmap(nint address, nuint length);
 
+    [LibraryImport(LibC, EntryPoint = "madvise")]
+    public static partial int Advise(nint address, nuint length, int advice);
+
+    [LibraryImport(LibC, EntryPoint = "getrusage")]
+    public static partial int GetUsage(int who, out Usage usage);
+
     /// <summary>Creates an exception from the last errno, naming the action and the path.</summary>
     public static IOException Failure(string action, string path) =>
         Failure(action, path, Marshal.GetLastPInvokeError());
@@ -124,6 +134,17 @@ internal static partial class LinuxCalls
 
         [FieldOffset(136)]
         public ulong Device;
+    }
+
+    /// <summary>Fields of <c>struct rusage</c>.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 144)]
+    public struct Usage
+    {
+        [FieldOffset(72)]
+        public long MajorFaults;
+
+        [FieldOffset(88)]
+        public long BlocksRead;
     }
 
     /// <summary><c>struct pollfd</c>.</summary>

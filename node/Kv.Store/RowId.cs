@@ -15,6 +15,9 @@ internal readonly record struct RowId(long Main, int Sub, uint Checksum)
     {
         Span<byte> key = stackalloc byte[Revision.DeletionBytes];
         key = key[..revision.Encode(key, isDelete)];
-        return new RowId(revision.Main, (int)revision.Sub, RowChecksum.TermOf(Seed, key, value, isBucket: false));
+        return new RowId(revision.Main, (int)revision.Sub, ChecksumOf(key, value));
     }
+
+    public static uint ChecksumOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        RowChecksum.TermOf(Seed, key, value, isBucket: false);
 }

@@ -54,6 +54,7 @@ public readonly struct Bucket
         }
 
         value = hint.Value;
+        ReadAhead.OnValue(State, value);
         return true;
     }
 

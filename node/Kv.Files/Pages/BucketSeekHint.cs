@@ -6,10 +6,11 @@ public ref struct BucketSeekHint
 {
     private const int LeavesAhead = 3;
 
-    private readonly Page _leaf;
     private readonly Page _parent;
-    private readonly int _child;
-    private readonly int _count;
+    private Page _leaf;
+    private ReadAhead _ahead;
+    private int _child;
+    private int _count;
     private int _index;
 
     internal BucketSeekHint(Page leaf, int index, Page parent, int child)
@@ -45,7 +46,8 @@ public ref struct BucketSeekHint
             return false;
         if (child + LeavesAhead < _parent.Count)
             state.Prefetch(_parent.Child(child + LeavesAhead), leaf);
-        this = new BucketSeekHint(leaf, 0, _parent, child);
+        _ahead.OnChild(state, _parent, child, leaf);
+        (_leaf, _child, _count, _index) = (leaf, child, leaf.Count, 0);
         return true;
     }
 }

@@ -34,6 +34,8 @@ internal sealed unsafe class CommittedState
 
     public string Path => _path;
 
+    public IFileView View => _view.File;
+
     /// <summary>The page runs that no later state references. Only the writer accesses this list.</summary>
     public List<FreedRun> PendingFree { get; } = [];
 

@@ -11,6 +11,7 @@ public unsafe struct Cursor
     private readonly Bucket _bucket;
     private Path _path;
     private Page _leaf;
+    private ReadAhead _ahead;
     private int _depth; // depth of the leaf; -1 if not positioned
     private int _index; // index within the leaf
 
@@ -113,6 +114,8 @@ public unsafe struct Cursor
             if (index >= 0 && index < frame.Page.Count)
             {
                 Descend(Enter(frame.Page, depth, index), depth + 1, toLast: by < 0);
+                if (by > 0)
+                    _ahead.OnChild(_bucket.State, _path[_depth - 1].Page, _path[_depth - 1].Index, _leaf);
                 return true;
             }
 

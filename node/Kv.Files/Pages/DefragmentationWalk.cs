@@ -67,6 +67,7 @@ internal sealed class DefragmentationWalk(
             Repack(place.Bucket, page, depth + 1);
         }
 
+        var ahead = default(ReadAhead);
         for (int index = page.SearchBranch(ResumeKey(place.Level)); index < page.Count; index++)
         {
             var key = page.BranchKey(index);
@@ -77,6 +78,8 @@ internal sealed class DefragmentationWalk(
             }
 
             var child = page.Child(index);
+            if (zone.Contains(child))
+                ahead.OnChild(transaction.State, page, index, transaction.State.GetPage(child));
             Consider(place.Bucket.Tree, key, depth + 1, child);
             if (isAboveLeaves && !place.HasBuckets)
                 continue;
@@ -158,9 +161,12 @@ internal sealed class DefragmentationWalk(
     {
         int first = 0;
         ulong bytes = 0;
+        var ahead = default(ReadAhead);
         for (int index = 0; index <= branch.Count; index++)
         {
             var leaf = index < branch.Count ? transaction.State.GetPage(branch.Child(index)) : default;
+            if (index < branch.Count)
+                ahead.OnChild(transaction.State, branch, index, leaf);
             if (index < branch.Count && leaf.IsLeaf && leaf.PageCount == 1)
             {
                 bytes += leaf.FilledBytes();

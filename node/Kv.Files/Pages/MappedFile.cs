@@ -6,6 +6,7 @@ internal sealed class MappedFile : IDisposable
 {
     private readonly IFile _file;
     private readonly long _growBytes;
+    private bool _isRandom;
 
     public MappedFile(IFile file, PageFileOptions options)
     {
@@ -85,6 +86,15 @@ internal sealed class MappedFile : IDisposable
         var larger = new MappedView(_file.Map(Math.Max(length, View.ReservedBytes + step)));
         View.Release();
         View = larger;
+        if (_isRandom)
+            AdviseRandom();
+    }
+
+    /// <inheritdoc cref="IFileView.AdviseRandom"/>
+    public void AdviseRandom()
+    {
+        _isRandom = true;
+        View.File.AdviseRandom();
     }
 
     public void Dispose()

@@ -10,6 +10,8 @@ internal sealed unsafe class MappedView(IFileView view)
 
     public long ReservedBytes { get; } = view.ReservedBytes;
 
+    public IFileView File => view;
+
     public void Share() => Interlocked.Increment(ref _users);
 
     public void Release()

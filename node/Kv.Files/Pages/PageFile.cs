@@ -28,18 +28,17 @@ public sealed class PageFile : IDisposable
     private bool _isRetired;
     private int _isFileClosed;
 
-    private PageFile(IFile file, PageFileOptions options)
+    private PageFile(IFile file, PageFileOptions options, IRowLoader? loader)
     {
         (var meta, _newestSlot) = MetaPages.Read(file);
         _options = options;
         _file = new MappedFile(file, options);
         _current = new CommittedState(file.Path, meta, _file.View);
-        if (!options.ReadOnly)
-            SumRows();
-        _pool = new PagePool(_current);
+        FreePages free = options.ReadOnly ? new FreePages() : Scan(loader);
+        _pool = new PagePool(_current, free);
         _memory = new WriteMemory(meta.PageSize);
         _defragmenter = new Defragmenter(this);
-        _inUseBytes = meta.Length;
+        NoteInUseBytes();
     }
 
     public string Path => Volatile.Read(ref _current).Path;
@@ -73,7 +72,8 @@ public sealed class PageFile : IDisposable
     /// <summary>Opens the file, or creates it if it is missing or empty. Throws <see cref="PageFileLockedException"/>
     /// if another process has locked it, and <see cref="CorruptDataException"/> if it is corrupt.
     /// Unless it is read-only, all rows are compared with the checksum, or give it if it is not known.</summary>
-    public static PageFile Open(IDisk disk, string path, PageFileOptions options)
+    /// <param name="loader">Receives rows, unless the file is read-only.</param>
+    public static PageFile Open(IDisk disk, string path, PageFileOptions options, IRowLoader? loader = null)
     {
         if (!options.ReadOnly)
             MetaPages.CreateIfMissing(disk, path, options);
@@ -85,13 +85,12 @@ public sealed class PageFile : IDisposable
             if (!options.ReadOnly && !file.TryLock())
                 throw new PageFileLockedException(path);
 
-            opened = new PageFile(file, options);
+            opened = new PageFile(file, options, loader);
             if (!options.ReadOnly)
             {
                 // The newest meta page may be only in the page cache, if the last process exited before its fsync
                 // succeeded. Persist it now, because the previous commit's pages are about to be treated as free.
                 opened._file.RewriteAndSync(opened._newestSlot, opened._current.Meta.PageSize);
-                opened.FindFreePages();
             }
 
             return opened;
@@ -313,14 +312,31 @@ public sealed class PageFile : IDisposable
     private void NoteInUseBytes() => Volatile.Write(
         ref _inUseBytes, _current.Meta.Length - ((_pool.Free.Count + _pool.WaitingCount) * _current.Meta.PageSize));
 
-    private void SumRows()
+    // Returns the free pages.
+    private FreePages Scan(IRowLoader? loader)
     {
         CommittedState stored = _current;
         try
         {
-            using ReadTransaction read = BeginRead();
-            ulong sequence = RowChecksum.Encode(RowCheck.Run(read, _options.AcceptsRows), stored.Id);
+            // If the file fits in memory, the kernel's large reads load it with the fewest I/Os.
+            if (stored.Meta.Length > _options.CacheBytes)
+                _file.AdviseRandom();
+            var scan = new OpeningScan(stored, loader);
+            scan.Run();
+            if (!_options.AcceptsRows && stored.Meta.RowSum is { } expected && expected != scan.Sum)
+                CorruptDataException.Throw(stored.Path, WrongRows);
+            FreePages free = scan.Unreachable;
+            if (stored.Meta.FreeList != PageId.None)
+            {
+                free = new FreePages();
+                StoredFreeList.Load(stored, free.Add);
+            }
+
+            if (_options.CacheBytes is not null)
+                _file.AdviseRandom();
+            ulong sequence = RowChecksum.Encode(scan.Sum, stored.Id);
             _current = new CommittedState(stored.Path, stored.Meta with { Sequence = sequence }, _file.View);
+            return free;
         }
         catch
         {
@@ -331,15 +347,6 @@ public sealed class PageFile : IDisposable
         {
             stored.Unpin();
         }
-    }
-
-    private void FindFreePages()
-    {
-        if (_current.Meta.FreeList == PageId.None)
-            FreePagesScan.Run(_current, _pool.Free);
-        else
-            StoredFreeList.Load(_current, _pool.Free.Add);
-        NoteInUseBytes();
     }
 
     private PageId SaveFreeList(WriteTransaction transaction)

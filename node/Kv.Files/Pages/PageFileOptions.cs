@@ -21,8 +21,11 @@ public sealed record PageFileOptions
     /// system, by about 300 ms per GiB on ext4.</summary>
     public long ShrinkBytes { get; init; } = 4L << 20;
 
-    /// <summary>Whether each commit writes the free list. If not (as in etcd), commits write less, but opening the file
-    /// scans the whole tree.</summary>
+    /// <summary>How much of the file the page cache can hold. A server sets it: a lookup then reads only its own pages,
+    /// and scans use <see cref="ReadAhead"/>. If null, the kernel reads around every missing page.</summary>
+    public long? CacheBytes { get; init; }
+
+    /// <summary>Whether each commit writes the free list. If not (as in etcd), commits write less.</summary>
     public bool StoreFreeList { get; init; }
 
     public ICommitObserver? Observer { get; init; }

@@ -12,12 +12,13 @@ namespace Kv.Files.Pages;
 /// uses this class; readers just pin and unpin states.</summary>
 internal sealed class PagePool
 {
-    private readonly FreePages _free = new();
+    private readonly FreePages _free;
     private readonly PageAllocationTracker _births;
     private readonly List<CommittedState> _states;
 
-    public PagePool(CommittedState first)
+    public PagePool(CommittedState first, FreePages free)
     {
+        _free = free;
         _births = new PageAllocationTracker(first.Id);
         _states = [first];
     }

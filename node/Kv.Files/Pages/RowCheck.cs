@@ -35,16 +35,13 @@ internal sealed class RowCheck
     /// <summary>The size of the leaves that were read.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>Checks one commit at full speed, and returns the sum of its rows.</summary>
+    /// <summary>Checks one commit at full speed.</summary>
     /// <exception cref="CorruptDataException">The tree is damaged, or does not match a known checksum.</exception>
-    public static uint Run(ReadTransaction read, bool acceptsRows = false)
+    public static void Run(ReadTransaction read)
     {
         var check = new RowCheck(read);
-        if (acceptsRows)
-            check._expected = null;
         while (!check.IsComplete)
             check.Step(read.State);
-        return check.Sum;
     }
 
     public RowSlice? UnreadOf(ReadOnlySpan<byte> bucket)
@@ -93,7 +90,7 @@ internal sealed class RowCheck
             return;
         }
 
-        var scan = new RowScan(state, slice, visit);
+        var scan = new RowScan(state, slice, visit, readsAhead: _probe is null);
         scan.Run();
         Sum = unchecked(Sum + scan.Sum);
         Bytes += scan.Bytes;

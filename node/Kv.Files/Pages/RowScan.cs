@@ -25,9 +25,11 @@ internal sealed record RowSlice(byte[] Bucket, byte[] From, byte[] End)
 
 /// <summary>Adds up the checksum of a slice's rows, and checks that a search would find each of them.</summary>
 /// <param name="visit">Sees each page before it is read.</param>
-internal sealed class RowScan(CommittedState state, RowSlice slice, Action<PageId>? visit)
+/// <param name="readsAhead">Whether pages may be touched before the visitor has seen them.</param>
+internal sealed class RowScan(CommittedState state, RowSlice slice, Action<PageId>? visit, bool readsAhead)
 {
     private readonly uint _seed = RowChecksum.SeedOf(slice.Bucket);
+    private ReadAhead _ahead;
 
     public uint Sum { get; private set; }
 
@@ -73,6 +75,9 @@ internal sealed class RowScan(CommittedState state, RowSlice slice, Action<PageI
 
         range = index > 0 ? range.From(branch.BranchKey(index)) : range;
         visit?.Invoke(branch.Child(index));
-        Scan(state.GetPage(branch.Child(index)), isLast ? range : range.To(branch.BranchKey(index + 1)), depth + 1);
+        Page child = state.GetPage(branch.Child(index));
+        if (readsAhead)
+            _ahead.OnChild(state, branch, index, child);
+        Scan(child, isLast ? range : range.To(branch.BranchKey(index + 1)), depth + 1);
     }
 }

@@ -75,7 +75,11 @@ internal sealed class OpenedMember : IDisposable
         var options = new BackendOptions
         {
             CommitLane = lanes.Commit,
-            Pages = new PageFileOptions { Observer = new CommitObserver(diagnostics.Metrics.Disk) },
+            Pages = new PageFileOptions
+            {
+                Observer = new CommitObserver(diagnostics.Metrics.Disk),
+                CacheBytes = HeapLimit.Bytes / 4 * 3, // the rest is for the key index
+            },
             BatchInterval = storage.BatchInterval,
             BatchOperationsMax = storage.BatchOperationsMax,
         };

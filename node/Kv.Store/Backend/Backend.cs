@@ -208,6 +208,7 @@ public sealed class Backend : IBucketReader, IDisposable
             return;
 
         _isDisposed = true;
+        File.Loaded = null;
         PageFile pages = File.Pages;
         _view.Pages.RemoveReference();
         pages.Dispose();

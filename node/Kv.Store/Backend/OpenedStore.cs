@@ -9,9 +9,9 @@ internal sealed class OpenedStore : IBucketReader
 {
     private readonly PagesReader _reader;
 
-    private OpenedStore(PageFile pages, ulong index, ulong term)
+    private OpenedStore(PageFile pages, ulong index, ulong term, IndexLoader? keys)
     {
-        Pages = new PinnedPages(new StoreFile(pages) { CommittedIndex = index });
+        Pages = new PinnedPages(new StoreFile(pages) { CommittedIndex = index, Loaded = keys });
         _reader = new PagesReader(Pages.Read);
         Active = new PendingBatch { ConsistentIndex = index, Term = term };
         View = new StoreView(Pages, [Active]);
@@ -31,12 +31,13 @@ internal sealed class OpenedStore : IBucketReader
     /// <summary>Opens or creates the database file.</summary>
     public static OpenedStore Open(IDisk disk, string path, PageFileOptions options)
     {
-        var pages = PageFile.Open(disk, path, options);
+        IndexLoader? keys = options.ReadOnly ? null : new IndexLoader();
+        var pages = PageFile.Open(disk, path, options, keys);
         try
         {
             CreateBuckets(pages);
             (ulong index, ulong term) = ReadPlace(pages);
-            return new OpenedStore(pages, index, term);
+            return new OpenedStore(pages, index, term, keys);
         }
         catch
         {

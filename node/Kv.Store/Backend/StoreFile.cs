@@ -8,6 +8,9 @@ internal sealed class StoreFile(PageFile pages)
 {
     public PageFile Pages => pages;
 
+    /// <summary>The keys that were loaded while the file opened, until the store takes them.</summary>
+    public IndexLoader? Loaded { get; set; }
+
     /// <summary>Finds the key that changed at a revision, for a message. A damaged row cannot say that itself.
     /// </summary>
     public Func<Revision, byte[]?>? KeyAt { get; set; }

@@ -1,54 +1,58 @@
 namespace Kv.Store;
 
-/// <summary>Rebuilds the key index from the database file, in one pass over all rows in revision order.</summary>
+/// <summary>Restores the key index, the revisions and the keys of leases from the database file.</summary>
 internal static class StoreRestore
 {
-    /// <summary>Builds the index and attaches keys to their leases, which must already be loaded.</summary>
+    /// <summary>Takes the index and attaches keys to their leases, which must already be loaded.</summary>
     public static RestoredKeys Run(IBucketReader buckets, StoreView view, ILeaseAttachments leases)
     {
         long scheduled = ReadRevision(buckets, MetaKeys.ScheduledCompaction);
         long finished = ReadRevision(buckets, MetaKeys.FinishedCompaction);
-        var index = new KeyIndex();
-        long last = Fill(index, view, leases);
+        IndexLoader loaded = view.Pages.File.Loaded ?? Load(view);
+        view.Pages.File.Loaded = null;
+        KeyIndex index = loaded.Finish(view);
+        Attach(index, leases);
         return new RestoredKeys(
             index,
-            Current: Math.Max(Math.Max(last, 1), Math.Max(scheduled, finished)),
+            Current: Math.Max(Math.Max(loaded.LastRevision, 1), Math.Max(scheduled, finished)),
             Compacted: Math.Max(scheduled, finished),
             scheduled > finished ? new CompactionJob(scheduled, finished, KeepsHash: false, Finished: null) : null);
     }
 
-    private static long Fill(KeyIndex index, StoreView view, ILeaseAttachments leases)
+    // A read-only file is not read when it opens.
+    private static IndexLoader Load(StoreView view)
     {
-        Revision? last = null;
-        bool hasAttached = false;
+        var loader = new IndexLoader();
+        Span<byte> room = stackalloc byte[Revision.DeletionBytes];
         var cursor = new RowCursor(view, from: default);
         while (cursor.MoveNext())
         {
-            if (cursor.Revision <= last || cursor.Revision.Sub > int.MaxValue)
-                throw view.Damage(cursor.Revision, cursor.IsDelete, "the revision is out of order");
-            last = cursor.Revision;
-            if (!KeyValueView.TryRead(view.Read(cursor.Value), out KeyValueView row))
-                throw view.Damage(cursor.Revision, cursor.IsDelete, "the value is not a valid KeyValue");
+            ReadOnlySpan<byte> value = view.Read(cursor.Value);
+            ReadOnlySpan<byte> key = room[..cursor.Revision.Encode(room, cursor.IsDelete)];
+            loader.Add(key, value, RowId.ChecksumOf(key, value));
+        }
 
-            var id = RowId.Of(cursor.Revision, cursor.IsDelete, view.Read(cursor.Value));
-            if (cursor.IsDelete)
-                index.Delete(row.Key, id);
-            else
-                index.Put(row.Key, new KeyState(id, row.Created, row.Version), row.Value.Length, row.Lease);
+        return loader;
+    }
 
-            // Revoking a lease deletes its keys in the same commit, so a row whose lease is missing is an old revision.
-            if (row.Lease != 0 && !cursor.IsDelete && leases.Exists(row.Lease))
+    private static void Attach(KeyIndex index, ILeaseAttachments leases)
+    {
+        byte[] key = [];
+        var scan = new IndexScan(KeyRange.All);
+        while (index.MoveNext(ref scan, out IndexLeaf leaf, out int from, out int to))
+        {
+            for (int position = from; position < to; position++)
             {
-                leases.Attach(row.Lease, row.Key);
-                hasAttached = true;
-            }
-            else if (hasAttached)
-            {
-                leases.Detach(row.Key);
+                if (leaf.Slots[position] is not { IsLive: true, Lease: not 0 and long lease } || !leases.Exists(lease))
+                    continue;
+                int length = leaf.Keys.LengthOf(position);
+                key = length <= key.Length ? key : new byte[length];
+                leaf.Keys.CopyTo(position, key);
+                leases.Attach(lease, key.AsSpan(0, length));
             }
         }
 
-        return last?.Main ?? 0;
+        scan.Dispose();
     }
 
     private static long ReadRevision(IBucketReader buckets, ReadOnlySpan<byte> key)
