@@ -1,8 +1,8 @@
 namespace Kv.Store;
 
-/// <summary>A Bloom filter, with one hash, of the revisions that a compaction dropped from the index. Most rows are not
-/// in it, and so need no index lookup. Its size is fixed: a large compaction only causes more false positives, and so
-/// more lookups.</summary>
+/// <summary>The revisions that a compaction dropped from the index, in a fixed size. Most transactions change one key,
+/// so the first row of each recent revision has a bit of its own. All other rows share a Bloom filter with one hash,
+/// whose positives need a lookup in the index.</summary>
 internal sealed class DroppedRevisions
 {
     private const int Bits = 1 << 22;
@@ -11,7 +11,9 @@ internal sealed class DroppedRevisions
     // Spreads the rows of one transaction. Those of consecutive transactions get consecutive bits.
     private const long SubFactor = 0x9E3779B1;
 
+    // The exact bits, and then those of the filter.
     private ulong[] _words = [];
+    private long _upTo;
 
     public long Count { get; private set; }
 
@@ -22,22 +24,28 @@ internal sealed class DroppedRevisions
     {
         (Count, Sum) = (Count + 1, unchecked(Sum + row.Checksum));
         if (_words.Length == 0)
-            _words = new ulong[Bits / BitsPerWord];
+            _words = new ulong[2 * Bits / BitsPerWord];
         int bit = BitOf(row.Main, row.Sub);
         _words[bit / BitsPerWord] |= 1UL << bit;
     }
 
-    public bool MayContain(Revision revision)
+    /// <summary>Returns null if only the index can tell.</summary>
+    public bool? Contains(Revision revision)
     {
         int bit = BitOf(revision.Main, revision.Sub);
-        return _words.Length > 0 && (_words[bit / BitsPerWord] & (1UL << bit)) != 0;
+        if (_words.Length == 0 || (_words[bit / BitsPerWord] & (1UL << bit)) == 0)
+            return false;
+        return bit < Bits ? true : null;
     }
 
-    public void Clear()
+    /// <summary>Empties the set for a compaction at this revision.</summary>
+    public void Begin(long upTo)
     {
         Array.Clear(_words);
-        (Count, Sum) = (0, 0);
+        (Count, Sum, _upTo) = (0, 0, upTo);
     }
 
-    private static int BitOf(long main, long sub) => (int)(unchecked(main + (sub * SubFactor)) & (Bits - 1));
+    private int BitOf(long main, long sub) => sub == 0 && _upTo - main is >= 0 and < Bits
+        ? (int)(_upTo - main)
+        : Bits + (int)(unchecked(main + (sub * SubFactor)) & (Bits - 1));
 }

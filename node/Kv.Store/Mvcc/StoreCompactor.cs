@@ -65,7 +65,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
         _isAnyKept = false;
         _deleted = 0;
         _sum = null;
-        _dropped.Clear();
+        _dropped.Begin(_current.Revision);
         options.Observer?.OnStarting(_current.Revision);
         bool isDrained;
         lock (space.IndexLock)
@@ -146,16 +146,23 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     // The index has had every row since it was written or loaded, so only those that it has just dropped are missing.
     private void FindKept(StoreView view, Span<bool> isKept)
     {
+        bool isKnown = true;
         for (int index = 0; index < isKept.Length; index++)
-            isKept[index] = !_dropped.MayContain(_group.Rows[index].Revision);
-        if (!isKept.Contains(false))
+        {
+            bool? isDropped = _dropped.Contains(_group.Rows[index].Revision);
+            isKept[index] = isDropped == false;
+            isKnown &= isDropped is not null;
+        }
+
+        if (isKnown)
             return;
         lock (space.IndexLock)
         {
             for (int index = 0; index < isKept.Length; index++)
             {
                 (Revision revision, _, ValueSlice row) = _group.Rows[index];
-                isKept[index] = isKept[index] || _index.FindRow(RowGroup.KeyOf(view, row), revision) is not null;
+                if (_dropped.Contains(revision) is null)
+                    isKept[index] = _index.FindRow(RowGroup.KeyOf(view, row), revision) is not null;
             }
         }
     }
