@@ -11,10 +11,10 @@ using Kv.Store;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Continuously reads the database file and the WAL back from the disk, at a low rate, to find damage. Damage
+/// <summary>Periodically reads the database file and the WAL back from the disk, at a low rate, to find damage. Damage
 /// to the database is reported as a fault, which begins the repair. A damaged WAL is written again. A deleted
 /// database file harms only the next start, so it is logged, and the member keeps running.</summary>
-/// <param name="checkTime">The target duration of one pass over the database or the WAL.</param>
+/// <param name="checkTime">The time in which the database and the WAL are each read once.</param>
 internal sealed class Scrubber(
     OpenedMember member, IDisk disk, LogLane wal, TimeSpan checkTime, TimeProvider time, NodeDiagnostics diagnostics)
 {
@@ -25,7 +25,6 @@ internal sealed class Scrubber(
     private const double Margin = 1.25;
 
     private static readonly long SegmentBytes = new LogOptions().SegmentBytes;
-    private static readonly TimeSpan RestMax = TimeSpan.FromMinutes(1);
 
     private readonly DataCheckMetrics _metrics = diagnostics.Metrics.DataChecks;
     private int _damagedPasses; // of the WAL, in a row
@@ -34,29 +33,31 @@ internal sealed class Scrubber(
     {
         // The reads block, so they stay out of the thread pool.
         using var lane = new ThreadLane("scrub", onFault);
+        var schedule =
+            new ScrubSchedule(checkTime, time, fault => CorruptionLog.SkippedScrub(diagnostics.Log, fault.Message));
         await BackgroundLoops.RunAsync(
             onFault,
-            RepeatAsync(() => CheckDatabaseAsync(lane, stop), stop),
-            RepeatAsync(() => CheckLogAsync(lane, stop), stop));
+            schedule.RunAsync(() => CheckDatabaseAsync(lane, stop), () => HasDatabaseAsync().WaitAsync(stop), stop),
+            schedule.RunAsync(() => CheckLogAsync(lane, stop), () => HasSegmentsAsync().WaitAsync(stop), stop));
     }
 
-    private async Task RepeatAsync(Func<Task> pass, CancellationToken stop)
+    private Task<bool> HasDatabaseAsync() =>
+        AskAsync<bool>(ready => member.Lanes.Apply.Post(() => ready(member.Store.Backend.IsAtPath)));
+
+    private async Task<bool> HasSegmentsAsync()
     {
-        while (true)
+        try
         {
-            await Task.Delay(checkTime < RestMax ? checkTime : RestMax, time, stop);
-            try
-            {
-                await pass();
-            }
-            catch (IOException fault)
-            {
-                CorruptionLog.SkippedScrub(diagnostics.Log, fault.Message);
-            }
+            await CheckSegmentsAsync();
+            return true;
+        }
+        catch (CorruptDataException)
+        {
+            return false;
         }
     }
 
-    private async Task CheckDatabaseAsync(ILane lane, CancellationToken stop)
+    private async Task<bool> CheckDatabaseAsync(ILane lane, CancellationToken stop)
     {
         var pace = new Pace(member.Store.Backend.InUseBytes, checkTime, time);
         for (bool isLast = false; !isLast;)
@@ -69,12 +70,13 @@ internal sealed class Scrubber(
 
         Backend backend = member.Store.Backend;
         NoteReads(_metrics.DatabaseCached, backend.HasOnlyCachedReads, backend.Path);
-        bool isThere = await AskAsync<bool>(ready => member.Lanes.Apply.Post(() => ready(backend.IsAtPath)));
+        bool isThere = await HasDatabaseAsync();
         _metrics.DatabaseDamaged.Set(!isThere);
         if (isThere)
             DataCheckMetrics.SetToNow(_metrics.Database, time);
         else
             Report($"{backend.Path} has been deleted or replaced", "restart this member if it has peers");
+        return isThere;
     }
 
     private long Run(ScrubStep step)
@@ -90,7 +92,7 @@ internal sealed class Scrubber(
         }
     }
 
-    private async Task CheckLogAsync(ILane lane, CancellationToken stop)
+    private async Task<bool> CheckLogAsync(ILane lane, CancellationToken stop)
     {
         try
         {
@@ -98,6 +100,7 @@ internal sealed class Scrubber(
             _damagedPasses = 0;
             _metrics.LogDamaged.Set(false);
             DataCheckMetrics.SetToNow(_metrics.Log, time);
+            return true;
         }
         catch (CorruptDataException damage)
         {
@@ -105,13 +108,14 @@ internal sealed class Scrubber(
             if (await RewriteLogAsync().WaitAsync(stop) is { } failure)
             {
                 Report($"{damage.Message}; the WAL was not replaced: {failure}", Remedy.ReplaceMember);
-                return;
+                return false;
             }
 
             // If an earlier attempt has not helped, the new WAL must pass first.
             _metrics.LogDamaged.Set(_damagedPasses > 1);
             _metrics.LogRewrites.Increment();
             ScrubLog.RewroteLog(diagnostics.Log, damage.Message);
+            return false;
         }
     }
 
