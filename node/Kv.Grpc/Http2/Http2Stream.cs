@@ -333,6 +333,8 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
 
     // The members below are thread-safe.
 
+    public void CancelReadOnReset() => _request.CancelOnBreak();
+
     public void Queue() => Connection.Queue(this);
 
     public void WakeConnection() => Connection.Wake();

@@ -14,6 +14,7 @@ internal sealed class RequestBody(PipeOptions options) : PipeReader
     private int _length;
     private int _taken;
     private bool _isPiped;
+    private volatile bool _cancelsOnBreak;
 
     // The members below are used by the connection's I/O loop.
 
@@ -48,11 +49,14 @@ internal sealed class RequestBody(PipeOptions options) : PipeReader
             _pipe.Writer.Complete();
     }
 
-    /// <summary>Aborts an incomplete body, so that reads throw the given exception.</summary>
+    /// <summary>Aborts an incomplete body, so that reads throw the given exception, or see a cancellation.</summary>
     public void Break(IOException fault)
     {
         UsePipe();
-        _pipe.Writer.Complete(fault);
+        bool cancels = _cancelsOnBreak;
+        if (cancels)
+            _pipe.Reader.CancelPendingRead();
+        _pipe.Writer.Complete(cancels ? null : fault);
     }
 
     /// <summary>Prepares for another request. The reader and the writer must both have completed.</summary>
@@ -61,11 +65,15 @@ internal sealed class RequestBody(PipeOptions options) : PipeReader
         if (_isPiped)
             _pipe.Reset();
         _isPiped = false;
+        _cancelsOnBreak = false;
         _length = 0;
         _taken = 0;
     }
 
     // The members below are used by the application.
+
+    /// <summary>Only for a reader that does not read on after a cancelled read.</summary>
+    public void CancelOnBreak() => _cancelsOnBreak = true;
 
     public override bool TryRead(out ReadResult result)
     {

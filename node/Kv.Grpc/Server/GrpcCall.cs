@@ -36,6 +36,14 @@ public sealed class GrpcCall : ServerCallContext
     /// sooner.</summary>
     public bool IsAbandoned => Transport.Features is IResumableStream { IsGone: true };
 
+    /// <summary>Whether the requests have ended by a cancellation; see <see cref="EndRequestsOn"/>.</summary>
+    public bool AreRequestsCancelled => Requests.IsCancelled;
+
+    /// <summary>The status of a call that ends because it was cancelled, or its deadline has passed.</summary>
+    public Status CancelledStatus => _cancellation.IsDeadlineOver
+        ? new Status(StatusCode.DeadlineExceeded, "context deadline exceeded")
+        : new Status(StatusCode.Cancelled, "context canceled");
+
     /// <summary>An object that stands for the client's connection, or null if there is none.</summary>
     public object? Connection => Transport.Payer;
 
@@ -200,6 +208,15 @@ public sealed class GrpcCall : ServerCallContext
     {
         _endedWith = status;
         _cancellation.Cancel();
+    }
+
+    /// <summary>Lets the stream of requests end, instead of throwing, when the client resets it or the token fires.
+    /// Clients end most streams that way, and the exceptions would cost more than the rest of a short call. Read
+    /// without a token, and test <see cref="AreRequestsCancelled"/> at the end.</summary>
+    public CancellationTokenRegistration EndRequestsOn(CancellationToken cancellationToken)
+    {
+        (Transport.Features as IResumableStream)?.CancelReadOnReset();
+        return Requests.EndOn(cancellationToken);
     }
 
     /// <summary>Sets the size of <see cref="Memory"/>, and waits for room if necessary.</summary>
@@ -395,9 +412,7 @@ public sealed class GrpcCall : ServerCallContext
             RpcException thrown => thrown.Status,
             BadHttpRequestException bad => new Status(StatusCode.Internal, bad.Message),
             Kv.Wire.IUnavailableFault failed => new Status(StatusCode.Unavailable, failed.ClientText),
-            _ when _cancellation.IsDeadlineOver =>
-                new Status(StatusCode.DeadlineExceeded, "context deadline exceeded"),
-            OperationCanceledException => new Status(StatusCode.Cancelled, "context canceled"),
+            _ when fault is OperationCanceledException || _cancellation.IsDeadlineOver => CancelledStatus,
             _ => new Status(StatusCode.Unknown, "Exception was thrown by handler."),
         };
         return fault is RpcException || status.StatusCode is not (StatusCode.Unknown or StatusCode.Unavailable);

@@ -8,6 +8,10 @@ internal interface IResumableStream
     /// <summary>Whether the client has reset the stream, or the connection has closed. Thread-safe.</summary>
     bool IsGone { get; }
 
+    /// <summary>From now on, a reset of the stream cancels the next read of the request, instead of failing it.
+    /// </summary>
+    void CancelReadOnReset();
+
     /// <summary>Queues the call. It runs after <see cref="WakeConnection"/> at the latest.</summary>
     void Queue();
 

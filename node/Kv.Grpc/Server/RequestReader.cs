@@ -16,10 +16,14 @@ internal sealed class RequestReader
     private CallReservation? _share;
     private SequencePosition _end;
     private bool _isHeld;
+    private bool _endsOnCancel;
     private long _counted;
 
     /// <summary>The last message read. Valid until <see cref="Release"/>.</summary>
     public ReadOnlySequence<byte> Message { get; private set; }
+
+    /// <summary>Whether a cancellation has ended the messages; see <see cref="EndOn"/>.</summary>
+    public bool IsCancelled { get; private set; }
 
     public void Start(PipeReader body, MessageLimits limits, CallBudget? budget, CallReservation share)
     {
@@ -29,6 +33,14 @@ internal sealed class RequestReader
         _share = share;
         _isHeld = false;
         _counted = 0;
+        (_endsOnCancel, IsCancelled) = (false, false);
+    }
+
+    /// <summary>Makes <see cref="ReadNextAsync"/> return null after a cancellation, instead of throwing.</summary>
+    public CancellationTokenRegistration EndOn(CancellationToken cancellationToken)
+    {
+        _endsOnCancel = true;
+        return cancellationToken.UnsafeRegister(static body => ((PipeReader)body!).CancelPendingRead(), _body);
     }
 
     /// <summary>Reads the request of a call that must have exactly one. Returns false if it has not fully arrived.
@@ -57,9 +69,12 @@ internal sealed class RequestReader
     /// <summary>Reads the next message of a stream. Returns null at the end.</summary>
     public async ValueTask<ReadOnlySequence<byte>?> ReadNextAsync(CancellationToken cancellationToken)
     {
-        while (true)
+        while (!IsCancelled)
         {
             ReadResult read = await ReadAsync(cancellationToken);
+            IsCancelled = read.IsCanceled;
+            if (IsCancelled)
+                break;
             if (MessageFrame.TryRead(read.Buffer, _limits, out MessageFrame frame))
                 return Take(frame);
             if (read.IsCompleted)
@@ -67,6 +82,8 @@ internal sealed class RequestReader
             Announce(read.Buffer);
             KeepForMore(read);
         }
+
+        return null;
     }
 
     public void Release()
@@ -124,7 +141,7 @@ internal sealed class RequestReader
         try
         {
             ReadResult read = await _body!.ReadAsync(cancellationToken);
-            return read.IsCanceled ? throw CallCancelled(read) : read;
+            return read.IsCanceled && !_endsOnCancel ? throw CallCancelled(read) : read;
         }
         catch (IOException fault)
         {

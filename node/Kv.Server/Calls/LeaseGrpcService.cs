@@ -66,7 +66,9 @@ internal sealed class LeaseGrpcService(
         IServerStreamWriter<LeaseKeepAliveResponse> responseStream,
         ServerCallContext context)
     {
-        while (await requestStream.MoveNext(context.CancellationToken))
+        var call = (GrpcCall)context;
+        using CancellationTokenRegistration ending = call.EndRequestsOn(call.CancellationToken);
+        while (await requestStream.MoveNext(CancellationToken.None))
         {
             Caller caller = authorizer.RequireUser(context);
             long id = requestStream.Current.ID;
@@ -75,6 +77,9 @@ internal sealed class LeaseGrpcService(
             response.TTL = await ttlHandler.RenewAsync(id, context);
             await responseStream.WriteAsync(response, context.CancellationToken);
         }
+
+        if (call.AreRequestsCancelled)
+            call.Status = call.CancelledStatus;
     }
 
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)

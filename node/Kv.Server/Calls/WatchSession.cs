@@ -75,18 +75,15 @@ internal sealed class WatchSession
                 ResumeReading();
                 if (listening.IsFaulted)
                     await listening;
-                if (isFinished)
+                if (isFinished || ended.IsCancellationRequested)
                     break;
-
-                ended.Token.ThrowIfCancellationRequested();
                 await _ready.WaitAsync();
             }
 
             // After a watcher's last response, jetcd ignores Cancelled, but reports OK as a second completion. After a
             // rejection it would stop retrying on Cancelled. The JSON gateway would add a line that clients misread.
-            if (_stream.HasHadWatchers && !_context.IsLocal)
+            if (ended.IsCancellationRequested || (_stream.HasHadWatchers && !_context.IsLocal))
                 _context.Status = GrpcErrors.ToStatus(KvError.WatchCanceled);
-
         }
         catch (OperationCanceledException) when (_context.CancellationToken.IsCancellationRequested)
         {
@@ -120,15 +117,16 @@ internal sealed class WatchSession
     {
         try
         {
-            while (await requests.MoveNext(cancellationToken))
+            using CancellationTokenRegistration ending = _context.EndRequestsOn(cancellationToken);
+            while (await requests.MoveNext(CancellationToken.None))
             {
                 Pass(requests.Current);
                 while (_stream.IsSaturated)
                     await UntilRoomAsync(cancellationToken);
             }
 
-            _stream.EndRequests();
-
+            if (!_context.AreRequestsCancelled)
+                _stream.EndRequests();
         }
         catch (RpcException)
         {

@@ -127,6 +127,8 @@ internal sealed class CallServer : IAsyncDisposable
 
     public string Address => $"http://{_server.EndPoints[0]}";
 
+    public GrpcServer Server => _server;
+
     /// <summary>Completes with the corruption error that would stop a real node.</summary>
     public Task<Exception> Damage => _damage.Task;
 

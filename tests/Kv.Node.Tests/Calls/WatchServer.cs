@@ -45,6 +45,8 @@ internal sealed class WatchServer : IAsyncDisposable
 
     public WatchHub Hub { get; }
 
+    public GrpcServer Server => _server;
+
     /// <summary>The number of requests read from clients.</summary>
     public long Received => _server.Methods.Single().Counts.Received;
 
