@@ -35,6 +35,10 @@ internal sealed class MultiplexedPort(
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _lock = new();
     private readonly HashSet<Task> _sorting = [];
+
+    // A step of a handshake takes about a millisecond, and the calls of connected clients must not queue behind
+    // hundreds of them. Each port has its own lane, so that clients do not delay the handshakes of peers.
+    private readonly BulkLane _handshakes = new(Math.Max(1, Environment.ProcessorCount / 2));
     private IConnectionListener? _listener;
     private Task _accepting = Task.CompletedTask;
 
@@ -159,9 +163,10 @@ internal sealed class MultiplexedPort(
         (bool areTls, bool areText) = await FirstBytes.AreTlsAsync(plain.Transport.Input, cancellationToken);
         if (areTls)
         {
-            var stream = new PipeStream(plain.Transport);
-            return new SecuredConnection(
-                plain, await tls.AuthenticateAsync(stream, plain.RemoteEndPoint, cancellationToken));
+            var stream = new PipeStream(plain.Transport) { Lane = _handshakes };
+            SslStream secured = await tls.AuthenticateAsync(stream, plain.RemoteEndPoint, cancellationToken);
+            stream.Lane = null;
+            return new SecuredConnection(plain, secured);
         }
 
         if (settings.AllowsClearText)

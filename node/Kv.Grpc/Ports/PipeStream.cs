@@ -10,6 +10,9 @@ internal sealed class PipeStream(IDuplexPipe transport) : Stream
     private readonly Stream _input = transport.Input.AsStream(leaveOpen: true);
     private readonly PipeWriter _output = transport.Output;
 
+    /// <summary>If set, the reader continues in this lane after each read.</summary>
+    public BulkLane? Lane { get; set; }
+
     public override bool CanRead => true;
 
     public override bool CanWrite => true;
@@ -25,10 +28,12 @@ internal sealed class PipeStream(IDuplexPipe transport) : Stream
     }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _input.ReadAsync(buffer, cancellationToken);
+        Lane is { } lane && !buffer.IsEmpty
+            ? ReadInLaneAsync(lane, buffer, cancellationToken)
+            : _input.ReadAsync(buffer, cancellationToken);
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        _input.ReadAsync(buffer, offset, count, cancellationToken);
+        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -55,4 +60,13 @@ internal sealed class PipeStream(IDuplexPipe transport) : Stream
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 
     public override void SetLength(long value) => throw new NotSupportedException();
+
+    private async ValueTask<int> ReadInLaneAsync(
+        BulkLane lane, Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        int count = await _input.ReadAsync(buffer, cancellationToken);
+        await lane;
+        cancellationToken.ThrowIfCancellationRequested();
+        return count;
+    }
 }

@@ -1,4 +1,3 @@
-using Kv.Server.Gateway;
 using Kv.Server.Metrics;
 
 namespace Kv.Server.Http;

@@ -1,7 +1,6 @@
 using System.IO.Compression;
 using System.Net.Http.Headers;
 using Kv.Primitives;
-using Kv.Server.Gateway;
 
 namespace Kv.Server.Http;
 

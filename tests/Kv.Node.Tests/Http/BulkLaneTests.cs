@@ -1,4 +1,3 @@
-using Kv.Server.Gateway;
 using Kv.Server.Http;
 
 namespace Kv.Node.Tests.Http;

@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
 
-namespace Kv.Server.Gateway;
+namespace Kv;
 
 /// <summary>A queue for steps that take milliseconds of CPU time each. The thread pool also runs heartbeats and
 /// keep-alives, in order of arrival. To avoid delaying them, at most <c>width</c> steps are in the pool at once, and
 /// the rest wait here. <c>await lane</c> continues in the lane until the next asynchronous wait. Each waiting step
-/// belongs to a request in progress, which bounds the queue.</summary>
-internal sealed class BulkLane(int width) : ICriticalNotifyCompletion, IThreadPoolWorkItem
+/// belongs to a request or a connection, which bounds the queue.</summary>
+public sealed class BulkLane(int width) : ICriticalNotifyCompletion, IThreadPoolWorkItem
 {
     private readonly Lock _lock = new();
     private readonly Queue<Action> _waiting = new();
