@@ -5,7 +5,9 @@ namespace Kv.Server.Maintenance;
 /// <summary>Ticks the watch hub, which uses the elapsed time to send progress notifications.</summary>
 internal sealed class WatchTicker(WatchHub hub, TimeProvider time)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
+    // Each tick wakes the hub's thread, so notifications that are minutes apart get fewer.
+    private TimeSpan Interval =>
+        TimeSpan.FromMilliseconds(hub.Limits.ProgressInterval >= TimeSpan.FromMinutes(1) ? 1000 : 100);
 
     /// <summary>Returns when the node stops.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)

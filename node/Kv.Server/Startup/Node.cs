@@ -147,13 +147,13 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         // Declared here so that the servers always stop before the components they use.
         await using PlainHttpServers plainServers = _plainServers;
         WatchHub hub = OpenHub(member, replicated, metrics);
-        var leaseClock = new LeaseClock(TimeProvider.System);
+        var leaseClock = new LeaseClock(TimerLane.Shared);
         var expiryTracker = new LeaseExpiryTracker(
             store.Leases, leaseClock, new LeaseExpiryOptions { Renewed = metrics.Leases.Renewed.Increment });
         using var services = new NodeServices(
             configuration, member, replicated, peerSide.Transport, opened.Peers, hub, expiryTracker,
             opened.Logins, _quotas.Clients.Memory, diagnostics);
-        var leaderLogger = new LeaderChangeLogger(replicated.View, member.MemberId, TimeProvider.System, log);
+        var leaderLogger = new LeaderChangeLogger(replicated.View, member.MemberId, TimerLane.Shared, log);
         LeaseExpiry leaseExpiry = CreateLeaseExpiry(expiryTracker, store, services, diagnostics);
         using var telemetry = NodeTelemetry.Start(configuration.Telemetry, metrics, log);
 
@@ -182,7 +182,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             services.Usage.RunAsync(_stop.Token),
             WatchVersions(member, replicated, services, opened.Peers),
             opened.Checks.RunAsync(opened.Disk, replicated.Wal, OnFault, _stop.Token),
-            new WatchTicker(hub, TimeProvider.System).RunAsync(_stop.Token));
+            new WatchTicker(hub, TimerLane.Shared).RunAsync(_stop.Token));
         await UntilStoppedAsync();
         await peerSide.HandOverAsync(services.Leadership, CancellationToken.None);
         await CloseAsync(server, member);
@@ -206,7 +206,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             store.Auth,
             services.LeadershipVerifier,
             services.Proposals,
-            TimeProvider.System,
+            TimerLane.Shared,
             configuration.Timing.Election,
             diagnostics);
 
@@ -235,7 +235,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
 
     private MemoryMonitor CreateMemoryMonitor(MvccStore kv, CallBudget budget)
     {
-        var monitor = new MemoryMonitor(new RuntimeHeap(), budget, () => kv.KeyCount, TimeProvider.System, log)
+        var monitor = new MemoryMonitor(new RuntimeHeap(), budget, () => kv.KeyCount, TimerLane.Start("memory"), log)
         {
             EverySecond = () =>
             {

@@ -98,7 +98,7 @@ internal sealed class NodeServices : IDisposable
         Arrival = new TokenApplyWaiter(
             store.Auth, logins.Tokens, replicated.View, TimeProvider.System, configuration.Timing.RequestTimeout);
         RequireLeaderStreams =
-            new RequireLeaderStreams(replicated.View, TimeProvider.System, configuration.Timing.Election);
+            new RequireLeaderStreams(replicated.View, TimerLane.Shared, configuration.Timing.Election);
         Leadership = new Leadership(
             replicated.Inbox, replicated.View, TimeProvider.System, configuration.Timing.Election);
         Feed = new LogFeedGrpcService(member, replicated.View, Reads, _authorizer, TimeProvider.System);

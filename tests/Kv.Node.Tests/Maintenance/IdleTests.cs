@@ -1,0 +1,49 @@
+using Kv.Node.Tests.Store;
+using Kv.Server.Maintenance;
+
+namespace Kv.Node.Tests.Maintenance;
+
+public sealed class IdleTests
+{
+    [Fact]
+    public async Task Periodic_loops_run_on_the_thread_of_their_lane()
+    {
+        var lane = new TimerLane();
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(300), lane);
+        List<int> threads = [];
+        Task loop = await Task.Factory.StartNew(
+            LoopAsync, CancellationToken.None, TaskCreationOptions.None, TaskScheduler.Default);
+
+        for (int step = 0; step < 8; step++)
+            lane.Tick();
+
+        Assert.Equal(Enumerable.Repeat(Environment.CurrentManagedThreadId, 2), threads);
+        timer.Dispose();
+        await loop;
+
+        async Task LoopAsync()
+        {
+            while (await timer.WaitForNextTickAsync())
+                threads.Add(Environment.CurrentManagedThreadId);
+        }
+    }
+
+    [Fact]
+    public async Task A_period_that_is_no_multiple_of_the_step_needs_no_ticks()
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(1), new TimerLane());
+
+        Assert.True(await timer.WaitForNextTickAsync().AsTask().WaitAsync(Eventually.Deadline));
+    }
+
+    [Fact]
+    public void The_store_needs_ticks_only_until_its_changes_are_sealed()
+    {
+        using var harness = new StoreHarness();
+        Assert.False(harness.Backend.HasWork);
+        harness.Put("a");
+        Assert.True(harness.Backend.HasWork);
+        harness.Tick();
+        Assert.False(harness.Backend.HasWork);
+    }
+}
