@@ -32,7 +32,7 @@ internal sealed class IndexLoader : IRowLoader
         if (revision <= _last || revision.Sub > int.MaxValue)
             return "the revision is out of order";
         _last = revision;
-        if (!KeyValueView.TryRead(value, out KeyValueView row))
+        if (!KeyValueView.TryRead(value, out KeyValueView row) || row.Version < 0)
             return "the value is not a valid KeyValue";
 
         var id = new RowId(revision.Main, (int)revision.Sub, term);
