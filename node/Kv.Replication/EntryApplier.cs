@@ -56,11 +56,7 @@ public sealed class EntryApplier(
                 inbox.Post(ReplicaEvent.SnapshotSent(request.To, isSuccess: false));
         }));
 
-    public void Tick(TimeSpan now)
-    {
-        if (store.Backend.HasWork)
-            lane.Post(() => store.Backend.Tick(now));
-    }
+    public void Tick(TimeSpan now) => lane.Post(() => store.Backend.Tick(now));
 
     private void Install(Snapshot snapshot)
     {

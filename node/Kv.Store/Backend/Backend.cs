@@ -25,7 +25,7 @@ public sealed class Backend : IBucketReader, IDisposable
 
     private readonly BackendOptions _options;
     private readonly Action _commit;
-    private readonly List<PrunedRows> _pruned = []; // changed under _lock
+    private readonly List<PrunedRows> _pruned = []; // guarded by _lock
     private readonly object _lock = new(); // guards changes of _view; a monitor, because the apply thread waits on it
     private PendingBatch _active;
     private StoreView _view;
@@ -65,11 +65,6 @@ public sealed class Backend : IBucketReader, IDisposable
 
     /// <summary>The term of the last applied entry.</summary>
     public ulong Term => _active.Term;
-
-    /// <summary>Whether <see cref="Tick"/> has anything to commit. Any thread may ask, and sees new work by its next
-    /// tick. A new index alone needs no commit: after a crash, those entries are replayed and again change nothing.
-    /// </summary>
-    public bool HasWork => _active.OperationCount > 0 || _isCommitWanted || _pruned.Count > 0;
 
     /// <summary>Opens or creates the database file and its buckets.</summary>
     /// <exception cref="CorruptDataException">The file is corrupt.</exception>
@@ -153,7 +148,7 @@ public sealed class Backend : IBucketReader, IDisposable
     public void Tick(TimeSpan now)
     {
         bool isDue = _isCommitWanted || now - _lastSeal >= _options.BatchInterval;
-        if (!isDue || _view.Batches.Length > SealedMax || !HasWork)
+        if (!isDue || _view.Batches.Length > SealedMax || !HasWork())
             return;
 
         _lastSeal = now;
@@ -303,6 +298,15 @@ public sealed class Backend : IBucketReader, IDisposable
         bool isThere = read.TryOpenBucket(StoreBuckets.Name(bucket), out Bucket opened);
         Invariant.Require(isThere);
         return opened;
+    }
+
+    // A new index alone does not need a commit. After a crash, those entries are replayed and again change nothing.
+    private bool HasWork()
+    {
+        if (_active.OperationCount > 0 || _isCommitWanted)
+            return true;
+        lock (_lock)
+            return _pruned.Count > 0;
     }
 
     // If too many batches are already sealed, further forced commits share the active batch. A later entry or tick

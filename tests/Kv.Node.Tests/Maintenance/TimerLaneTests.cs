@@ -1,9 +1,8 @@
-using Kv.Node.Tests.Store;
 using Kv.Server.Maintenance;
 
 namespace Kv.Node.Tests.Maintenance;
 
-public sealed class IdleTests
+public sealed class TimerLaneTests
 {
     [Fact]
     public async Task Periodic_loops_run_on_the_thread_of_their_lane()
@@ -34,16 +33,5 @@ public sealed class IdleTests
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(1), new TimerLane());
 
         Assert.True(await timer.WaitForNextTickAsync().AsTask().WaitAsync(Eventually.Deadline));
-    }
-
-    [Fact]
-    public void The_store_needs_ticks_only_until_its_changes_are_sealed()
-    {
-        using var harness = new StoreHarness();
-        Assert.False(harness.Backend.HasWork);
-        harness.Put("a");
-        Assert.True(harness.Backend.HasWork);
-        harness.Tick();
-        Assert.False(harness.Backend.HasWork);
     }
 }
