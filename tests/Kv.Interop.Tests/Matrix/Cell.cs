@@ -1,0 +1,88 @@
+using System.Text.Json;
+
+namespace Kv.Interop.Tests.Matrix;
+
+internal enum Fault
+{
+    Byte,
+    Zeros,
+    Cut,
+    Empty,
+    Missing,
+    Older,
+    PassingReadError,
+    LastingReadError,
+    WriteError,
+    FullDisk,
+
+    /// <summary>The control: both programs must pass.</summary>
+    None,
+}
+
+internal enum Role
+{
+    Leader,
+    Follower,
+
+    /// <summary>One of two members that have the last writes. It starts with the third, before the other one.</summary>
+    Decider,
+    Sole,
+    All,
+}
+
+internal enum Moment
+{
+    /// <summary>The member runs, and the kernel drops its files from the page cache.</summary>
+    Running,
+
+    /// <summary>The member runs, and the page cache keeps the sound content.</summary>
+    Cached,
+    Stopped,
+}
+
+internal enum Origin
+{
+    /// <summary>The log has every entry, and there is no Raft snapshot.</summary>
+    New,
+
+    /// <summary>Most data is only in the database.</summary>
+    Restored,
+
+    /// <summary>etcd wrote most data. Both programs have taken Raft snapshots.</summary>
+    TakenOver,
+}
+
+/// <summary>One experiment of the fault matrix.</summary>
+internal sealed record Cell(Target Target, Fault Fault, Role Role, Moment Moment, Origin Origin)
+{
+    public static IReadOnlyList<Cell> All { get; } =
+    [
+        .. from target in Target.All
+           from fault in target.Faults
+           from role in Enum.GetValues<Role>()
+           from moment in Enum.GetValues<Moment>()
+           from origin in Enum.GetValues<Origin>()
+           let cell = new Cell(target, fault, role, moment, origin)
+           where cell.Exists
+           select cell,
+    ];
+
+    public string Name { get; } = $"{Target.Name}.{Word(Fault)}.{Word(Role)}.{Word(Moment)}.{Word(Origin)}";
+
+    public int MemberCount => Role == Role.Sole ? 1 : 3;
+
+    public bool FailsReads => Fault is Fault.PassingReadError or Fault.LastingReadError;
+
+    public bool FailsWrites => Fault is Fault.WriteError or Fault.FullDisk;
+
+    /// <summary>The files are those of a sound member at an earlier time, and no running peer knows better.</summary>
+    public bool IsUndetectable => Target.Name == "data-dir"
+        && Fault is Fault.Older or Fault.Empty or Fault.Missing
+        && Role is Role.Sole or Role.All or Role.Decider;
+
+    private bool Exists => (Role != Role.Decider || Moment == Moment.Stopped)
+        && (Target.Name != "snap" || Origin != Origin.New || FailsWrites)
+        && (Moment != Moment.Cached || Target.Name == "db-leaf" || (Target.Name == "data-dir" && FailsReads));
+
+    public static string Word(Enum value) => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
+}
