@@ -6,22 +6,33 @@ using Kv.Interop.Tests.Processes;
 namespace Kv.Interop.Tests.Matrix;
 
 /// <summary>Runs one cell with one program. It examines the members right after the fault, and again after their own
-/// checks. If they were running, it then restarts them, because damage may show only at a start.</summary>
+/// checks. If they were running, or the fault is in the log, it then restarts them, because damage may show only at a
+/// start.</summary>
 /// <param name="patience">How long a member that does not exit may take to serve.</param>
 internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster prepared, TimeSpan patience)
 {
     private const int ExitsMax = 3;
 
+    // A crashing etcd can read a bad page in an endless loop.
+    private const int HitsMax = 10_000;
+
+    private static readonly TimeSpan CheckTime = TimeSpan.FromMilliseconds(500);
+
     private readonly Examiner _examiner = new(prepared.Answers);
     private readonly ConcurrentQueue<string> _steps = new();
     private readonly ConcurrentDictionary<MatrixMember, Finding> _findings = new();
+    private readonly ConcurrentDictionary<MatrixMember, int> _exitCounts = new();
     private MatrixMember[] _victims = [];
+    private MatrixMember[] _supervised = [];
+    private DateTime _faultTime;
     private string _place = "";
     private bool _isRestarted;
 
     public string Log { get; private set; } = "";
 
     private bool HasWrongAnswer => _findings.Values.Any(each => each.Verdict is Verdict.Wrong or Verdict.LacksWrite);
+
+    private bool IsInLog => cell.Target.Name.StartsWith("log", StringComparison.Ordinal);
 
     private bool IsFaultPassing => _victims.Any(member => member.Volume.Faults.IsPassing);
 
@@ -36,7 +47,7 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
             await ObserveAsync(cluster.Members);
             return Conclude();
         }
-        catch (InvalidOperationException failure)
+        catch (Exception failure) when (failure is InvalidOperationException or IOException)
         {
             return new CellResult(cell.Name, Outcome.Error, false, _place, failure.Message);
         }
@@ -61,7 +72,7 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
     private string[] FlagsOf(MatrixMember member) =>
     [
         .. program.IsOurs && (_victims.Length == 0 || _victims.Contains(member))
-            ? (string[])["--data-check-time=500ms"]
+            ? (string[])[$"--data-check-time={CheckTime.TotalMilliseconds}ms"]
             : [],
         .. cell is { Target.Name: "snap", FailsWrites: true } ? (string[])["--snapshot-count=2"] : [],
     ];
@@ -92,6 +103,7 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
             if (cell.Moment == Moment.Stopped)
                 await victim.KillAsync();
             _place = Injection.Apply(cell, victim.Volume, prepared.Older[victim.Number]);
+            _faultTime = DateTime.UtcNow;
             Note($"m{victim.Number} has the fault: {_place}");
         }
     }
@@ -101,21 +113,22 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
         if (cell.Role == Role.Decider)
         {
             // These two may refuse to serve, but must not serve without the last writes.
-            await ExamineAsync([members[0], members[2]], patience / 4);
+            _supervised = [members[0], members[2]];
+            await ExamineAsync(_supervised, patience / 3);
             if (HasWrongAnswer)
                 return;
-            _findings.Clear();
+            _exitCounts.Clear();
         }
 
-        foreach (MatrixMember member in members.Where(member => member.Process is null))
-            member.Start(program, FlagsOf(member));
+        _supervised = members;
         if (await ExamineAsync(_victims, patience))
         {
             await Task.WhenAll(_victims.Select(WaitForChecksAsync));
-            if (await ExamineAsync(_victims, patience) && cell.Moment != Moment.Stopped)
+            if (await ExamineAsync(_victims, patience) && (cell.Moment != Moment.Stopped || IsInLog))
             {
                 Note("restarts the members with the fault");
                 _isRestarted = true;
+                _exitCounts.Clear();
                 await Task.WhenAll(_victims.Select(member => member.KillAsync()));
                 Array.ForEach(_victims, member => member.Volume.DropCache());
                 await ExamineAsync(_victims, patience);
@@ -125,65 +138,65 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
         await ExamineAsync([.. members.Except(_victims)], patience);
     }
 
-    /// <summary>Returns whether all of them are correct.</summary>
+    /// <summary>Asks until each member has answered or is down, and returns whether all are correct.</summary>
     private async Task<bool> ExamineAsync(MatrixMember[] members, TimeSpan within)
     {
-        int downCount = 0;
-        await Task.WhenAll(members.Select(async member =>
+        Task asking = Task.WhenAll(members.Select(member => MatrixCluster.PollAsync(within, () => AskAsync(member))));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
+        while (!asking.IsCompleted)
         {
-            // Without a quorum, the remaining member cannot answer either.
-            _findings[member] = await SuperviseAsync(member, within, () => downCount * 2 >= members.Length);
-            if (_findings[member].Verdict == Verdict.Silent)
-                Interlocked.Increment(ref downCount);
-        }));
+            foreach (MatrixMember member in _supervised)
+                await SuperviseAsync(member);
+            await Task.WhenAny(asking, timer.WaitForNextTickAsync().AsTask());
+        }
+
+        await asking;
         return members.All(member => _findings[member].Verdict == Verdict.Correct);
     }
 
-    // Restarts the member whenever it exits, as Kubernetes would, until it answers.
-    private async Task<Finding> SuperviseAsync(MatrixMember member, TimeSpan within, Func<bool> isHopeless)
+    // Returns whether the finding is final.
+    private async Task<bool> AskAsync(MatrixMember member)
     {
-        var finding = new Finding(Verdict.Silent);
-        int exitCount = 0;
-        await MatrixCluster.PollAsync(within, async () =>
-        {
-            if (member.Process is { HasExited: true } ended)
-            {
-                Note($"m{member.Number} has exited with code {ended.ExitCode}");
-                finding = new Finding(Verdict.Silent, $"exits with code {ended.ExitCode}");
-                await member.KillAsync();
-                return !IsFaultPassing && ++exitCount == ExitsMax;
-            }
-
-            if (member.Process is null)
-            {
-                member.Start(program, FlagsOf(member));
-                return false;
-            }
-
-            finding = await _examiner.ExamineAsync(member.Client);
-            Note($"m{member.Number} {finding.Verdict} {finding.Text}");
-            return finding.Verdict != Verdict.Silent || isHopeless();
-        });
-        return finding;
+        Finding finding = _findings[member] = member.Process is null
+            ? new Finding(Verdict.Silent, "is not running")
+            : await _examiner.ExamineAsync(member.Client);
+        Note($"m{member.Number} {finding.Verdict} {finding.Text}");
+        bool lacksQuorum = _supervised.Count(KeepsFailing) * 2 >= _supervised.Length;
+        return finding.Verdict != Verdict.Silent || KeepsFailing(member) || lacksQuorum;
     }
 
-    // A check that passes may have begun before the fault, so each file needs two. etcd has no such checks, and gets
-    // the time to commit its database.
+    private bool KeepsFailing(MatrixMember member) => _exitCounts.GetValueOrDefault(member) >= ExitsMax
+        || member.Volume.Faults is { Passes: false, HitCount: > HitsMax };
+
+    // Restarts a member that has exited, as Kubernetes would. Only one start is spent on a fault that will pass.
+    private async Task SuperviseAsync(MatrixMember member)
+    {
+        if (member.Process is { HasExited: true } ended)
+        {
+            Note($"m{member.Number} has exited with code {ended.ExitCode}");
+            await member.KillAsync();
+            _exitCounts[member] = _exitCounts.GetValueOrDefault(member) + 1;
+        }
+
+        bool waits = IsFaultPassing && _exitCounts.GetValueOrDefault(member) == ExitsMax - 1;
+        if (member.Process is null && !waits && !KeepsFailing(member))
+            member.Start(program, FlagsOf(member));
+    }
+
+    // etcd has no checks of its own, and gets the time to commit its database.
     private async Task WaitForChecksAsync(MatrixMember member)
     {
         var watch = Stopwatch.StartNew();
-        HashSet<string> seen = [];
-        string file = cell.Target.Name.StartsWith("log", StringComparison.Ordinal) ? "\"wal\"" : "\"database\"";
-        await MatrixCluster.PollAsync(patience / 3, async () =>
+        using var timer = new PeriodicTimer(CheckTime);
+        while (await timer.WaitForNextTickAsync() && watch.Elapsed < patience / 3 && !member.Process!.HasExited)
         {
-            if (IsFaultPassing)
-                return false;
-            if (!program.IsOurs || member.Process!.HasExited)
-                return watch.ElapsedMilliseconds > 400;
-            string[] lines = await member.Client.ReadChecksAsync();
-            seen.UnionWith(lines.Where(line => line.Contains($"check={file}", StringComparison.Ordinal)));
-            return seen.Count > (cell.Moment == Moment.Stopped ? 1 : 2);
-        });
+            if (!IsFaultPassing && (!program.IsOurs || await HasCheckedAsync()))
+                return;
+        }
+
+        // An earlier check may have begun before the fault.
+        async Task<bool> HasCheckedAsync() => watch.Elapsed > CheckTime * 1.5
+            && await member.Client.ReadLastCheckAsync(IsInLog ? "wal" : "database") > _faultTime + CheckTime;
     }
 
     private CellResult Conclude()

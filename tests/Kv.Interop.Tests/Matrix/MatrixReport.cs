@@ -38,11 +38,10 @@ internal sealed class MatrixReport(ProgramResults ours, ProgramResults etcd)
             output.WriteLine($"    {ours.LogOf(cell)}");
         }
 
-        Cell[] both = [.. cells.Where(cell => !ours.Lacks(cell) && !etcd.Lacks(cell))];
-        PrintTable(both.Where(cell => cell.Fault != Fault.None), output);
+        PrintTable(chosen.Where(cell => cell.Fault != Fault.None), output);
         output.WriteLine(
             $"\nThe matrix has {Cell.All.Count} cells. Chosen: {chosen.Count}. Run with kv-node: {cells.Length}. "
-            + $"Also with etcd: {both.Length}. Broken: {broken.Length}.");
+            + $"With etcd: {chosen.Count(cell => !etcd.Lacks(cell))}. Broken: {broken.Length}.");
         return broken.Length == 0;
     }
 
@@ -65,8 +64,8 @@ internal sealed class MatrixReport(ProgramResults ours, ProgramResults etcd)
             foreach (ProgramResults results in (ProgramResults[])[ours, etcd])
             {
                 IEnumerable<int> counts = Enum.GetValues<Outcome>().Where(outcome => outcome != Outcome.Error)
-                    .Select(outcome => group.Count(cell => results.Of(cell)!.Outcome == outcome));
-                output.WriteLine($"| {group.Key} | {results.Name} | {group.Count()} | {string.Join(" | ", counts)} |");
+                    .Select(outcome => group.Count(cell => results.Of(cell)?.Outcome == outcome));
+                output.WriteLine($"| {group.Key} | {results.Name} | {counts.Sum()} | {string.Join(" | ", counts)} |");
             }
         }
     }

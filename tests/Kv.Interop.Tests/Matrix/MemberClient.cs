@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Interop.Tests.Wire;
+using static System.Globalization.CultureInfo;
 
 namespace Kv.Interop.Tests.Matrix;
 
@@ -59,25 +60,25 @@ internal sealed class MemberClient(Site site, string address) : IDisposable
         return end.Succeeded ? messages : throw new ApiException(end.Code, end.Detail);
     }
 
-    /// <summary>The lines of the metrics about the checks of files; none if the member does not answer.</summary>
-    public async Task<string[]> ReadChecksAsync()
+    /// <summary>When kv-node's check of a file last passed; null if the member does not answer.</summary>
+    public async Task<DateTime?> ReadLastCheckAsync(string file)
     {
+        string name = $"kv_node_data_check_timestamp_seconds{{check=\"{file}\"}} ";
         using var late = new CancellationTokenSource(CallMax);
         try
         {
             using var page = new StreamReader(await _http.GetStreamAsync("/metrics", late.Token));
-            List<string> lines = [];
             while (await page.ReadLineAsync(late.Token) is { } line)
             {
-                if (line.Split('{')[0] is "kv_node_data_check_timestamp_seconds" or "kv_node_file_damaged")
-                    lines.Add(line);
+                if (line.StartsWith(name, StringComparison.Ordinal))
+                    return DateTime.UnixEpoch.AddSeconds(double.Parse(line[name.Length..], InvariantCulture));
             }
 
-            return [.. lines];
+            return null;
         }
         catch (Exception fault) when (IsFailedCall(fault))
         {
-            return [];
+            return null;
         }
     }
 

@@ -56,7 +56,9 @@ internal sealed class FaultyVolume : IDisposable
         byte[] notice = new byte[ReplyHeaderBytes + 24];
         Set(notice, 0, notice.Length);
         Set(notice, 4, InvalidateInode);
-        for (int id = 1; id <= _calls.KnownCount; id++)
+
+        // The root has no content, and is known before the kernel accepts notices.
+        for (int id = 2; id <= _calls.KnownCount; id++)
         {
             Set(notice, ReplyHeaderBytes, id);
             Send(notice);
