@@ -84,5 +84,17 @@ internal sealed record Cell(Target Target, Fault Fault, Role Role, Moment Moment
         && (Target.Name != "snap" || Origin != Origin.New || FailsWrites)
         && (Moment != Moment.Cached || Target.Name == "db-leaf" || (Target.Name == "data-dir" && FailsReads));
 
+    /// <summary>Each third of this order has every other combination once, with one of the origins.</summary>
+    public static Cell[] Shuffled(int seed)
+    {
+        Cell[] cells = [.. All];
+        new Random(seed).Shuffle(cells);
+        return
+        [
+            .. cells.GroupBy(cell => (cell.Target, cell.Fault, cell.Role, cell.Moment))
+                .SelectMany(origins => origins.Index()).OrderBy(each => each.Index).Select(each => each.Item),
+        ];
+    }
+
     public static string Word(Enum value) => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
 }

@@ -71,7 +71,7 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
 
     private string[] FlagsOf(MatrixMember member) =>
     [
-        .. program.IsOurs && (_victims.Length == 0 || _victims.Contains(member))
+        .. program.IsOurs && (_victims.Length == 0 ? cell.Moment != Moment.Stopped : _victims.Contains(member))
             ? (string[])[$"--data-check-time={CheckTime.TotalMilliseconds}ms"]
             : [],
         .. cell is { Target.Name: "snap", FailsWrites: true } ? (string[])["--snapshot-count=2"] : [],
@@ -135,7 +135,9 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
             }
         }
 
-        await ExamineAsync([.. members.Except(_victims)], patience);
+        // If only some of them have failed, the others may have answered just before they failed too.
+        MatrixMember[] failed = [.. _victims.Where(member => _findings[member].Verdict != Verdict.Correct)];
+        await ExamineAsync([.. members.Except(failed.Length > 0 ? failed : _victims)], patience);
     }
 
     /// <summary>Asks until each member has answered or is down, and returns whether all are correct.</summary>

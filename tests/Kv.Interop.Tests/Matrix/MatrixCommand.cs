@@ -32,7 +32,7 @@ internal static class MatrixCommand
 
     private static readonly Option<int> Sample = Option("--sample", Cell.All.Count, "Number of cells to choose.");
     private static readonly Option<int> Seed = Option("--seed", 1, "Seed of the order and of the sample.");
-    private static readonly Option<int> Jobs = Option("--jobs", 12 * Environment.ProcessorCount, "Cells at a time.");
+    private static readonly Option<int> Jobs = Option("--jobs", 7 * Environment.ProcessorCount, "Cells at a time.");
     private static readonly Option<int> Seconds = Option("--seconds", 86_400, "Begin no cell after this time.");
     private static readonly Option<int> Patience = Option("--patience", 20, "Seconds until a silent member is down.");
     private static readonly Option<bool> List = Option("--list", false, "Only print the names of the cells.");
@@ -65,8 +65,7 @@ internal static class MatrixCommand
             return 2;
         }
 
-        Cell[] cells = [.. Cell.All];
-        new Random(given.GetValue(Seed)).Shuffle(cells);
+        Cell[] cells = Cell.Shuffled(given.GetValue(Seed));
         cells = [.. cells.Where(cell => patterns.Any(pattern => Matches(pattern, cell))).Take(given.GetValue(Sample))];
         if (given.GetValue(List))
         {
