@@ -11,6 +11,7 @@ internal sealed class MatrixReport(ProgramResults ours, ProgramResults etcd)
         ({ Outcome: Outcome.Wrong }, _) when !cell.IsUndetectable => "gave a wrong answer",
         ({ Outcome: Outcome.Lost }, _) when !cell.IsUndetectable => "lost a write",
         ({ Outcome: Outcome.ClusterDown }, _) when cell.Role is not (Role.Sole or Role.All) => "stops a sound member",
+        _ when cell.NeedsPerson => null,
         ({ IsDown: true }, { Serves: true }) => "is down where etcd serves",
         ({ Outcome: Outcome.ClusterDown }, { Outcome: Outcome.MemberDown }) => "is down where etcd keeps a quorum",
         ({ IsDown: true, ServedUntilRestart: false }, { ServedUntilRestart: true }) =>
@@ -28,6 +29,12 @@ internal sealed class MatrixReport(ProgramResults ours, ProgramResults etcd)
         {
             if (ours.Of(cell) is { Outcome: Outcome.Lost or Outcome.Wrong })
                 output.WriteLine($"UNDETECTABLE {cell.Name}");
+        }
+
+        foreach (Cell cell in cells.Where(cell => cell.NeedsPerson && ours.Of(cell)!.IsDown))
+        {
+            if (etcd.Of(cell) is { Serves: true } or { ServedUntilRestart: true })
+                output.WriteLine($"WAITS {cell.Name} is down on purpose where etcd serves");
         }
 
         Cell[] broken = [.. cells.Where(cell => BreachOf(cell) is not null)];
