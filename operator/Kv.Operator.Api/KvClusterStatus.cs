@@ -206,8 +206,11 @@ public sealed class KvMemberStatus : ApiModel
     [Description("Time since which the member's files and its hash have passed a complete check. Updated hourly.")]
     public DateTime? CheckedAt { get; set; }
 
-    [Description("Time when the member last found its database damaged and repaired it.")]
+    [Description("Time when the member last found its database or log damaged and repaired it.")]
     public DateTime? RepairedAt { get; set; }
+
+    [Description("The file, wal or database, that is damaged or gone. The member serves, but may not start again.")]
+    public string? DamagedFile { get; set; }
 
     [ItemsMaximum(4)]
     [Description("Active alarms for this member (NoSpace or Corrupt), as reported by a healthy member.")]

@@ -35,9 +35,10 @@ public sealed class LogRebuild : IDisposable
     /// <summary>Writes a WAL that continues the member's own database with the entries that are left. Returns false if
     /// the two do not say who the member is, or where it stands.</summary>
     /// <remarks>Unless the remains are whole, the member forgets promises, which only a person may decide.</remarks>
-    public bool TryKeepRemains()
+    /// <param name="known">The member's identity, in case the WAL has lost it.</param>
+    public bool TryKeepRemains(LogMetadata? known = null)
     {
-        if (_own is not { Id.Term: > 0 } own || Remains is not { IsForeign: false, Identity: { } identity }
+        if (_own is not { Id.Term: > 0 } own || Remains.IsForeign || (Remains.Identity ?? known) is not { } identity
             || !own.Conf.Voters.Concat(own.Conf.Learners).Contains(new NodeId(identity.NodeId)))
         {
             return false;

@@ -17,7 +17,8 @@ namespace Kv.Server.Calls;
 /// kv-writes      1200/3.41                           the number of writes served, and their total seconds
 /// kv-last-entry  3/1207                              the term and index of the last entry, committed or not
 /// kv-checked     1798761600                          when the stalest data check last passed; 0 if one never has
-/// kv-repaired    1798761600                          when this process replaced a damaged database; or 0
+/// kv-repaired    1798761600                          when this process replaced a damaged file; or 0
+/// kv-damaged     wal                                 the file that would fail a start: "wal", "database" or "none"
 /// kv-hashes      at revision 12: 5b65=123, 73b0=456  the last comparison, by member ID; or "none"
 /// kv-quotas      9f86d081884c7d65                    see <see cref="QuotaFile.Fingerprint"/>
 /// </code></summary>
@@ -47,6 +48,7 @@ internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, Replic
         Add("kv-last-entry", LastEntry);
         Add("kv-checked", () => metrics.DataChecks.AllPassedSince.ToString(CultureInfo.InvariantCulture));
         Add("kv-repaired", () => metrics.DataChecks.Repaired.Value.ToString("f0", CultureInfo.InvariantCulture));
+        Add("kv-damaged", () => metrics.DataChecks.DamagedFile ?? "none");
         Add("kv-hashes", () => metrics.DataChecks.LastHashes is { Length: > 0 } hashes ? hashes : "none");
         Add("kv-quotas", () => quotas.Fingerprint);
         return headers;

@@ -114,6 +114,7 @@ internal sealed class Scrubber(
             // If an earlier attempt has not helped, the new WAL must pass first.
             _metrics.LogDamaged.Set(_damagedPasses > 1);
             _metrics.LogRewrites.Increment();
+            DataCheckMetrics.SetToNow(_metrics.Repaired, time);
             ScrubLog.RewroteLog(diagnostics.Log, damage.Message);
             return false;
         }

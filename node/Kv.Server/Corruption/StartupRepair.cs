@@ -243,12 +243,9 @@ internal sealed class StartupRepair(
         string advice = attempt.Urls.Length > 0
             ? $"No peer can repair it: {attempt.ListRefusals()}; {Replace}. If the others have no quorum for that"
             : "If there is no better copy";
-        string command = attempt.Repair.Identity.ClusterId == 0
-            ? $"snapshot restore --skip-hash-check {_files.PageFile}"
-            : $"data accept {_files.Root}";
         return new MemberExitException(
             loss.Place == _files.Log ? ExitReason.EntriesLost : ExitReason.LogDamaged,
-            $"{loss.Message}{too}. {advice}, 'kv-node {command}' keeps what is left");
+            $"{loss.Message}{too}. {advice}, 'kv-node data accept {_files.Root}' keeps what is left");
     }
 
     // The advice is for a member that cannot repair itself.

@@ -23,7 +23,7 @@ public sealed class DataCheckMetrics
         LogCached = cached.With("wal");
         LogRewrites = registry.Counter("kv_node_wal_rewrites_total", "Times that this process replaced a damaged WAL.");
         Repaired = registry.Gauge(
-            "kv_node_repair_timestamp_seconds", "When this process replaced a damaged database file.");
+            "kv_node_repair_timestamp_seconds", "When this process replaced a damaged database file or WAL.");
     }
 
     public Gauge Database { get; }
@@ -51,6 +51,8 @@ public sealed class DataCheckMetrics
     /// <summary>The oldest of the times at which each check last passed, in Unix seconds; 0 until all have passed.
     /// </summary>
     public long AllPassedSince => (long)Math.Min(Database.Value, Math.Min(Log.Value, Peers.Value));
+
+    public string? DamagedFile => LogDamaged.Value > 0 ? "wal" : DatabaseDamaged.Value > 0 ? "database" : null;
 
     public static void SetToNow(Gauge gauge, TimeProvider time) => gauge.Set(time.GetUtcNow().ToUnixTimeSeconds());
 }

@@ -71,7 +71,7 @@ internal sealed class DataChecks(
         var losses = new LostEntryWatch(TimeProvider.System, configuration.Timing.Election);
         replicated.Contradicted += contradiction =>
         {
-            // One of two voters can elect nobody without the other, which has every committed entry.
+            // One of two voters can elect no leader without the other, which has every committed entry.
             IReadOnlyList<ClusterMember> members = member.Store.Members.Members;
             bool isOneOfTwo = members.Count > 0 && !RepairProtocol.CanCommitWithout(member.MemberId, members);
             if (!isOneOfTwo && losses.OnFound(contradiction) is { } loss)

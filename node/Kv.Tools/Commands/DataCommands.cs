@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using Kv.Backup;
 using Kv.Files;
 using Kv.Files.Log;
@@ -27,7 +28,10 @@ internal sealed class DataCommands(
 
     private Command Rejoin()
     {
-        var command = new Command("rejoin", "Makes a member with a lost or older log recover from its peers") { _data };
+        var command = new Command("rejoin", "Makes a member with a lost or older log recover from its peers")
+        {
+            _data, _wal,
+        };
         command.SetAction(parsed => guard(() =>
         {
             MemberFiles files = FilesOf(parsed);
@@ -38,7 +42,7 @@ internal sealed class DataCommands(
             new MemberMarks(disk, files).MarkDamage(new("'data rejoin' has declared the WAL lost", DamageKind.Log));
             error.WriteLine(
                 "at its next start, the member waits for a quorum of the others, and fetches their data. To take "
-                + $"this back, delete {files.DamageMark}");
+                + $"this back, stop the member and delete {files.DamageMark}");
         }));
         return command;
     }
@@ -69,16 +73,20 @@ internal sealed class DataCommands(
     {
         var path = new Argument<string>("path") { Description = "a data directory, or a database or snapshot file" };
         var log = new Option<bool>("--log-only") { Description = "trust the WAL, and fetch any peer's database" };
+        var ids = new Option<string?>("--ids")
+        {
+            Description = "CLUSTER/MEMBER in hexadecimal, if the WAL has lost them (default: $KV_IDS)",
+        };
         var command = new Command("accept", "Takes damaged data as it is, when no better copy exists")
         {
-            path, _wal, log,
+            path, _wal, log, ids,
         };
         command.SetAction(parsed => guard(() =>
         {
             (string place, string wal) = (parsed.GetRequiredValue(path), parsed.GetValue(_wal) ?? "");
             error.WriteLine(parsed.GetValue(log)
                 ? DamageAcceptance.TrustLog(disk, new MemberFiles(place, wal))
-                : DamageAcceptance.Run(disk, place, wal));
+                : DamageAcceptance.Run(disk, place, wal, IdentityOf(parsed.GetValue(ids) ?? variables("KV_IDS"))));
         }));
         return command;
     }
@@ -138,6 +146,13 @@ internal sealed class DataCommands(
     private MemberFiles FilesOf(ParseResult parsed) => parsed.GetRequiredValue(_data) is { Length: > 0 } directory
         ? new MemberFiles(directory, parsed.GetValue(_wal) ?? "")
         : throw new CommandFailedException("--data-dir must not be empty");
+
+    private static LogMetadata? IdentityOf(string? ids) => string.IsNullOrEmpty(ids) ? null
+        : ids.Split('/') is [var first, var second]
+            && ulong.TryParse(first, NumberStyles.AllowHexSpecifier, null, out ulong cluster)
+            && ulong.TryParse(second, NumberStyles.AllowHexSpecifier, null, out ulong member)
+            ? new LogMetadata(member, cluster)
+            : throw new CommandFailedException("--ids must be CLUSTER/MEMBER, both in hexadecimal");
 
     private static ClusterMember MemberOf(string name, string urls, string token)
     {

@@ -13,7 +13,7 @@ internal static class DamageAcceptance
 {
     /// <param name="path">A data directory or a file.</param>
     /// <returns>A message for the user that says what was done.</returns>
-    public static string Run(IDisk disk, string path, string walDirectory)
+    public static string Run(IDisk disk, string path, string walDirectory, LogMetadata? identity)
     {
         MemberFiles? files = disk.DirectoryExists(path) ? new MemberFiles(path, walDirectory) : null;
         string file = files?.PageFile ?? path;
@@ -21,7 +21,8 @@ internal static class DamageAcceptance
         MemberMarks? marks = files is null ? null : new MemberMarks(disk, files);
         using LogRebuild? log = files is null ? null : new LogRebuild(disk, files, new LogOptions());
         List<string> done = [];
-        if (marks?.ReadDamage() is not null || !IsSound(disk, file))
+        DatabaseDamage? mark = marks?.ReadDamage();
+        if (mark is { Kind: not DamageKind.Log } || !IsSound(disk, file))
         {
             AcceptRows(disk, file);
             done.Add($"accepted the rows of {file}; some may be wrong"
@@ -29,8 +30,11 @@ internal static class DamageAcceptance
         }
 
         // A WAL in another directory is left alone, unless the database has no damage that would explain the command.
-        if (files is not null && (done.Count == 0 || LogReader.Exists(disk, files.Log)) && !IsLogSound(disk, files))
-            done.Add(AcceptLog(log!, files));
+        bool isForLog = done.Count == 0 || identity is not null || mark is { Kind: DamageKind.Log };
+        if (files is not null && (isForLog || LogReader.Exists(disk, files.Log)) && !IsLogSound(disk, files))
+            done.Add(AcceptLog(disk, log!, files, identity));
+        else if (mark is { Kind: DamageKind.Log })
+            done.Add($"accepted {files!.Log} as it is; later writes may be lost");
         marks?.ClearDamage();
         return done.Count > 0 ? string.Join('\n', done) : $"{file} has no known damage: nothing to accept";
     }
@@ -52,12 +56,19 @@ internal static class DamageAcceptance
         return $"accepted {files.Log}; at its next start, the member fetches the database of any peer";
     }
 
-    private static string AcceptLog(LogRebuild log, MemberFiles files) => log.TryKeepRemains()
-        ? $"replaced {files.Log}, and kept {log.Remains.Entries.Count} entries that the database lacked"
-            + (log.Remains.IsWhole ? "" : "; later writes may be lost")
-        : throw new CommandFailedException(
-            $"{files.Log} is missing, or does not identify this member. Check --wal-dir, or create a new data "
-            + $"directory with 'kv-node snapshot restore --skip-hash-check {files.PageFile}'");
+    private static string AcceptLog(IDisk disk, LogRebuild log, MemberFiles files, LogMetadata? identity)
+    {
+        // A running member may have lost its WAL, and with it that lock.
+        using IFile pages = disk.Open(files.PageFile, FileAccessMode.Read);
+        if (!pages.TryLock())
+            throw new PageFileLockedException(files.PageFile);
+        return log.TryKeepRemains(identity)
+            ? $"replaced {files.Log}, and kept {log.Remains.Entries.Count} entries that the database lacked"
+                + (log.Remains.IsWhole ? "" : "; later writes may be lost")
+            : throw new CommandFailedException(
+                $"{files.Log} is missing, or names no member that the database lists. Check --wal-dir. If the WAL is "
+                + "lost, give --ids CLUSTER/MEMBER, as the member has logged them in \"starting local member\"");
+    }
 
     private static bool IsLogSound(IDisk disk, MemberFiles files)
     {

@@ -15,10 +15,12 @@ internal static class StatusHeaders
     private const string LastEntry = "kv-last-entry";
     private const string Checked = "kv-checked";
     private const string Repaired = "kv-repaired";
+    private const string Damaged = "kv-damaged";
     private const string Hashes = "kv-hashes";
     private const string Quotas = "kv-quotas";
 
-    private static readonly string[] Names = [Release, Clients, Writes, LastEntry, Checked, Repaired, Hashes, Quotas];
+    private static readonly string[] Names =
+        [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas];
 
     public static Metadata Request(Metadata? others) =>
         [.. others ?? [], .. Names.Select(name => new Metadata.Entry(name, "?"))];
@@ -39,6 +41,7 @@ internal static class StatusHeaders
                 : null,
         CheckedAt = ReadTime(headers.GetValue(Checked)),
         RepairedAt = ReadTime(headers.GetValue(Repaired)),
+        DamagedFile = headers.GetValue(Damaged) is ("wal" or "database") and var file ? file : null,
         Hashes = headers.GetValue(Hashes) is { Length: <= 1000 } hashes and not "none" ? hashes : "",
         Quotas = headers.GetValue(Quotas),
     };

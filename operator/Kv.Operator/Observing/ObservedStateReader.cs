@@ -33,6 +33,8 @@ public static class ObservedStateReader
             AwaitsStart = ReadySince(pod) is null && AwaitsStart(NodeOf(pod)),
             StartedAt = NodeOf(pod) is { RestartCount: 0, State.Running.StartedAt: { } at } ? TimeOf(at) : null,
             ReportsBadData = exit is ExitReason.DatabaseDamaged or ExitReason.DataMissing,
+            HasDamagedFiles = NodeOf(pod)?.State?.Running is null &&
+                exit is ExitReason.DatabaseDamaged or ExitReason.LogDamaged or ExitReason.EntriesLost,
             LacksRoomToRepair = exit == ExitReason.NoRoomToRepair,
             Trouble = problem,
             ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),

@@ -30,12 +30,13 @@ public static class SlowStarts
         return observed with
         {
             IsStartAdvancing = start.IsAdvancing,
+            HasDamagedFiles = start.Phase == StartPhase.Waiting,
             ProblemText = start.Phase switch
             {
                 StartPhase.Opening => "it is opening its database",
                 StartPhase.Verifying => "it is verifying its database",
                 StartPhase.Fetching => "it is fetching a peer's database to repair its own",
-                StartPhase.Waiting => "its repair waits for a peer's database or for its disk",
+                StartPhase.Waiting => "its files are damaged, and its repair waits for peers or for its disk",
                 _ => observed.ProblemText,
             },
         };

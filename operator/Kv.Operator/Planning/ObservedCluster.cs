@@ -180,8 +180,11 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
     /// <summary>Since when all checks of its data have passed; null if this process has not finished them.</summary>
     public DateTimeOffset? CheckedAt { get; init; }
 
-    /// <summary>When it replaced its damaged database; null if this process has not.</summary>
+    /// <summary>When it replaced a damaged file; null if this process has not.</summary>
     public DateTimeOffset? RepairedAt { get; init; }
+
+    /// <summary>The file that is damaged or gone although the member serves, or null.</summary>
+    public string? DamagedFile { get; init; }
 
     /// <summary>The hashes of its last comparison, as text with <c>ID=HASH</c> for each member; or empty.</summary>
     public string Hashes { get; init; } = "";

@@ -73,6 +73,9 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether kv-node reports progress in opening or repairing its database.</summary>
     public bool IsStartAdvancing { get; init; }
 
+    /// <summary>Whether the member cannot start by itself: its repair waits, or has failed.</summary>
+    public bool HasDamagedFiles { get; init; }
+
     /// <summary>When kv-node started; null if it does not run or has been restarted in this pod.</summary>
     public DateTimeOffset? StartedAt { get; init; }
 

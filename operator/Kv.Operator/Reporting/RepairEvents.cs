@@ -12,8 +12,8 @@ internal static class RepairEvents
             DateTime? known = before?.Members?.FirstOrDefault(each => each.Name == member.Name)?.RepairedAt;
             if (member.RepairedAt is not { } time || time == known)
                 continue;
-            string text = $"{member.Name} repaired its damaged database at {time:u}. Clients may have read wrong " +
-                "values from it before. Read its log, and check its disk and its node's memory.";
+            string text = $"{member.Name} repaired its damaged database or log at {time:u}. " +
+                "Read its log, and check its disk and its node's memory.";
             events.Publish(written, isWarning: true, EventReasons.MemberRepaired, text);
         }
     }

@@ -124,6 +124,7 @@ public static class StatusReport
         line.DbSize = Roughly(line.DbSize, answer.StoreBytes);
         line.DbSizeInUse = Roughly(line.DbSizeInUse, answer.StoreInUseBytes);
         line.RepairedAt = answer.RepairedAt?.UtcDateTime ?? line.RepairedAt;
+        line.DamagedFile = answer.DamagedFile;
 
         // A small database is checked every few minutes, which must not rewrite the status each time.
         if (answer.CheckedAt?.UtcDateTime is { } time && !((time - line.CheckedAt)?.Duration() < TimeSpan.FromHours(1)))

@@ -49,7 +49,8 @@ internal static partial class Diagnosis
 
     private static readonly Dictionary<string, string> Commands = new()
     {
-        ["QuorumLost"] = "Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME.",
+        ["QuorumLost"] = "Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME. " +
+            "If their files are damaged, use kubectl kv restore, or without a backup kubectl kv accept.",
         ["DataLost"] = "Run kubectl kv backups NAME, then kubectl kv restore NAME.",
         ["StoreFull"] = "Run kubectl kv top NAME, and delete keys. Or raise spec.storage.quota or the memory limit.",
     };
@@ -81,12 +82,20 @@ internal static partial class Diagnosis
 
         foreach (JsonNode member in cluster.Members)
         {
+            if (member.Text("damagedFile") is { Length: > 0 } file)
+            {
+                yield return new Finding(
+                    "FileDamaged",
+                    $"The {file} of {member.Text("name")} is damaged or gone, so it may not start again.",
+                    "Take a snapshot now. Then delete its PVC, and it serves until it is replaced.",
+                    true);
+            }
+
             if (now - member.Time("repairedAt") is not { } age || age > RepairShownFor)
                 continue;
             yield return new Finding(
                 "MemberRepaired",
-                $"{member.Text("name")} repaired its damaged database {Screen.Age(age)} ago. Clients may have read " +
-                "wrong values from it before.",
+                $"{member.Text("name")} repaired its damaged database or log {Screen.Age(age)} ago.",
                 "Read its log, and check its disk and its node's memory.",
                 false);
         }

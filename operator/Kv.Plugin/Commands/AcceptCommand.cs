@@ -49,7 +49,7 @@ internal static class AcceptCommand
             await run.Change.PatchAsync(JsonPaths.Nest("spec.paused", true));
             await run.Change.FollowAsync(each => each.IsObserved);
             await run.Kubectl.RunAsync("delete", $"pod/{member}", "--ignore-not-found");
-            run.Screen.Line(await AcceptAsync(run, always.Kubectl, pod));
+            run.Screen.Line(await AcceptAsync(run, always.Kubectl, PodLike(pod, cluster, run.Of(LogOnly))));
         }
         finally
         {
@@ -62,9 +62,9 @@ internal static class AcceptCommand
         static bool IsReady(JsonNode state) => state.Text("type") == "Ready" && state.Text("status") == "True";
     }
 
-    private static async Task<string> AcceptAsync(Invocation run, Kubectl always, JsonNode member)
+    private static async Task<string> AcceptAsync(Invocation run, Kubectl always, JsonNode manifest)
     {
-        string pod = $"pod/{(await always.CreateAsync(PodLike(member, run.Of(LogOnly)))).Name()}";
+        string pod = $"pod/{(await always.CreateAsync(manifest)).Name()}";
         try
         {
             run.Screen.Line($"Waiting for {pod}. {run.Name} is paused meanwhile.");
@@ -82,7 +82,7 @@ internal static class AcceptCommand
     private static long? ExitCodeOf(JsonNode pod) => pod.Items("status.containerStatuses")
         .FirstOrDefault(each => each.Text("name") == Container).Number("state.terminated.exitCode");
 
-    private static JsonObject PodLike(JsonNode member, bool isLogOnly)
+    private static JsonObject PodLike(JsonNode member, ClusterView cluster, bool isLogOnly)
     {
         JsonObject spec = member["spec"]!.DeepClone().AsObject();
         JsonObject node = spec.Items("containers").First(each => each.Text("name") == Container).DeepClone().AsObject();
@@ -93,6 +93,14 @@ internal static class AcceptCommand
             .. isLogOnly ? new[] { LogOnly.Name } : [],
         ];
         node["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
+
+        // A variable, because an earlier release would refuse the flag.
+        if (Array.Find(cluster.Members, each => each.Text("name") == member.Name()).Text("id") is { Length: > 0 } id)
+        {
+            var ids = new JsonObject { ["name"] = "KV_IDS", ["value"] = $"{cluster.Status.Text("clusterId")}/{id}" };
+            node["env"]!.AsArray().Add((JsonNode)ids);
+        }
+
         foreach (string field in (string[])["startupProbe", "livenessProbe", "readinessProbe", "ports"])
             node.Remove(field);
         foreach (string field in (string[])["initContainers", "ephemeralContainers", "hostname", "subdomain"])

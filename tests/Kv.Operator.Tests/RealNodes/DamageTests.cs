@@ -61,10 +61,27 @@ public sealed class DamageTests : RealNodeTest
         Assert.Contains(Wrong, await Kv.RunAsync("ctl", "demo", "--member", "demo-2", "get", "a"), Ordinal);
     }
 
-    private async Task<ScenarioCluster> FillAsync(int megabytes)
+    [RealFact]
+    public async Task A_sole_member_reports_its_deleted_log_and_can_go_on_without_it()
+    {
+        await using ScenarioCluster cluster = await FillAsync(megabytes: 0, replicas: 1);
+        string? id = (await cluster.GetAsync()).Status.ClusterId;
+
+        Directory.Delete(Path.Combine(await Site.VolumeOfAsync("data-demo-0"), "data/member/wal"), recursive: true);
+        await cluster.UntilAsync("report the log", current => current.Status.Members![0].DamagedFile == "wal");
+        Assert.Contains("FileDamaged", await Kv.ExpectAsync(2, "", "status", "demo"), Ordinal);
+        await cluster.KillAsync("demo-0");
+        await cluster.UntilPodsAsync("stop serving", pods => !pods.Any(ScenarioCluster.IsPodReady));
+        await Kv.RunAsync("accept", "demo", "demo-0", "--yes");
+
+        Assert.Equal(id, (await cluster.UntilReadyAsync()).Status.ClusterId);
+        Assert.Contains(Right, await Kv.RunAsync("ctl", "demo", "get", "a"), Ordinal);
+    }
+
+    private async Task<ScenarioCluster> FillAsync(int megabytes, int replicas = 3)
     {
         ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(
-            Site, "demo", spec => (spec.Replicas, spec.Pod) = (3, new() { Flags = ["--data-check-time=5s"] }));
+            Site, "demo", spec => (spec.Replicas, spec.Pod) = (replicas, new() { Flags = ["--data-check-time=5s"] }));
         await cluster.UntilReadyAsync();
         await Kv.RunAsync("ctl", "demo", "put", "a", Right);
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("b"), Value = ByteString.CopyFrom(new byte[1 << 16]) };

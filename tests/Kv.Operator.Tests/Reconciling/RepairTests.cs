@@ -92,21 +92,33 @@ public sealed class RepairTests
         await harness.SettleAsync();
         harness.Change(cluster => cluster.Spec.Scheduling = new() { PriorityClassName = "a" });
         await harness.StepUntilAsync(() => Rolled() is not null);
-        string name = Rolled()!;
-        harness.Kubelet.Frozen.Add(name);
-        harness.Api.Change<V1Pod>(name, pod => pod.Status = new V1PodStatus
-        {
-            Phase = "Running",
-            PodIP = "127.0.0.9",
-            ContainerStatuses = [new() { Name = "kv-node", State = new() { Running = new() } }],
-        });
-        harness.Members.Starting[name] = new StartStatus(StartPhase.Fetching, Bytes: 1, isAdvancing);
+        Start(harness, Rolled()!, new StartStatus(StartPhase.Fetching, Bytes: 1, isAdvancing));
 
         await harness.RunAsync(minutes: 12);
 
         Assert.Equal(isAdvancing, harness.Cluster!.Status.FailedRollout is null);
 
         string? Rolled() => harness.Api.All<V1Pod>().FirstOrDefault(pod => pod.Spec.PriorityClassName == "a")?.Name();
+    }
+
+    [Fact]
+    public async Task Damaged_members_end_the_wait_for_a_wake_and_are_no_survivors()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        harness.Change(cluster => cluster.Spec.Hibernated = true);
+        await harness.RunAsync(minutes: 1);
+        harness.Kubelet.Frozen.UnionWith(["demo-0", "demo-1"]);
+        harness.Change(cluster => cluster.Spec.Hibernated = null);
+        await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Count(pod => pod.Name() != "demo-2") == 2);
+
+        Start(harness, "demo-0", new StartStatus(StartPhase.Waiting, Bytes: 0, IsAdvancing: false));
+        Start(harness, "demo-1", new StartStatus(StartPhase.Waiting, Bytes: 0, IsAdvancing: false));
+        harness.Restores.Ask("one", new RestoreOrigin { Survivor = new() { Member = "demo-0" } });
+        await harness.RunAsync(minutes: 1);
+
+        Assert.Null(harness.Cluster!.Status.Hibernation);
+        Assert.Contains("has damaged files", harness.Restores["one"].Status.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -192,5 +204,17 @@ public sealed class RepairTests
             pod.Status.ContainerStatuses =
                 [crashed, .. pod.Status.ContainerStatuses!.Where(each => each.Name != container)];
         });
+    }
+
+    private static void Start(Harness harness, string name, StartStatus status)
+    {
+        harness.Kubelet.Frozen.Add(name);
+        harness.Api.Change<V1Pod>(name, pod => pod.Status = new V1PodStatus
+        {
+            Phase = "Running",
+            PodIP = "127.0.0.9",
+            ContainerStatuses = [new() { Name = "kv-node", State = new() { Running = new() } }],
+        });
+        harness.Members.Starting[name] = status;
     }
 }

@@ -35,7 +35,7 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
             && world.Chance(0.5) ? leader : world.Pick(choices);
         if (world.Chance(0.05))
             FailReads();
-        if (victim.HasLogFault || !victim.Disk.FileExists(Host.Files.PageFile))
+        if (victim.PutLogBack is not null || !victim.Disk.FileExists(Host.Files.PageFile))
             return;
         if (world.Chance(0.8))
             victim.UseDisk(() => Strike(victim));
@@ -92,7 +92,8 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
         }
 
         world.Trace.Note(world.Now, host.Id, TraceKind.Fault, more: "an older WAL");
-        (host.IsRotten, host.HasLogFault, host.CommittedBeforeFault) = (true, true, committed);
+        (host.IsRotten, host.CommittedBeforeFault) = (true, committed);
+        host.PutLogBack = () => WriteLog(host.Disk, whole);
 
         // Beside a WAL without snapshots, a missing database is simply built again.
         if (world.Chance(0.3) && LogReader.Summarize(host.Disk, Host.Files.Log).Snapshots.Any(each => each.Index > 0))
@@ -121,7 +122,8 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
         }
 
         world.Trace.Note(world.Now, host.Id, TraceKind.Fault, at, more: $"a damaged {name}");
-        (host.IsRotten, host.HasLogFault, host.CommittedBeforeFault) = (true, true, committed);
+        (host.IsRotten, host.CommittedBeforeFault) = (true, committed);
+        host.PutLogBack = () => WriteLog(host.Disk, whole);
     }
 
     private void LoseDatabase(Host host)

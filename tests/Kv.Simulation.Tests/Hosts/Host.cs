@@ -81,8 +81,8 @@ internal sealed class Host
     /// <summary>Whether reads past the page cache have failed more often in a row than a member retries.</summary>
     public bool HadReadErrors { get; set; }
 
-    /// <summary>Whether the WAL is damaged or has been replaced by an older one, and is not repaired yet.</summary>
-    public bool HasLogFault { get; set; }
+    /// <summary>Null unless the WAL is damaged or older, and is not repaired yet.</summary>
+    public Action? PutLogBack { get; set; }
 
     /// <summary>The commit index in the WAL before its fault.</summary>
     public ulong CommittedBeforeFault { get; set; }
@@ -106,10 +106,20 @@ internal sealed class Host
 
         if (Process.View.LastEntry.Index < CommittedBeforeFault)
             throw new SimulationFailedException($"member {Id} runs, although it has lost entries");
-        (HasLogFault, CommittedBeforeFault) = (false, 0);
+        (PutLogBack, CommittedBeforeFault) = (null, 0);
         _world.Trace.Note(_world.Now, Id, TraceKind.Started, (long)Process.View.Term);
         Options.Repairs?.OnStarted(Process);
     });
+
+    /// <summary>Acts as the administrator of a member whose peers cannot have a quorum without it.</summary>
+    public void VouchForLog()
+    {
+        Kill();
+        PutLogBack?.Invoke();
+        if (Disk.FileExists(Files.PageFile))
+            Disk.DeleteFile(Files.PageFile);
+        Marks.MarkDamage(DatabaseDamage.WithTrustedLog("accepted"));
+    }
 
     /// <summary>Runs work outside the process's lanes, during which the disk may fail.</summary>
     public void UseDisk(Action work)

@@ -88,6 +88,9 @@ internal sealed class RepairDriver : Process
                 AskForBarrier(barrier, _sources[barrier.Source].Process);
                 After(World.Between(StepMost, 10 * StepMost), Step);
                 break;
+            case RepairStep.Wait { IsOverdue: true } when _host.IsRotten && AwaitsRetiredMember():
+                _host.VouchForLog();
+                break;
             case RepairStep.Refuse refuse:
                 throw new SimulationFailedException($"member {_host.Id} cannot repair itself: {refuse.Obstacle}");
             default:
@@ -95,6 +98,10 @@ internal sealed class RepairDriver : Process
                 break;
         }
     }
+
+    // A removed leader can end before the others know of its removal. They then count on its vote, or on this one.
+    private bool AwaitsRetiredMember() => _checks.Cluster!.Running.Any(process =>
+        process.Member.Store.Members.Members.Any(member => _checks.Cluster.Hosts.All(host => host.Id != member.Id)));
 
     // An answer that comes after the next step is lost.
     private void AskForBarrier(RepairStep.Barrier barrier, MemberProcess? peer)

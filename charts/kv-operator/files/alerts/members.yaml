@@ -69,7 +69,7 @@
   for: 1m
   labels: { severity: warning }
   annotations:
-    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has replaced its damaged database."
+    summary: "Member {{ $labels.instance }} of {{ $labels.namespace }}/{{ $labels.job }} has replaced a damaged file."
     description: >-
       The member is sound again, but its disk or memory may be failing. The damaged file still takes up space.
 - alert: KvMemberFileDamaged

@@ -2924,6 +2924,9 @@ spec:
                       description: "Time since which the member's files and its hash have passed a complete check. Updated hourly."
                       type: string
                       format: date-time
+                    damagedFile:
+                      description: The file, wal or database, that is damaged or gone. The member serves, but may not start again.
+                      type: string
                     dbSize:
                       description: Approximate size of the database file, in bytes. Updated when it changes by more than 10%.
                       type: integer
@@ -2970,7 +2973,7 @@ spec:
                       description: kv-node release that the member last reported. Releases before 10.2.0 report none.
                       type: string
                     repairedAt:
-                      description: Time when the member last found its database damaged and repaired it.
+                      description: Time when the member last found its database or log damaged and repaired it.
                       type: string
                       format: date-time
                     restartedAt:

@@ -47,6 +47,7 @@ public static class HibernationRules
     {
         { Step: TakingSnapshot } => !context.Desired.IsHibernated,
         { Step: Waking } waking => context.Quorum.Holds || context.Desired.IsHibernated ||
+            2 * context.Members.Count(member => member.Pod is { HasDamagedFiles: true }) > context.Members.Count ||
             context.Now - waking.Since >= context.Desired.Times.WakeDeadline,
         _ => false,
     };

@@ -166,7 +166,7 @@ public static class RemovalRules
         _ when member.Volume!.HoldsOtherThan(context.Observed.Record.ClusterId) => "It holds another cluster's data.",
         { Pod.NodeDownSince: not null } => "Its node is down, and its data may be intact.",
         { Record.Cause: ReplacementCause.Outvoted } => "It was only outvoted, so it may hold the last good copy.",
-        { Record.Cause: ReplacementCause.Unhealthy } => "Nothing shows that its data is damaged.",
+        { Record.Cause: ReplacementCause.Unhealthy } => "Its database may be intact.",
         { Record: { Phase: MemberPhase.Replacing, Cause: null }, Volume.MarkedFor: not 0 } =>
             "The cause of its replacement was not recorded.",
         { Pod.HasExternalFault: true, Volume.MarkedFor: not 0, HasFailed: true } =>

@@ -68,8 +68,8 @@ public static class RestoreChecks
     /// acknowledged write that any of them holds. Members that do not answer come last.</summary>
     public static MemberContext[] Survivors(PlanContext context)
     {
-        MemberContext[] fit =
-            [.. context.Members.Where(member => member is { HasData: true, Record.Phase: not MemberPhase.Joining })];
+        IEnumerable<MemberContext> fit = context.Members.Where(member =>
+            member is { HasData: true, Record.Phase: not MemberPhase.Joining } and not { Pod.HasDamagedFiles: true });
         return [.. fit.OrderByDescending(member => RecencyOf(context, member))];
     }
 
@@ -93,6 +93,7 @@ public static class RestoreChecks
         {
             null => "is not a member",
             { HasData: false } => "has lost its volume or never had data",
+            { Pod.HasDamagedFiles: true } => "has damaged files, which only kubectl kv accept can keep",
             _ => "never became a voter",
         };
         return $"{name} cannot be the survivor: it {why}. {choice}";
