@@ -8,6 +8,7 @@ namespace Kv.Operator.Reporting;
 public static class EventReasons
 {
     public const string AdoptObjects = "AdoptObjects";
+    public const string FileDamaged = "FileDamaged";
     public const string MemberRepaired = "MemberRepaired";
     public const string Open = "Open";
     public const string RotateAuthority = "RotateAuthority";

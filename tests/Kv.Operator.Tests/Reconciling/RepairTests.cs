@@ -102,6 +102,24 @@ public sealed class RepairTests
     }
 
     [Fact]
+    public async Task A_rollout_does_not_stop_a_member_that_may_not_start_again()
+    {
+        using var harness = new Harness();
+        await harness.SettleAsync();
+        string before = harness.Api.All<V1Pod>().Single(pod => pod.Name() == "demo-2").Uid();
+
+        harness.Members.DamagedFiles["demo-2"] = "wal";
+        harness.Change(cluster => cluster.Spec.Scheduling = new() { PriorityClassName = "a" });
+        await harness.RunAsync(minutes: 2);
+
+        Assert.Contains(harness.Api.All<V1Pod>(), pod => pod.Uid() == before);
+        Assert.Single(harness.Events, each => each.StartsWith("Warning FileDamaged", StringComparison.Ordinal));
+        harness.Api.MarkDeleted<V1PersistentVolumeClaim>("data-demo-2");
+        await harness.SettleAsync();
+        Assert.All(harness.Api.All<V1Pod>(), pod => Assert.Equal("a", pod.Spec.PriorityClassName));
+    }
+
+    [Fact]
     public async Task Damaged_members_end_the_wait_for_a_wake_and_are_no_survivors()
     {
         using var harness = new Harness();

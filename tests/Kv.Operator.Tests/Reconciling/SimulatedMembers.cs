@@ -30,6 +30,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
 
     public Dictionary<string, DateTimeOffset?> RepairedAt { get; } = [];
 
+    public Dictionary<string, string> DamagedFiles { get; } = [];
+
     public Dictionary<string, StartStatus> Starting { get; } = [];
 
     /// <summary>How often the cluster's data was replaced, or cut back to one member's.</summary>
@@ -405,6 +407,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             Revision = Revision,
             LastEntry = LastEntries.GetValueOrDefault(member, (1UL, 10UL)),
             RepairedAt = RepairedAt.GetValueOrDefault(member),
+            DamagedFile = DamagedFiles.GetValueOrDefault(member),
             ServesReads = serves,
             MembersSeen = serves ? ViewOf(id) : "",
             StoreBytes = StoreBytes.GetValueOrDefault(member, RoomyBytes),

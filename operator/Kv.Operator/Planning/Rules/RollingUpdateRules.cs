@@ -55,6 +55,9 @@ public static class RollingUpdateRules
     /// <summary>Restarts a healthy member if the quorum rules allow stopping it.</summary>
     internal static ClusterAction Restart(PlanContext context, MemberContext member, string why, string rollsTo = "")
     {
+        // Its process may hold the only copy of a deleted file.
+        if (member.Answer?.DamagedFile is { } file)
+            return context.Wait($"{member.Name} to be replaced, because its {file} is damaged (delete its PVC)");
         if (!context.Quorum.AllowsStopOf(member.IsHealthy))
         {
             return new ClusterAction.Blocked(
