@@ -75,6 +75,8 @@ public sealed class DatabaseRepair : IDisposable
     /// <summary>Describes the entries that <see cref="RepairStep.FindLostEntries"/> has found to be lost.</summary>
     public CorruptDataException? Loss { get; private set; }
 
+    private string Rewritten => Path.Combine(_files.Snapshots, "tmp-rewritten");
+
     private bool IsOutvoted => _damage.Kind == DamageKind.Outvoted;
 
     /// <summary>Returns null if there is no WAL, unless a mark says that it is lost. Its path may be wrong.</summary>
@@ -116,6 +118,9 @@ public sealed class DatabaseRepair : IDisposable
     /// <summary>Carries out the part of a step that needs only the disk. The caller does the rest.</summary>
     public void Run(RepairStep step)
     {
+        // A crash between the two renames of a rewrite leaves what may be the only sound database under this name.
+        if (_damage.IsLogTrusted && !_disk.FileExists(_files.PageFile) && _disk.FileExists(Rewritten))
+            TryReplace(Rewritten, isFromPeer: false, out _);
         switch (step)
         {
             case RepairStep.Verify verify:
@@ -283,16 +288,16 @@ public sealed class DatabaseRepair : IDisposable
 
     private bool TryCopy(string from, bool isFromCache, bool isFromPeer, [NotNullWhen(false)] out string? finding)
     {
-        string copy = Path.Combine(_files.Snapshots, "tmp-rewritten");
         try
         {
-            Copy(from, copy, isFromCache);
-            return TryReplace(copy, isFromPeer, out finding);
+            Copy(from, Rewritten, isFromCache);
+            _disk.SyncDirectory(_files.Snapshots);
+            return TryReplace(Rewritten, isFromPeer, out finding);
         }
         finally
         {
-            if (_disk.FileExists(copy))
-                _disk.DeleteFile(copy);
+            if (_disk.FileExists(Rewritten) && (isFromPeer || _disk.FileExists(_files.PageFile)))
+                _disk.DeleteFile(Rewritten);
         }
     }
 

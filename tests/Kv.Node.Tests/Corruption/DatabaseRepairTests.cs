@@ -114,6 +114,31 @@ public sealed class DatabaseRepairTests
     }
 
     [Fact]
+    public void A_rewrite_needs_no_peer_after_a_power_cut_at_any_step()
+    {
+        bool hasCrashed = true;
+        for (int operation = 1; hasCrashed; operation++)
+        {
+            Assert.InRange(operation, 1, 100);
+            using var world = new World(operation, missed: 0);
+            DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
+            using (DatabaseRepair repair = DatabaseRepair.Begin(world.Disk, Files, Rows, SteppedMember.LogOptions)!)
+            {
+                world.Disk.CrashAtOperation = world.Disk.OperationCount + operation;
+                hasCrashed = Record.Exception(() => repair.TryRewrite(isFromCache: true)) is SimulatedCrashException;
+            }
+
+            world.Disk.Crash();
+            DatabaseDamage mark = new MemberMarks(world.Disk, Files).ReadDamage() ?? Rows;
+            using DatabaseRepair again = DatabaseRepair.Begin(world.Disk, Files, mark, SteppedMember.LogOptions)!;
+            var verify = new RepairStep.Verify();
+            again.Run(verify);
+
+            Assert.Equal(FileCondition.Sound, verify.Result);
+        }
+    }
+
+    [Fact]
     public void The_disk_repairs_the_file_if_only_the_page_cache_is_wrong()
     {
         using var world = new World(seed: 1, missed: 0);
