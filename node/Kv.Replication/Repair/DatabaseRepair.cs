@@ -92,7 +92,9 @@ public sealed class DatabaseRepair : IDisposable
     {
         if (IsLogSuspect && LogRebuild.ReadOwn(_disk, _files, CheckedMembers) is [_, ..] stored)
             return stored;
-        string path = _rebuild is null ? SnapDirectory.PathOf(_files.Snapshots, _contents.From) : NewestSnapFile();
+        string path = _rebuild is not null && SnapDirectory.Names(_disk, _files.Snapshots) is [.., var newest]
+            ? Path.Combine(_files.Snapshots, newest)
+            : SnapDirectory.PathOf(_files.Snapshots, _contents.From);
         SnapFile? file = _disk.FileExists(path) ? SnapDirectory.Load(_disk, path, out _) : null;
         var members = (MembershipRecovery.TryRead(file?.Document ?? default)?.Members ?? [])
             .ToDictionary(static member => member.Id);
@@ -248,10 +250,6 @@ public sealed class DatabaseRepair : IDisposable
 
         return true;
     }
-
-    private string NewestSnapFile() => Path.Combine(
-        _files.Snapshots,
-        _disk.List(_files.Snapshots).LastOrDefault(name => name.EndsWith(".snap", StringComparison.Ordinal)) ?? "-");
 
     // The index may itself be the damage. It is believed all the same, because that only costs a barrier.
     private LogEvidence FindEvidence()

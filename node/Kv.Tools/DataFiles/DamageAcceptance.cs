@@ -43,7 +43,7 @@ internal static class DamageAcceptance
     public static string TrustLog(IDisk disk, MemberFiles files)
     {
         var marks = new MemberMarks(disk, files);
-        DatabaseDamage damage = marks.ReadDamage() ?? new("'data accept --log-only' has given up the database");
+        DatabaseDamage damage = marks.ReadDamage() ?? new("'data accept --log-only' asks for a peer's database");
         using DatabaseRepair repair = DatabaseRepair.Begin(disk, files, damage, new LogOptions())
             ?? throw new CommandFailedException($"{files.Log} has no WAL; check the path and --wal-dir");
         var evidence = new RepairStep.FindLostEntries();
