@@ -114,6 +114,10 @@ public interface IFileView : IDisposable
     /// to read from a disk since one of its last few calls.</summary>
     bool IsCold() => false;
 
+    /// <summary>Reads a range into memory as touching it would, but without SIGBUS. Returns false if a read fails, and
+    /// always before Linux 5.14.</summary>
+    bool TryMap(long offset, long bytes) => false;
+
     /// <summary>Begins to read a range into memory. It is only a hint, and never fails.</summary>
     void Load(long offset, long bytes)
     {

@@ -22,6 +22,7 @@ internal static partial class LinuxCalls
 
     public const int AdviceRandom = 1;
     public const int AdviceWillNeed = 3;
+    public const int AdvicePopulateRead = 22;
     public const int UsageOfThread = 1;
 
     public const int LockExclusive = 2;

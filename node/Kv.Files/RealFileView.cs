@@ -32,6 +32,13 @@ internal sealed unsafe class RealFileView(nint start, long reservedBytes) : IFil
         return _ofThread.ColdCallsLeft > 0;
     }
 
+    public bool TryMap(long offset, long bytes)
+    {
+        long before = offset % Environment.SystemPageSize;
+        nint first = _start + (nint)(offset - before);
+        return LinuxCalls.Advise(first, (nuint)(before + bytes), LinuxCalls.AdvicePopulateRead) == 0;
+    }
+
     public void Load(long offset, long bytes)
     {
         long end = Math.Min(offset + bytes, reservedBytes);

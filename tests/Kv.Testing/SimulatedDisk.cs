@@ -30,6 +30,9 @@ public sealed class SimulatedDisk(Random random) : IDisk, IDisposable
     /// <summary>Sees the offset and bytes of each read past the page cache, and may change them or throw.</summary>
     public Action<long, Span<byte>>? ChangeUncachedRead { get; set; }
 
+    /// <summary>Sees the path, offset and length of each read by a system call, and may throw.</summary>
+    public Action<string, long, int>? BeforeRead { get; set; }
+
     /// <summary>The total space available to files.</summary>
     public long CapacityBytes { get; set; } = long.MaxValue;
 

@@ -14,6 +14,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
 
     public int Read(long offset, Span<byte> destination)
     {
+        disk.BeforeRead?.Invoke(Path, offset, destination.Length);
         lock (disk.StateLock)
         {
             disk.RequireAlive(_life);

@@ -87,8 +87,8 @@ internal sealed class LogCollector(LogSnapshot? from)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"the WAL ends at entry {LastIndex}, but records that entries up to {State.Commit} are committed; "
-                + Remedy.ReplaceMember);
+                $"the WAL ends at entry {LastIndex}, but records that entries up to {State.Commit} are committed",
+                Remedy.ReplaceMember);
         }
     }
 
@@ -136,8 +136,8 @@ internal sealed class LogCollector(LogSnapshot? from)
         {
             CorruptDataException.Throw(
                 place.ToString(),
-                $"entries {LastIndex + 1} to {entry.Index - 1} are missing before this record; "
-                + Remedy.ReplaceMember);
+                $"entries {LastIndex + 1} to {entry.Index - 1} are missing before this record",
+                Remedy.ReplaceMember);
         }
 
         LastIndex = entry.Index;

@@ -79,8 +79,8 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             {
                 CorruptDataException.Throw(
                     place.ToString(),
-                    "this segment does not continue the previous segment, which was truncated or replaced; "
-                    + Remedy.ReplaceMember);
+                    "this segment does not continue the previous segment, which was truncated or replaced",
+                    Remedy.ReplaceMember);
             }
 
             return null;
@@ -98,8 +98,8 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
         CorruptDataException.Throw(
             place.ToString(),
             (isEmpty ? "the WAL was emptied: " : "the start of the segment is damaged: ")
-            + "the record that identifies the member is missing, which a crash cannot cause; "
-            + Remedy.ReplaceMember);
+            + "the record that identifies the member is missing, which a crash cannot cause",
+            Remedy.ReplaceMember);
     }
 
     private void ThrowDamaged(LogPosition place, string fault, Tail tail, bool isLast)
@@ -117,7 +117,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
         };
         CorruptDataException.Throw(
             place.ToString(),
-            $"{fault}{after}; {why}; the last good entry is {collector.LastIndex}; "
-            + Remedy.ReplaceMember);
+            $"{fault}{after}; {why}; the last good entry is {collector.LastIndex}",
+            Remedy.ReplaceMember);
     }
 }

@@ -16,7 +16,8 @@ internal static class SegmentSet
             CorruptDataException.Throw(
                 directory,
                 $"the WAL must be read from entry {index}, but its first segment {all[0]} begins at entry "
-                + $"{all[0].FirstIndex}: earlier segments are missing; {Remedy.ReplaceMember}");
+                + $"{all[0].FirstIndex}: earlier segments are missing",
+                Remedy.ReplaceMember);
         }
 
         for (int i = first + 1; i < all.Count; i++)
@@ -61,7 +62,7 @@ internal static class SegmentSet
     {
         IReadOnlyList<SegmentName> all = SegmentName.In(disk, directory);
         if (all.Count == 0)
-            CorruptDataException.Throw(directory, $"the WAL is missing (no *.wal file); {Remedy.ReplaceMember}");
+            CorruptDataException.Throw(directory, "the WAL is missing (no *.wal file)", Remedy.ReplaceMember);
         return all;
     }
 
@@ -72,6 +73,7 @@ internal static class SegmentSet
         CorruptDataException.Throw(
             directory,
             $"{after.Sequence - before.Sequence - 1} segments are missing between {before} and {after}; they held "
-            + $"entries up to {after.FirstIndex - 1}; {Remedy.ReplaceMember}");
+            + $"entries up to {after.FirstIndex - 1}",
+            Remedy.ReplaceMember);
     }
 }

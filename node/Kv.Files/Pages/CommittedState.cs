@@ -42,7 +42,7 @@ internal sealed unsafe class CommittedState
     /// <summary>The number of pins, including the writer's.</summary>
     public int Pins => Volatile.Read(ref _pins);
 
-    /// <summary>Sees each page before <see cref="GetPage"/> touches it.</summary>
+    /// <summary>Sees each page before <see cref="Locate"/> touches it.</summary>
     public Action<PageId>? Probe { get; private init; }
 
     /// <summary>Returns the same tree with a <see cref="Probe"/>. The caller unpins it, and pins this state meanwhile.
@@ -75,7 +75,6 @@ internal sealed unsafe class CommittedState
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Page GetPage(PageId id)
     {
-        Probe?.Invoke(id);
         byte* start = Locate(id);
         ulong bytes = (*(uint*)(start + OverflowOffset) + 1UL) * _pageSize;
         int flags = *(ushort*)(start + FlagsOffset);
@@ -90,6 +89,7 @@ internal sealed unsafe class CommittedState
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public byte* Locate(PageId id)
     {
+        Probe?.Invoke(id);
         ulong page = id.Value;
         if (page < FirstDataPage || page >= _highWater)
             ThrowCorrupt(id, $"the page is outside the range of data pages (high water mark {_highWater})");

@@ -19,6 +19,16 @@ internal readonly ref struct KeyRange
 
     public KeyRange To(ReadOnlySpan<byte> high) => new(_low, high);
 
+    /// <summary>Returns the key of an element, which must be in this range and after the previous one.</summary>
+    public ReadOnlySpan<byte> CheckedKey(
+        CommittedState state, scoped in Page page, int index, scoped ReadOnlySpan<byte> previous)
+    {
+        ReadOnlySpan<byte> key = page.IsLeaf ? page.LeafKey(index) : page.BranchKey(index);
+        if (key.SequenceCompareTo(previous) <= 0 || !Contains(key))
+            state.ThrowCorrupt(page.Id, $"element {index} is out of order");
+        return key;
+    }
+
     public bool Contains(ReadOnlySpan<byte> key) =>
         _low.SequenceCompareTo(key) <= 0 && (_high.IsEmpty || _high.SequenceCompareTo(key) > 0);
 }

@@ -89,8 +89,17 @@ internal static class MetaPages
         }
     }
 
-    private static bool TryReadAt(IFile file, long offset, Span<byte> bytes, out Meta meta) =>
-        Meta.TryRead(bytes[..file.Read(offset, bytes)], out meta);
+    private static bool TryReadAt(IFile file, long offset, Span<byte> bytes, out Meta meta)
+    {
+        try
+        {
+            return Meta.TryRead(bytes[..file.Read(offset, bytes)], out meta);
+        }
+        catch (IOException fault) when (LinuxCalls.IsBadSector(fault))
+        {
+            throw new UnreadablePageException(file.Path, new PageId(offset == 0 ? 0UL : 1), fault);
+        }
+    }
 
     private static byte[] FirstPages(int pageSize)
     {

@@ -33,13 +33,10 @@ internal sealed class OpeningScan(CommittedState state, IRowLoader? loader)
             state.ThrowCorrupt(page.Id, "the B+tree contains a cycle");
         if (!page.IsLeaf && page.Count == 0)
             state.ThrowCorrupt(page.Id, "the branch page has no children");
-        ReadOnlySpan<byte> previous = [];
+        ReadOnlySpan<byte> key = [];
         for (int index = 0; index < page.Count; index++)
         {
-            ReadOnlySpan<byte> key = page.IsLeaf ? page.LeafKey(index) : page.BranchKey(index);
-            if (key.SequenceCompareTo(previous) <= 0 || !range.Contains(key))
-                state.ThrowCorrupt(page.Id, $"element {index} is out of order");
-            previous = key;
+            key = range.CheckedKey(state, page, index, previous: key);
             if (page.IsLeaf)
             {
                 VisitRow(page, index, key, tree);

@@ -33,7 +33,14 @@ public sealed class PageFile : IDisposable
         (var meta, _newestSlot) = MetaPages.Read(file);
         _options = options;
         _file = new MappedFile(file, options);
-        _current = new CommittedState(file.Path, meta, _file.View);
+        var stored = new CommittedState(file.Path, meta, _file.View);
+
+        // If the file fits in memory, the kernel's large reads load it with the fewest I/Os.
+        bool isLarge = meta.Length > options.CacheBytes;
+        if (isLarge)
+            _file.AdviseRandom();
+        _current = PageProbe.Guard(_file, stored, loadsAround: !isLarge);
+        stored.Unpin();
         FreePages free = options.ReadOnly ? new FreePages() : Scan(loader);
         _pool = new PagePool(_current, free);
         _memory = new WriteMemory(meta.PageSize);
@@ -62,17 +69,11 @@ public sealed class PageFile : IDisposable
 
     internal CommittedState Current => _current;
 
-    /// <summary>Searches a file that may have bad sectors. Returns false if the search has met one.</summary>
-    public static bool TrySearch(IDisk disk, string path, Action<ReadTransaction> search)
-    {
-        using PageFile pages = Open(disk, path, new PageFileOptions { ReadOnly = true });
-        return new PageProbe(pages).Run(pages._current, search) is null;
-    }
-
     /// <summary>Opens the file, or creates it if it is missing or empty. Throws <see cref="PageFileLockedException"/>
     /// if another process has locked it, and <see cref="CorruptDataException"/> if it is corrupt.
     /// Unless it is read-only, all rows are compared with the checksum, or give it if it is not known.</summary>
     /// <param name="loader">Receives rows, unless the file is read-only.</param>
+    /// <exception cref="UnreadablePageException">A read fails. A read-only file also throws it later.</exception>
     public static PageFile Open(IDisk disk, string path, PageFileOptions options, IRowLoader? loader = null)
     {
         if (!options.ReadOnly)
@@ -136,7 +137,7 @@ public sealed class PageFile : IDisposable
         Invariant.Require(_writing is null);
         ReadTransaction read = BeginRead();
         if (_scrub is null or { HasGap: true })
-            _scrub = new RowCheck(new PageProbe(this));
+            _scrub = new RowCheck(state => BeginRead(PageProbe.Guard(_file, state, loadsAround: false)));
         var step = new ScrubStep(this, read, _scrub);
         if (step.IsLast)
             _scrub = null;
@@ -318,9 +319,6 @@ public sealed class PageFile : IDisposable
         CommittedState stored = _current;
         try
         {
-            // If the file fits in memory, the kernel's large reads load it with the fewest I/Os.
-            if (stored.Meta.Length > _options.CacheBytes)
-                _file.AdviseRandom();
             var scan = new OpeningScan(stored, loader);
             scan.Run();
             if (!_options.AcceptsRows && stored.Meta.RowSum is { } expected && expected != scan.Sum)

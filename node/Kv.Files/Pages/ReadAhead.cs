@@ -65,6 +65,8 @@ internal unsafe struct ReadAhead
     // Waits for a leaf's header, and returns the leaf's number of pages. Damage is left for the scan to report.
     private static long LoadRest(CommittedState state, long page)
     {
+        if (state.Probe is not null && !state.View.TryMap(page * state.Meta.PageSize, HeaderBytes))
+            return 1;
         byte* header = state.View.Start + (page * state.Meta.PageSize);
         long overflow = *(long*)header == page ? *(uint*)(header + OverflowOffset) : 0;
         if (overflow == 0 || page + overflow >= (long)state.Meta.HighWater)

@@ -13,7 +13,7 @@ internal sealed class RowCheck
     private const int LeavesMax = 256;
 
     private readonly List<RowSlice> _unread = [];
-    private readonly PageProbe? _probe;
+    private readonly Func<CommittedState, ReadTransaction>? _probe;
     private PageId? _unreadable;
     private bool _hasBegun;
     private uint? _expected;
@@ -23,7 +23,8 @@ internal sealed class RowCheck
     public RowCheck(ReadTransaction read) => Begin(read);
 
     /// <summary>A pass that expects bad sectors. It begins with its first slice.</summary>
-    public RowCheck(PageProbe probe) => _probe = probe;
+    /// <param name="probe">Reads a state through a <see cref="PageProbe"/>.</param>
+    public RowCheck(Func<CommittedState, ReadTransaction> probe) => _probe = probe;
 
     public bool IsComplete => _hasBegun && _unread.Count == 0;
 
@@ -70,14 +71,19 @@ internal sealed class RowCheck
         HasGap = true;
         if (_probe is null)
             return TakeNext(state);
-        RowSlice? slice = new([], [], []);
-        _unreadable = _probe.Run(state, read =>
+        using ReadTransaction read = _probe(state);
+        _unreadable = null;
+        try
         {
             if (!_hasBegun)
                 Begin(read);
-            slice = IsComplete ? null : TakeNext(read.State);
-        });
-        return slice;
+            return IsComplete ? null : TakeNext(read.State);
+        }
+        catch (UnreadablePageException fault)
+        {
+            _unreadable = fault.Page;
+            return new RowSlice([], [], []);
+        }
     }
 
     public void Read(CommittedState state, RowSlice slice, Action<PageId>? visit)

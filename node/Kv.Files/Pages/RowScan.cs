@@ -48,13 +48,10 @@ internal sealed class RowScan(CommittedState state, RowSlice slice, Action<PageI
     {
         if (depth > DepthMax)
             state.ThrowCorrupt(page.Id, "the B+tree contains a cycle");
-        ReadOnlySpan<byte> previous = [];
+        ReadOnlySpan<byte> key = [];
         for (int index = 0; index < page.Count; index++)
         {
-            ReadOnlySpan<byte> key = page.IsLeaf ? page.LeafKey(index) : page.BranchKey(index);
-            if (key.SequenceCompareTo(previous) <= 0 || !range.Contains(key))
-                state.ThrowCorrupt(page.Id, $"element {index} is out of order");
-            previous = key;
+            key = range.CheckedKey(state, page, index, previous: key);
             if (!page.IsLeaf)
                 ScanChild(page, index, range, depth);
             else if (slice.Contains(key))

@@ -102,7 +102,7 @@ public sealed class ScrubStep
         catch (IOException fault) when (LinuxCalls.IsBadSector(fault))
         {
             if (reads == ReadsMax)
-                throw Differs(id, $"the disk cannot read the page: {fault.Message}");
+                throw new UnreadablePageException(_read.Path, id, fault).Damage;
             Read(id, offset, destination, reads + 1);
         }
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Kv.Files;
+using Kv.Files.Pages;
 
 namespace Kv.Replication;
 
@@ -47,6 +48,11 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
 
     public bool IsInLog(CorruptDataException damage) =>
         !IsInDatabase(damage) && damage.Place.StartsWith(Log, StringComparison.Ordinal);
+
+    /// <summary>Returns the damage behind a failed start, or null if no repair could help.</summary>
+    public CorruptDataException? DamageIn(Exception fault) =>
+        ((fault as UnreadablePageException)?.Damage ?? fault) is CorruptDataException damage
+        && (IsInDatabase(damage) || IsInLog(damage)) ? damage : null;
 
     public string ReceivedPageFile(ulong index) =>
         Path.Combine(Snapshots, index.ToString("x16", CultureInfo.InvariantCulture) + ".snap.db");

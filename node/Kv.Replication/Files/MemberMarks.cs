@@ -37,10 +37,10 @@ public sealed record DatabaseDamage(string Finding, DamageKind Kind = DamageKind
         new(finding, DamageKind.Disk) { IsLogTrusted = true };
 
     public static DatabaseDamage Of(CorruptDataException damage) =>
-        new(damage.Message, damage.MayBeCached ? DamageKind.Disk : DamageKind.Rows);
+        new(damage.Cause, damage.MayBeCached ? DamageKind.Disk : DamageKind.Rows);
 
     public static DatabaseDamage AtStart(CorruptDataException damage, MemberFiles files) =>
-        files.IsInLog(damage) ? new(damage.Message, DamageKind.Log) : Of(damage);
+        files.IsInLog(damage) ? new(damage.Cause, DamageKind.Log) : Of(damage);
 
     public static DatabaseDamage Outvoted(string finding, IReadOnlyList<ulong> majority) =>
         new(finding, DamageKind.Outvoted) { OutvotedBy = majority };

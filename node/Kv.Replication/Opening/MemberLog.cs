@@ -48,7 +48,8 @@ public static class MemberLog
             CorruptDataException.Throw(
                 files.Log,
                 $"the WAL is missing or empty, but the database file {files.PageFile} exists. The latest acknowledged "
-                + "writes may be only in the WAL. Put the WAL back, or point --wal-dir at it. If it is lost, run "
+                + "writes may be only in the WAL",
+                "Put the WAL back, or point --wal-dir at it. If it is lost, run "
                 + "'kv-node data rejoin', and the member recovers from its peers. " + IfLost(files));
         }
 
@@ -81,7 +82,9 @@ public static class MemberLog
         {
             // The records have passed their checksums, so it is the database that has lost commits.
             throw new CorruptDataException(
-                files.PageFile, $"the database file contains entries only up to {applied}, and {damage.Message}");
+                files.PageFile,
+                $"the database file contains entries only up to {applied}, and {damage.Cause}",
+                damage.Advice);
         }
 
         if (applied > contents.LastIndex)
@@ -121,7 +124,8 @@ public static class MemberLog
     internal static CorruptDataException LostEntries(MemberFiles files, ulong last, ulong applied) => new(
         files.Log,
         $"the WAL ends at index {last}, but the database file {files.PageFile} contains entries up to {applied}: "
-        + $"entries {last + 1} to {applied} of the WAL are missing. Put the missing segments back. " + IfLost(files));
+        + $"entries {last + 1} to {applied} of the WAL are missing",
+        "Put the missing segments back. " + IfLost(files));
 
     // etcd and earlier releases put a blank database in place of an empty file, even if they then fail to start.
     private static bool IsBlank(IDisk disk, MemberFiles files)
@@ -150,8 +154,8 @@ public static class MemberLog
         {
             CorruptDataException.Throw(
                 files.PageFile,
-                $"the database file is missing or empty, but the WAL {files.Log} refers to snapshots stored in it. "
-                + "Put the file back, or restore a snapshot into a new data directory with 'kv-node snapshot restore'");
+                $"the database file is missing or empty, but the WAL {files.Log} refers to snapshots stored in it",
+                "Put the file back, or restore a snapshot into a new data directory with 'kv-node snapshot restore'");
         }
     }
 
@@ -184,8 +188,8 @@ public static class MemberLog
             CorruptDataException.Throw(
                 files.PageFile,
                 $"the database file contains entries up to {applied}, but the WAL {files.Log} begins at "
-                + $"{summary.FirstIndex}, after the snapshot at {newest}: the entries in between are missing. Remove "
-                + "this member and add it again with an empty data directory, or restore a snapshot with 'kv-node "
+                + $"{summary.FirstIndex}, after the snapshot at {newest}: the entries in between are missing",
+                "Remove this member and add it again with an empty data directory, or restore a snapshot with 'kv-node "
                 + "snapshot restore'");
         }
 

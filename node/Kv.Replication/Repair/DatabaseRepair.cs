@@ -137,7 +137,7 @@ public sealed class DatabaseRepair : IDisposable
                 keep.Source = DoesLogOpen(keep) ? RepairSource.InPlace
                     : _rebuild?.TryHeal(() => Verify() == FileCondition.Sound) == true ? RepairSource.RestOfLog
                     : null;
-                keep.HadReadErrors |= _rebuild is { Remains.HasReadErrors: true };
+                keep.HadReadErrors |= _rebuild is { HadReadErrors: true };
                 break;
             case RepairStep.RequireIndex require:
                 _barrier = require.Index;
@@ -194,8 +194,6 @@ public sealed class DatabaseRepair : IDisposable
         {
             if (!MemberLog.HasDatabase(_disk, _files))
                 return FileCondition.Missing;
-
-            // The disk is read first, because a bad sector under the mapping would kill the process with SIGBUS.
             if (!IsDiskLikeCache())
                 return FileCondition.Differs;
             using var pages = PageFile.Open(_disk, _files.PageFile, new PageFileOptions { ReadOnly = true });
@@ -227,7 +225,7 @@ public sealed class DatabaseRepair : IDisposable
     {
         try
         {
-            return LogRebuild.ReadOwn(_disk, _files, LogRebuild.SnapshotOf) is { } own
+            return LogRebuild.ReadOwn(_disk, _files, LogRebuild.SnapshotOf, () => step.HadReadErrors = true) is { } own
                 && MemberLog.Continues(_disk, _files, own.Id.Index);
         }
         catch (CorruptDataException damage)

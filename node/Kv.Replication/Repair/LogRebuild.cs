@@ -1,5 +1,6 @@
 using Kv.Files;
 using Kv.Files.Log;
+using Kv.Files.Pages;
 using Kv.Files.Snap;
 using Kv.Raft;
 using Kv.Store;
@@ -12,7 +13,8 @@ public sealed class LogRebuild : IDisposable
     private readonly IDisk _disk;
     private readonly MemberFiles _files;
     private readonly DamagedLog _log;
-    private readonly Snapshot? _own;
+    private Snapshot? _own;
+    private bool _wasOwnUnreadable;
 
     /// <exception cref="IOException">Another process uses the WAL, or it cannot be read.</exception>
     public LogRebuild(IDisk disk, MemberFiles files, LogOptions options)
@@ -20,8 +22,7 @@ public sealed class LogRebuild : IDisposable
         (_disk, _files, _log) = (disk, files, new DamagedLog(disk, files.Log, options));
         try
         {
-            _own = ReadOwn(disk, files, SnapshotOf);
-            Remains = _log.Read(_own?.Id.Index ?? 0, _own?.Id.Term ?? 0);
+            Remains = Read();
         }
         catch (IOException)
         {
@@ -30,7 +31,9 @@ public sealed class LogRebuild : IDisposable
         }
     }
 
-    public LogRemains Remains { get; }
+    public LogRemains Remains { get; private set; }
+
+    internal bool HadReadErrors => _wasOwnUnreadable || Remains.HasReadErrors;
 
     /// <summary>Writes a WAL that continues the member's own database with the entries that are left. Returns false if
     /// the two do not say who the member is, or where it stands.</summary>
@@ -59,7 +62,9 @@ public sealed class LogRebuild : IDisposable
         new(new EntryId(store.Term, store.Index), ConfStates.Of(store), store.ToV2StoreJson());
 
     /// <summary>Returns null if the member's database is missing, or too damaged to tell.</summary>
-    internal static T? ReadOwn<T>(IDisk disk, MemberFiles files, Func<StoreSnapshot, T> look)
+    /// <param name="onUnreadable">Is called if that is because of a read error, which may pass.</param>
+    internal static T? ReadOwn<T>(
+        IDisk disk, MemberFiles files, Func<StoreSnapshot, T> look, Action? onUnreadable = null)
         where T : class
     {
         try
@@ -70,16 +75,32 @@ public sealed class LogRebuild : IDisposable
         {
             return null;
         }
+        catch (UnreadablePageException)
+        {
+            onUnreadable?.Invoke();
+            return null;
+        }
     }
 
     /// <summary>Heals the WAL if it has lost nothing.</summary>
-    internal bool TryHeal(Func<bool> isDatabaseSound) =>
-        (_own is not null && !Remains.IsForeign && _log.TryDropBefore(Remains.Snapshot, _own.Id.Index))
-        || (Remains.IsWhole && isDatabaseSound() && TryKeepRemains());
+    internal bool TryHeal(Func<bool> isDatabaseSound)
+    {
+        if (_wasOwnUnreadable)
+            Remains = Read();
+        return (_own is not null && !Remains.IsForeign && _log.TryDropBefore(Remains.Snapshot, _own.Id.Index))
+            || (Remains.IsWhole && isDatabaseSound() && TryKeepRemains());
+    }
 
     /// <summary>Writes a WAL that begins after a peer's database, which must have passed a barrier.</summary>
     internal void BeginAfter(LogMetadata identity, Snapshot copy) =>
         Write(identity, new LogState(copy.Id.Term, Vote: 0, copy.Id.Index), copy, []);
+
+    private LogRemains Read()
+    {
+        _wasOwnUnreadable = false;
+        _own = ReadOwn(_disk, _files, SnapshotOf, () => _wasOwnUnreadable = true);
+        return _log.Read(_own?.Id.Index ?? 0, _own?.Id.Term ?? 0);
+    }
 
     private void Write(LogMetadata identity, LogState state, Snapshot from, IReadOnlyList<LogEntry> entries)
     {

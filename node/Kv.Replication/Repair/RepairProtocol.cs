@@ -1,3 +1,5 @@
+using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Store;
 using static Kv.Replication.CheckStep;
 using static Kv.Replication.RepairStep;
@@ -47,6 +49,17 @@ public static class RepairProtocol
     /// <summary>The files do not open. The last step is <see cref="Reopen"/> or <see cref="Refuse"/>.</summary>
     public static IEnumerable<RepairStep> AtStart(RepairCase found) =>
         Until(new Attempt(found).Run(), static step => step is Reopen or Refuse);
+
+    /// <summary>A thread of a running member has failed. Damage can also surface as a broken invariant, so the rows are
+    /// checked unless the exception has another known cause.</summary>
+    public static IEnumerable<CheckStep> OnFault(Exception fault, MemberFiles files) =>
+        files.DamageIn(fault) is { } damage && files.IsInDatabase(damage) ? [new Leave(DatabaseDamage.Of(damage))]
+        : fault is CorruptDataException or IOException or OutOfMemoryException ? []
+        : CheckOwnRows();
+
+    /// <summary>Whether the scrub's finding may be in rows that the member has in memory. It then calls
+    /// <see cref="StoreParts.RestoreSettings"/> and checks its rows again. Any other finding is a fault.</summary>
+    public static bool MayBeInSettings(CorruptDataException damage) => damage.Finding == PageFile.WrongRows;
 
     /// <summary>The members' hashes of the keys differ.</summary>
     public static IEnumerable<CheckStep> OnDifference(ulong self, HashVote vote) =>
@@ -187,8 +200,8 @@ public static class RepairProtocol
             var verify = new Verify();
             yield return verify;
 
-            // Without a mark, the file has just failed to open, for a reason that these checks do not see.
-            if (verify.Result == FileCondition.Sound && found.IsMarked)
+            // Without a mark or a read error, the file has failed to open for a reason that these checks do not see.
+            if (verify.Result == FileCondition.Sound && (found.IsMarked || found.Kind == DamageKind.Disk))
                 yield return new Reopen(RepairSource.InPlace);
             RepairSource[] sources = verify.Result switch
             {

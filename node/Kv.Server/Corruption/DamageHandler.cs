@@ -54,24 +54,15 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
         });
     }
 
-    /// <summary>Returns whether a damaged database caused the exception, and if so begins the repair. Damage can also
-    /// surface as a broken invariant, so the rows are checked unless the exception has another known cause.</summary>
+    /// <summary>Returns whether a damaged database caused the exception, and if so begins the repair.</summary>
     public bool Explains(Exception fault)
     {
-        try
+        foreach (CheckStep step in IsFound ? [] : RepairProtocol.OnFault(fault, files))
         {
-            if (fault is CorruptDataException damage && files.IsInDatabase(damage))
-                OnFound(DatabaseDamage.Of(damage));
-            else if (!IsFound && fault is not (CorruptDataException or IOException or OutOfMemoryException))
-                CheckOutOfService();
-        }
-        catch (CorruptDataException damage)
-        {
-            OnFound(DatabaseDamage.Of(damage));
-        }
-        catch (ObjectDisposedException)
-        {
-            // The node is stopping.
+            if (step is CheckStep.CheckRows check)
+                check.Damage = CheckOutOfService();
+            else if (step is CheckStep.Leave leave)
+                OnFound(leave.Damage);
         }
 
         return IsFound;
@@ -79,11 +70,24 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
 
     // The check takes long on a large database, and the member restarts or exits afterwards in any case. So it stops
     // serving calls and transfers the leadership first.
-    private void CheckOutOfService()
+    private DatabaseDamage? CheckOutOfService()
     {
         _isFailing = true;
         _ = TryAsync(Task.Run(HandOver));
-        Database?.CheckRows();
+        try
+        {
+            Database?.CheckRows();
+        }
+        catch (CorruptDataException damage)
+        {
+            return DatabaseDamage.Of(damage);
+        }
+        catch (ObjectDisposedException)
+        {
+            // The node is stopping.
+        }
+
+        return null;
     }
 
     [SuppressMessage("Design", "CA1031", Justification = "The member must leave, whatever fails on the way.")]

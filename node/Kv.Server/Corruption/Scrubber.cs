@@ -65,7 +65,7 @@ internal sealed class Scrubber(
             // The step must run even if the node stops, because it holds the file open.
             ScrubStep step = await AskAsync<ScrubStep>(member.Store.Backend.TakeScrubStep);
             isLast = step.IsLast;
-            await pace.AfterAsync(await RunOnAsync(lane, () => Run(step)), stop);
+            await pace.AfterAsync(await RunAsync(lane, step, stop), stop);
         }
 
         Backend backend = member.Store.Backend;
@@ -79,16 +79,22 @@ internal sealed class Scrubber(
         return isThere;
     }
 
-    private long Run(ScrubStep step)
+    private async Task<long> RunAsync(ILane lane, ScrubStep step, CancellationToken stop)
     {
         try
         {
-            return step.Run();
+            return await RunOnAsync(lane, step.Run);
         }
-        catch (CorruptDataException damage) when (damage.Finding == PageFile.WrongRows)
+        catch (CorruptDataException damage) when (RepairProtocol.MayBeInSettings(damage))
         {
-            member.Store.Kv.CheckEachRow(); // throws a finding with the key, if it finds the row
-            throw;
+            StoreParts store = member.Store;
+            await RunOnAsync(lane, store.Kv.CheckEachRow); // throws a finding with the key, if it finds the row
+            await AskAsync<bool>(done => member.Lanes.Apply.Post(() => store.RestoreSettings(() => done(true))))
+                .WaitAsync(stop);
+            await RunOnAsync(lane, store.Backend.CheckRows);
+            DataCheckMetrics.SetToNow(_metrics.Repaired, time);
+            ScrubLog.RestoredRows(diagnostics.Log, damage.Cause);
+            return 0;
         }
     }
 
@@ -173,6 +179,12 @@ internal sealed class Scrubber(
         ask(answer.SetResult);
         return answer.Task;
     }
+
+    private static Task<bool> RunOnAsync(ILane lane, Action work) => RunOnAsync(lane, () =>
+    {
+        work();
+        return true;
+    });
 
     [SuppressMessage("Design", "CA1031", Justification = "The caller gets the exception.")]
     private static Task<T> RunOnAsync<T>(ILane lane, Func<T> work)

@@ -38,7 +38,7 @@ internal sealed class StartupRepair(
             {
                 return await open();
             }
-            catch (CorruptDataException found) when (_files.IsInDatabase(found) || _files.IsInLog(found))
+            catch (Exception fault) when (_files.DamageIn(fault) is { } found)
             {
                 await RepairAsync(found, countRepair(), stop);
             }
@@ -56,7 +56,7 @@ internal sealed class StartupRepair(
         string[] urls = configuration.Bootstrap.ForcesNewCluster ? [] : FindSources(repair);
         var attempt = new Attempt(found, damage.Kind, repair, urls, disk.FileExists(_files.PageFile));
         if (urls.Length > 0 && damage.Kind == DamageKind.Log)
-            CorruptionLog.StartingLogRepair(diagnostics.Log, WithoutAdvice(found));
+            CorruptionLog.StartingLogRepair(diagnostics.Log, found.Cause);
         else if (urls.Length > 0 || mark is not null)
             CorruptionLog.StartingRepair(diagnostics.Log, damage.Finding, RepairProtocol.PauseAfter(earlier));
         var known = new RepairCase(damage.Kind, mark is not null, urls.Length, earlier, repair.IsOutvotedAgain);
@@ -105,7 +105,7 @@ internal sealed class StartupRepair(
                 CorruptionLog.Cleared(diagnostics.Log);
                 break;
             case RepairStep.Reopen { Source: RepairSource.RestOfLog }:
-                CorruptionLog.KeptRestOfLog(diagnostics.Log, WithoutAdvice(attempt.Found));
+                CorruptionLog.KeptRestOfLog(diagnostics.Log, attempt.Found.Cause);
                 DataCheckMetrics.SetToNow(diagnostics.Metrics.DataChecks.Repaired, time);
                 break;
             case RepairStep.Reopen { Source: var source }:
@@ -214,7 +214,7 @@ internal sealed class StartupRepair(
             RepairObstacle.EntriesLost => ExplainLoss(attempt),
             RepairObstacle.AheadOfPeers => new MemberExitException(
                 ExitReason.EntriesLost,
-                $"{WithoutAdvice(found)}. The member does not repair itself, because its database has entries that the "
+                $"{found.Cause}. The member does not repair itself, because its database has entries that the "
                 + $"cluster lacks. Keep a copy of {_files.PageFile}; then {Replace}"),
             RepairObstacle.OutvotedBefore => CannotRepair(
                 reason, found, "it was outvoted before", $"move {attempt.Repair.SetAside} away, or {Replace}"),
@@ -248,14 +248,10 @@ internal sealed class StartupRepair(
             $"{loss.Message}{too}. {advice}, 'kv-node data accept {_files.Root}' keeps what is left");
     }
 
-    // The advice is for a member that cannot repair itself.
-    private static string WithoutAdvice(CorruptDataException found) =>
-        found.Message.Split([$"; {Remedy.ReplaceMember}", ". Put the "], StringSplitOptions.None)[0];
-
     private static MemberExitException CannotRepair(
         ExitReason reason, CorruptDataException found, string why, string advice) => new(
         reason,
-        $"{found.Message.Replace($"; {Remedy.ReplaceMember}", "", StringComparison.Ordinal)}. The member cannot repair "
+        $"{(found.Advice == Remedy.ReplaceMember ? found.Cause : found.Message)}. The member cannot repair "
         + $"itself, because {why}; {advice}");
 
     private string AdviceForSole(Attempt attempt) =>

@@ -89,6 +89,7 @@ internal sealed class OpenedMember : IDisposable
         OpenedLog? opened = null;
         try
         {
+            RequireOwnLog(configuration, summary.Metadata.NodeId, backend);
             opened = MemberLog.Open(disk, files, summary, backend, logOptions);
             new V2KeysGuard(configuration.Bootstrap.DropsV2Keys).RequireNone(opened.V2Keys, files.Root);
             if (opened.Repairs.Count > 0)
@@ -126,6 +127,23 @@ internal sealed class OpenedMember : IDisposable
 
         return MemberLog.Create(
             disk, files, new LogMetadata(joined.MemberId, joined.ClusterId), members: [], options);
+    }
+
+    // A stale flag alone is harmless, so both the name and the URL must be another member's.
+    private static void RequireOwnLog(NodeConfiguration configuration, ulong owner, Backend backend)
+    {
+        using var store = StoreSnapshot.Begin(backend);
+        string name = configuration.Member.Name;
+        if (!configuration.Bootstrap.ForcesNewCluster && store.Members.Find(owner) is { } found
+            && found.Name != name && !IsHere(found)
+            && store.Members.Members.Any(member => member.Name == name && IsHere(member)))
+        {
+            throw new BootstrapException(
+                $"the WAL {configuration.Storage.Files.Log} belongs to member {found.Name}, but --name and the "
+                + $"peer URL are those of member {name}. Check these flags, --data-dir and --wal-dir");
+        }
+
+        bool IsHere(ClusterMember member) => member.PeerUrls.Intersect(PeerUrlsOf(configuration)).Any();
     }
 
     private static bool TryRaiseRevision(IDisk disk, NodeConfiguration configuration, NodeDiagnostics diagnostics)

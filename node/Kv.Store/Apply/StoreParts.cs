@@ -34,4 +34,14 @@ public sealed record StoreParts(
         Kv.Restore(next);
         Members.Repair(members);
     }
+
+    /// <summary>Replaces damaged rows of users, roles, leases, members and the like with what is in memory. Call on the
+    /// apply thread, between entries.</summary>
+    /// <param name="committed">Runs on the commit thread.</param>
+    public void RestoreSettings(Action committed)
+    {
+        Leases.StoreAll();
+        Backend.RestoreSettings();
+        Backend.ForceCommit(committed);
+    }
 }

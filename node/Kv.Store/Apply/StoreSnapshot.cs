@@ -57,12 +57,9 @@ public sealed class StoreSnapshot : IDisposable
     /// <exception cref="CorruptDataException">The file is not a valid database.</exception>
     public static ulong ReadIndex(IDisk disk, string path)
     {
-        const int InputOutput = 5;
-        ulong index = 0;
-        void Search(ReadTransaction read) => index = new PagesReader(read).ReadNumber(MetaKeys.ConsistentIndex);
-        return PageFile.TrySearch(disk, path, Search)
-            ? index
-            : throw new IOException($"read {path}: input/output error", InputOutput);
+        using var pages = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true });
+        using ReadTransaction read = pages.BeginRead();
+        return new PagesReader(read).ReadNumber(MetaKeys.ConsistentIndex);
     }
 
     /// <summary>Inspects the database file at <paramref name="path"/>, which must not be in use.</summary>

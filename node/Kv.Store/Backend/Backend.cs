@@ -275,6 +275,9 @@ public sealed class Backend : IBucketReader, IDisposable
     /// <summary>The memory for the values of new rows. Use only on the apply thread.</summary>
     internal PendingArena Arena => _active.Arena;
 
+    /// <inheritdoc cref="PendingBatch.RestoresSettings"/>
+    internal void RestoreSettings() => _active.RestoresSettings = true;
+
     internal void AddRow(Revision revision, bool isDelete, PendingBytes value) =>
         _active.AddRow(revision, isDelete, value);
 
@@ -398,7 +401,7 @@ public sealed class Backend : IBucketReader, IDisposable
             return true;
         foreach (PendingBatch batch in batches)
         {
-            if (batch.OperationCount > 0)
+            if (batch.OperationCount > 0 || batch.RestoresSettings)
                 return true;
         }
 

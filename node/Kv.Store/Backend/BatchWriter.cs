@@ -21,6 +21,11 @@ internal static class BatchWriter
         ReadOnlySpan<PendingBatch> batches,
         ReadOnlySpan<PrunedRows> pruned)
     {
+        bool restores = false;
+        foreach (PendingBatch batch in batches)
+            restores |= batch.RestoresSettings;
+        if (restores)
+            settings.Restore(write);
         foreach (PrunedRows rows in pruned)
             Prune(write, settings, rows);
 

@@ -12,7 +12,8 @@ public static class DamagedRow
     public static CorruptDataException Of(
         string path, StoreBucket bucket, ReadOnlySpan<byte> key, string finding) => new(
             $"{path}, bucket {Encoding.ASCII.GetString(StoreBuckets.Name(bucket))}, key {Text(key)}",
-            $"{finding}; {Remedy.ReplaceMember}");
+            finding,
+            Remedy.ReplaceMember);
 
     internal static CorruptDataException Damage(
         this IBucketReader from, StoreBucket bucket, ReadOnlySpan<byte> key, string finding) =>

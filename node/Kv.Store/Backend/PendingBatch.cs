@@ -18,6 +18,9 @@ internal sealed class PendingBatch
 
     public ulong Term { get; set; }
 
+    /// <summary>Whether the batch puts every lease, and its commit calls <see cref="SettingRows.Restore"/>.</summary>
+    public bool RestoresSettings { get; set; }
+
     /// <summary>Callbacks to run when this batch has been committed.</summary>
     public List<Action> Committed { get; } = [];
 

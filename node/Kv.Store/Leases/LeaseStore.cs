@@ -217,6 +217,12 @@ public sealed class LeaseStore : ILeaseAttachments
         _leases = Load(from);
     }
 
+    internal void StoreAll()
+    {
+        foreach ((_, Lease lease) in _leases)
+            Store(lease);
+    }
+
     /// <inheritdoc cref="Backend.TermBefore"/>
     internal ulong TermBefore(ulong term) => _backend.TermBefore(term);
 

@@ -83,7 +83,8 @@ internal sealed class DataCommands(
         };
         command.SetAction(parsed => guard(() =>
         {
-            (string place, string wal) = (parsed.GetRequiredValue(path), parsed.GetValue(_wal) ?? "");
+            string place = parsed.GetRequiredValue(path);
+            string wal = parsed.GetValue(_wal) ?? variables("KV_WAL_DIR") ?? "";
             error.WriteLine(parsed.GetValue(log)
                 ? DamageAcceptance.TrustLog(disk, new MemberFiles(place, wal))
                 : DamageAcceptance.Run(disk, place, wal, IdentityOf(parsed.GetValue(ids) ?? variables("KV_IDS"))));

@@ -49,7 +49,9 @@ internal static class AcceptCommand
             await run.Change.PatchAsync(JsonPaths.Nest("spec.paused", true));
             await run.Change.FollowAsync(each => each.IsObserved);
             await run.Kubectl.RunAsync("delete", $"pod/{member}", "--ignore-not-found");
-            run.Screen.Line(await AcceptAsync(run, always.Kubectl, PodLike(pod, cluster, run.Of(LogOnly))));
+            string said = await AcceptAsync(run, always.Kubectl, PodLike(pod, cluster, run.Of(LogOnly)));
+            run.Screen.Line(said);
+            await RecordAsync(run, cluster.Json, $"kubectl kv accept was run for {member}: {said}");
         }
         finally
         {
@@ -79,6 +81,33 @@ internal static class AcceptCommand
         }
     }
 
+    private static async Task RecordAsync(Invocation run, JsonNode cluster, string message)
+    {
+        var subject = new JsonObject { ["apiVersion"] = cluster.Text("apiVersion"), ["kind"] = cluster.Text("kind") };
+        foreach (string field in (string[])["name", "namespace", "uid"])
+            subject[field] = cluster.Text($"metadata.{field}");
+        try
+        {
+            await run.Kubectl.CreateAsync(new JsonObject
+            {
+                ["apiVersion"] = "v1",
+                ["kind"] = "Event",
+                ["metadata"] = new JsonObject { ["generateName"] = $"{run.Name}-accept-" },
+                ["involvedObject"] = subject,
+                ["type"] = "Warning",
+                ["reason"] = "DamageAccepted",
+                ["message"] = message,
+                ["source"] = new JsonObject { ["component"] = "kubectl-kv" },
+                ["firstTimestamp"] = $"{TimeProvider.System.GetUtcNow():s}Z",
+                ["lastTimestamp"] = $"{TimeProvider.System.GetUtcNow():s}Z",
+            });
+        }
+        catch (PluginException refusal)
+        {
+            run.Screen.Line($"No event records this: {refusal.Message}", Tone.Warning);
+        }
+    }
+
     private static long? ExitCodeOf(JsonNode pod) => pod.Items("status.containerStatuses")
         .FirstOrDefault(each => each.Text("name") == Container).Number("state.terminated.exitCode");
 
@@ -87,19 +116,13 @@ internal static class AcceptCommand
         JsonObject spec = member["spec"]!.DeepClone().AsObject();
         JsonObject node = spec.Items("containers").First(each => each.Text("name") == Container).DeepClone().AsObject();
         string[] flags = [.. node.Items("args").Select(each => each.Text())];
-        string[] arguments =
-        [
-            "data", "accept", Named("--data-dir=").Single().Split('=')[1], .. Named("--wal-dir="),
-            .. isLogOnly ? new[] { LogOnly.Name } : [],
-        ];
+        string[] arguments = ["data", "accept", ValueOf("--data-dir="), .. isLogOnly ? new[] { LogOnly.Name } : []];
         node["args"] = new JsonArray([.. arguments.Select(each => (JsonNode)each)]);
 
-        // A variable, because an earlier release would refuse the flag.
+        // Variables, because an earlier release would refuse the flags.
+        Set("KV_WAL_DIR", ValueOf("--wal-dir="));
         if (Array.Find(cluster.Members, each => each.Text("name") == member.Name()).Text("id") is { Length: > 0 } id)
-        {
-            var ids = new JsonObject { ["name"] = "KV_IDS", ["value"] = $"{cluster.Status.Text("clusterId")}/{id}" };
-            node["env"]!.AsArray().Add((JsonNode)ids);
-        }
+            Set("KV_IDS", $"{cluster.Status.Text("clusterId")}/{id}");
 
         foreach (string field in (string[])["startupProbe", "livenessProbe", "readinessProbe", "ports"])
             node.Remove(field);
@@ -120,6 +143,10 @@ internal static class AcceptCommand
             ["spec"] = spec,
         };
 
-        IEnumerable<string> Named(string flag) => flags.Where(each => each.StartsWith(flag, StringComparison.Ordinal));
+        string ValueOf(string flag) =>
+            Array.Find(flags, each => each.StartsWith(flag, StringComparison.Ordinal))?[flag.Length..] ?? "";
+
+        void Set(string name, string value) =>
+            node["env"]!.AsArray().Add((JsonNode)new JsonObject { ["name"] = name, ["value"] = value });
     }
 }

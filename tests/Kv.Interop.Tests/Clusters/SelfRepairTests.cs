@@ -172,6 +172,39 @@ public sealed class SelfRepairTests
     }
 
     [Fact]
+    public async Task A_sole_member_writes_a_damaged_lease_again_from_memory()
+    {
+        const long Id = 0x6120_6C65_6173_6521; // "a lease!"
+        await using TestCluster cluster = await StartAsync("ours", OftenChecked);
+        var grant = new LeaseGrantRequest { ID = Id, TTL = 999 };
+        await cluster.AskAsync<LeaseGrantResponse>("m1", "Lease/LeaseGrant", grant);
+        await cluster.UntilAsync("the lease is stored", () => Task.FromResult(Holds(cluster, "m1", "db", "a lease!")));
+
+        cluster.ChangeOnDisk("m1", "a lease!", "a leash!");
+
+        await MustSayAsync(cluster.Nodes["m1"], "replaced damaged rows");
+        await cluster.KillAsync("m1");
+        await cluster.RestartAsync("m1");
+        var found = await cluster.AskAsync<LeaseLeasesResponse>("m1", "Lease/LeaseLeases", new LeaseLeasesRequest());
+        Assert.Equal(Id, Assert.Single(found.Leases).ID);
+    }
+
+    [Fact]
+    public async Task A_member_does_not_start_with_the_log_of_another()
+    {
+        await using TestCluster cluster = await StartAsync("ours ours ours");
+        await cluster.StopAsync("m2");
+        await cluster.StopAsync("m3");
+        string log = Path.Combine(cluster.DirectoryOf("m2"), "member", "wal");
+        Directory.Delete(log, recursive: true);
+        Directory.Move(Path.Combine(cluster.DirectoryOf("m3"), "member", "wal"), log);
+
+        await using NodeProcess refused = await cluster.RestartToFailAsync("m2");
+
+        Assert.Contains("belongs to member m3", refused.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Swapping_a_directory_with_etcd_raises_no_alarm()
     {
         await using TestCluster cluster = await StartAsync("ours etcd ours");

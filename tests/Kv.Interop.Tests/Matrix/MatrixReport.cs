@@ -12,11 +12,7 @@ internal sealed class MatrixReport(ProgramResults ours, ProgramResults etcd)
         ({ Outcome: Outcome.Lost }, _) when !cell.IsUndetectable => "lost a write",
         ({ Outcome: Outcome.ClusterDown }, _) when cell.Role is not (Role.Sole or Role.All) => "stops a sound member",
         _ when cell.NeedsPerson => null,
-        ({ IsDown: true }, { Serves: true }) => "is down where etcd serves",
-        ({ Outcome: Outcome.ClusterDown }, { Outcome: Outcome.MemberDown }) => "is down where etcd keeps a quorum",
-        ({ IsDown: true, ServedUntilRestart: false }, { ServedUntilRestart: true }) =>
-            "is down where etcd serves until its restart",
-        _ => null,
+        _ => LagOf(ours, etcd),
     };
 
     public string? BreachOf(Cell cell) => ours.Of(cell) is { } result ? BreachOf(cell, result, etcd.Of(cell)) : null;
@@ -31,10 +27,10 @@ internal sealed class MatrixReport(ProgramResults ours, ProgramResults etcd)
                 output.WriteLine($"UNDETECTABLE {cell.Name}");
         }
 
-        foreach (Cell cell in cells.Where(cell => cell.NeedsPerson && ours.Of(cell)!.IsDown))
+        foreach (Cell cell in cells.Where(cell => cell.NeedsPerson))
         {
-            if (etcd.Of(cell) is { Serves: true } or { ServedUntilRestart: true })
-                output.WriteLine($"WAITS {cell.Name} is down on purpose where etcd serves");
+            if (LagOf(ours.Of(cell), etcd.Of(cell)) is { } lag)
+                output.WriteLine($"WAITS {cell.Name} {lag}");
         }
 
         Cell[] broken = [.. cells.Where(cell => BreachOf(cell) is not null)];
@@ -51,6 +47,15 @@ internal sealed class MatrixReport(ProgramResults ours, ProgramResults etcd)
             + $"With etcd: {chosen.Count(cell => !etcd.Lacks(cell))}. Broken: {broken.Length}.");
         return broken.Length == 0;
     }
+
+    private static string? LagOf(CellResult? ours, CellResult? etcd) => (ours, etcd) switch
+    {
+        ({ IsDown: true }, { Serves: true }) => "is down where etcd serves",
+        ({ Outcome: Outcome.ClusterDown }, { Outcome: Outcome.MemberDown }) => "is down where etcd keeps a quorum",
+        ({ IsDown: true, ServedUntilRestart: false }, { ServedUntilRestart: true }) =>
+            "is down where etcd serves until its restart",
+        _ => null,
+    };
 
     private static string GroupOf(Cell cell) => cell.Role switch
     {

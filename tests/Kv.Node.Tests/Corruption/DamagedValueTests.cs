@@ -204,6 +204,34 @@ public sealed class DamagedValueTests : IDisposable
         Assert.Null(Record.Exception(_store.Backend.CheckRows));
     }
 
+    [Theory]
+    [InlineData("may read", "may lead", true)]
+    [InlineData("the role", "the rule", true)]
+    [InlineData("an hour", "a month", true)]
+    [InlineData("expired", "expires", true)]
+    [InlineData(True, False, false)]
+    public void Restoring_the_settings_mends_them_and_excuses_no_other_damage(string before, string after, bool mends)
+    {
+        Backend backend = _store.Backend;
+        backend.Put(StoreBucket.AuthRoles, "the role"u8, "may read"u8);
+        backend.Put(StoreBucket.Lease, "1"u8, "an hour"u8);
+        backend.Put(StoreBucket.Lease, "2"u8, "expired"u8);
+        _store.Settle();
+        Replace(before, after);
+        backend.Delete(StoreBucket.Lease, "2"u8);
+        _store.Settle();
+        Assert.Throws<CorruptDataException>(backend.CheckRows);
+
+        backend.Put(StoreBucket.Lease, "1"u8, "an hour"u8);
+        backend.RestoreSettings();
+        _store.Settle();
+
+        Assert.Equal(mends, Record.Exception(backend.CheckRows) is null);
+        Assert.True(backend.TryGet(StoreBucket.AuthRoles, "the role"u8, out byte[] rights));
+        Assert.Equal("may read"u8, rights);
+        Assert.False(backend.TryGet(StoreBucket.AuthRoles, "the rule"u8, out _));
+    }
+
     private void Replace(string before, string after) => DiskDamage.Replace(_disk, StoreHarness.Path, before, after);
 
     private void Compact()

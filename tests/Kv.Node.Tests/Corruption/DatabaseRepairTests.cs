@@ -244,6 +244,30 @@ public sealed class DatabaseRepairTests
         Assert.Equal(damage.Kind, new MemberMarks(world.Disk, Files).ReadDamage()?.Kind);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2 * 4096)]
+    public void A_read_error_at_a_start_begins_a_repair_that_ends_with_the_error(long firstBadOffset)
+    {
+        using var world = new World(seed: 1, missed: 0);
+        DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
+        world.Disk.BeforeRead = (path, offset, _) =>
+            _ = path == Files.PageFile && offset >= firstBadOffset ? throw new IOException("failed", 5) : 0;
+        Exception fault = Assert.ThrowsAny<IOException>(() => PageFile.Open(world.Disk, Files.PageFile, new()));
+        var damage = DatabaseDamage.AtStart(Files.DamageIn(fault)!, Files);
+        using DatabaseRepair repair = DatabaseRepair.Begin(world.Disk, Files, damage, SteppedMember.LogOptions)!;
+
+        RepairStep? last = null;
+        foreach (RepairStep step in RepairProtocol.AtStart(new(damage.Kind, IsMarked: false, SourceCount: 0)))
+        {
+            repair.Run(last = step);
+            if (step is RepairStep.Wait)
+                world.Disk.BeforeRead = null;
+        }
+
+        Assert.Equal(new RepairStep.Reopen(RepairSource.InPlace), last);
+    }
+
     [Fact]
     public void A_member_with_a_damaged_log_does_not_start_behind_the_barrier_after_a_power_cut_at_any_step()
     {

@@ -35,6 +35,21 @@ public sealed class UnreadableFileTests
     }
 
     [Fact]
+    public void A_read_only_file_reports_a_page_that_it_cannot_load()
+    {
+        using var folder = new TempDirectory();
+        (var disk, string path) = (new RealDisk(), Path.Combine(folder.Path, "db"));
+        PageFile.Open(disk, path, new PageFileOptions()).Dispose();
+        using var file = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true });
+        using ReadTransaction read = file.BeginRead();
+
+        using (IFile raw = disk.Open(path, FileAccessMode.ReadWrite))
+            raw.SetLength(0);
+
+        Assert.Throws<UnreadablePageException>(() => read.CheckRows());
+    }
+
+    [Fact]
     public void A_file_system_without_direct_reads_is_noticed()
     {
         using IFile file = new RealDisk().Open("/proc/version", FileAccessMode.Read);

@@ -109,6 +109,8 @@ public sealed class ReadAheadTests
 
         public bool IsCold() => true;
 
+        public bool TryMap(long offset, long bytes) => true;
+
         public void Load(long offset, long bytes)
         {
             for (long page = offset / PageBytes; page * PageBytes < offset + bytes; page++)

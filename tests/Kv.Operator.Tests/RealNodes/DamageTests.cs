@@ -74,6 +74,7 @@ public sealed class DamageTests : RealNodeTest
         await cluster.UntilPodsAsync("stop serving", pods => !pods.Any(ScenarioCluster.IsPodReady));
         await Kv.RunAsync("accept", "demo", "demo-0", "--yes");
 
+        Assert.Contains("DamageAccepted", await cluster.Site.Kubectl.RunAsync("get", "events", "-A"), Ordinal);
         Assert.Equal(id, (await cluster.UntilReadyAsync()).Status.ClusterId);
         Assert.Contains(Right, await Kv.RunAsync("ctl", "demo", "get", "a"), Ordinal);
     }

@@ -1,4 +1,5 @@
 using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Replication;
 using Kv.Simulation.Tests.World;
 using Kv.Store;
@@ -32,12 +33,10 @@ internal sealed class CheckDriver(SimulatedWorld world)
         process.After(TimeSpan.Zero, () => Compare(process));
     }
 
-    /// <summary>As <c>DamageHandler.Explains</c>.</summary>
     public bool Explains(MemberProcess process, Exception fault)
     {
-        if (fault is CorruptDataException damage && Host.Files.IsInDatabase(damage))
-            OnDamage(process.Host, DatabaseDamage.Of(damage));
-        return process.HasEnded || !Insists(process, revision: null);
+        Run(process, RepairProtocol.OnFault(fault, Host.Files), revision: 0);
+        return process.HasEnded;
     }
 
     /// <summary>Whether the leader would promote a learner.</summary>
@@ -74,10 +73,24 @@ internal sealed class CheckDriver(SimulatedWorld world)
 
     private void Scrub(MemberProcess process) => process.Member.Store.Backend.TakeScrubStep(step =>
     {
-        if (FindDamage(() => step.Run()) is { } damage)
+        if (FindDamage(() => Scrub(process, step)) is { } damage)
             OnDamage(process.Host, damage);
         _passes[process] = _passes.GetValueOrDefault(process) + (step.IsLast ? 1 : 0);
     });
+
+    private void Scrub(MemberProcess process, ScrubStep step)
+    {
+        try
+        {
+            step.Run();
+        }
+        catch (CorruptDataException damage) when (RepairProtocol.MayBeInSettings(damage))
+        {
+            StoreParts store = process.Member.Store;
+            store.Kv.CheckEachRow();
+            process.After(TimeSpan.Zero, () => store.RestoreSettings(() => Insists(process, revision: null)));
+        }
+    }
 
     private MemberProcess? Reach(MemberProcess from, ulong id) => id == from.Host.Id ? from
         : Cluster?.Find(id)?.Process is { } peer && Reaches(from.Host, peer) ? peer : null;

@@ -97,8 +97,7 @@ internal sealed class Host
         {
             Process = MemberProcess.Start(_world, this);
         }
-        catch (CorruptDataException damage) when (
-            Options.Repairs is not null && (Files.IsInDatabase(damage) || Files.IsInLog(damage)))
+        catch (Exception fault) when (Options.Repairs is not null && Files.DamageIn(fault) is { } damage)
         {
             _repair = new RepairDriver(_world, this, damage);
             return;
