@@ -74,6 +74,8 @@ public sealed class RaftNode
         }
     }
 
+    public LeaderRank Rank => _state.Rank;
+
     /// <inheritdoc cref="RaftState.KeepFrom"/>
     public ulong KeepFrom
     {

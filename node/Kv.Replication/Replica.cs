@@ -49,6 +49,7 @@ public sealed class Replica
         _rewriter = new LogRewriter(raft, log);
         _disk = new DiskMonitor(options);
         View.OnLastEntry(raft.LastEntry);
+        View.Rank = raft.Rank;
     }
 
     /// <summary>The part of this member's state that any thread may read.</summary>

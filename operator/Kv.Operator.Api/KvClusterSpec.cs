@@ -113,6 +113,12 @@ public sealed class KvClusterSpec : ApiModel
     [Description("Controls which nodes and zones the member pods run in.")]
     public SchedulingSpec? Scheduling { get; set; }
 
+    [ItemsMaximum(16)]
+    [Description(
+        "Zones in which the leader should run. A member elsewhere leads only while none of those can. A change " +
+        "restarts no pod.")]
+    public IList<string>? PreferredLeaderZones { get; set; }
+
     [Description("Extra labels and annotations for the member pods.")]
     public PodMetadataSpec? PodMetadata { get; set; }
 

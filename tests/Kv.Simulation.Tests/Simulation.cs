@@ -21,6 +21,9 @@ internal sealed class Simulation : IDisposable
     private const int KeptLogEvery = 19;
     private const int KeptLogBytes = 30_000;
 
+    // In one run out of this many, the members have random leader priorities.
+    private const int PrioritiesEvery = 23;
+
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(120);
 
@@ -46,6 +49,8 @@ internal sealed class Simulation : IDisposable
             History = HostHistory.Of(seed),
             Watches = SimulationPlan.DrawWatchLimits(_world.Random),
         };
+        if (HasPriorities)
+            hosts = hosts with { PriorityOf = id => new Random(unchecked((seed * 31) + (int)(id * id))).Next(3) };
         if (seed % FullLogEvery == 0)
             hosts = hosts with { Replica = hosts.Replica with { LogBytesMax = FullLogBytes } };
         if (seed % KeptLogEvery == 0)
@@ -73,6 +78,8 @@ internal sealed class Simulation : IDisposable
         };
         AddClients();
     }
+
+    private bool HasPriorities => _world.Seed % PrioritiesEvery == PrioritiesEvery - 1 && !_plan.HangsLeader;
 
     /// <summary>Runs the simulation for one seed.</summary>
     /// <exception cref="SimulationFailedException">The run failed. The message has the seed, the error and the end of
@@ -148,6 +155,12 @@ internal sealed class Simulation : IDisposable
             settlement.Reach();
         }
 
+        if (HasPriorities)
+        {
+            RequirePreferredLeader();
+            settlement.Reach();
+        }
+
         ReadEverything();
         settlement.RequireEqual();
         RequireWatched();
@@ -155,6 +168,21 @@ internal sealed class Simulation : IDisposable
         if (!verdict.IsLinearizable)
             throw new SimulationFailedException($"{verdict.Kind}: {verdict.Finding}");
         return Report();
+    }
+
+    /// <summary>Checks that the leadership reaches a voter with the highest priority, and stays there.</summary>
+    private void RequirePreferredLeader()
+    {
+        if (!_world.RunUntil(() => _cluster.Running.Any(IsBestLeader), Look, 3 * WaitTimeout))
+            throw new SimulationFailedException("the leader does not hand over to a higher priority");
+        int terms = _cluster.Rules.LedTerms;
+        _world.RunFor(TimeSpan.FromSeconds(70));
+        if (_cluster.Rules.LedTerms != terms)
+            throw new SimulationFailedException("the leadership still moves after the faults have ended");
+
+        static bool IsBestLeader(MemberProcess process) =>
+            process.View.IsLeader && process.Member.Store.Members.Members.All(member =>
+                member.IsLearner || (ulong)process.Host.Options.PriorityOf(member.Id) <= process.View.Rank.Priority);
     }
 
     /// <summary>Reads every key from every member, so that the history check detects any lost write.</summary>

@@ -86,7 +86,8 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
         }
     }
 
-    public IFileView Map(long reservedBytes) => Guarded(content => content.Map(reservedBytes));
+    public IFileView Map(long reservedBytes) => Guarded(content =>
+        disk.BeforeRead is null ? content.Map(reservedBytes) : new PlainView(content.Map(reservedBytes)));
 
     public void Dispose()
     {
@@ -110,5 +111,15 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContent content
     {
         if (mode == FileAccessMode.Read)
             throw new IOException($"write {path}: opened for reading");
+    }
+
+    /// <summary>Loads no pages by itself, so the product loads them with reads that a test can fail.</summary>
+    private sealed class PlainView(IFileView view) : IFileView
+    {
+        public unsafe byte* Start => view.Start;
+
+        public long ReservedBytes => view.ReservedBytes;
+
+        public void Dispose() => view.Dispose();
     }
 }

@@ -51,8 +51,19 @@ internal sealed class Progress(NodeId id, Inflights inflights)
 
     public long SilentTicks { get; private set; }
 
-    /// <summary>Whether the member's last heartbeat response reported a slow or stalled disk.</summary>
+    /// <summary>Whether the member's last heartbeat response reported a slow or stalled disk, or its stop.</summary>
     public bool HasSlowDisk { get; set; }
+
+    /// <summary>The priority in the member's last heartbeat response.</summary>
+    public ulong Priority { get; set; }
+
+    /// <summary>Whether a heartbeat response has come in this round of <see cref="PreferredHandover"/>.</summary>
+    public bool HasAnswered { get; set; }
+
+    /// <summary>The number of such rounds in a row in which the member could have led.</summary>
+    public int SoundRounds { get; set; }
+
+    public CampaignTurn Turn { get; set; }
 
     /// <summary>Whether to send an append even if there are no new entries.</summary>
     public bool IsProbeDue { get; set; }
@@ -86,6 +97,7 @@ internal sealed class Progress(NodeId id, Inflights inflights)
         IsProbeDue = false;
         IsAhead = false;
         Vote = null;
+        (HasAnswered, SoundRounds, Turn) = (false, 0, CampaignTurn.Any);
         AckedRound = 0;
         SilentTicks = 0;
         _sentCommit = 0;

@@ -36,12 +36,12 @@ public sealed class Message
     public ulong Term { get; init; }
 
     /// <summary>The term of the entry at <see cref="Index"/> or, in an append rejection, at <see cref="RejectHint"/>.
-    /// </summary>
+    /// In a heartbeat: the <see cref="CampaignTurn"/>; etcd neither sets nor reads it there.</summary>
     public ulong LogTerm { get; init; }
 
     /// <summary>In an append: the index before <see cref="Entries"/>. In a vote request: the candidate's last index. In
     /// an append response: the last matching index, or the rejected index. In a heartbeat:
-    /// <see cref="RaftNode.KeepFrom"/>; etcd neither sets nor reads it there.</summary>
+    /// <see cref="RaftNode.KeepFrom"/>, and in its response the sender's priority; etcd uses neither.</summary>
     public ulong Index { get; init; }
 
     public ReadOnlyMemory<Entry> Entries { get; init; }
@@ -50,8 +50,8 @@ public sealed class Message
 
     public Snapshot? Snapshot { get; init; }
 
-    /// <summary>Whether the request was refused. In a heartbeat response, it says that the sender's disk is slow; etcd
-    /// neither sets nor reads it there.</summary>
+    /// <summary>Whether the request was refused. In a heartbeat response, it says that the sender's disk is slow, or
+    /// that it is stopping; etcd neither sets nor reads it there.</summary>
     public bool Reject { get; init; }
 
     /// <summary>In an append rejection: the last index at which the follower's log may match the leader's.</summary>

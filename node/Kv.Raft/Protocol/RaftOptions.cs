@@ -14,6 +14,9 @@ public sealed record RaftOptions
 
     public int HeartbeatTicks { get; init; } = 1;
 
+    /// <summary>Zero or more; see <see cref="LeaderRank"/>.</summary>
+    public int Priority { get; init; }
+
     /// <summary>Whether a node checks that it could win before it starts an election. This keeps a partitioned node
     /// from disrupting a healthy leader when it returns (Raft thesis §9.6).</summary>
     public bool PreVote { get; init; } = true;

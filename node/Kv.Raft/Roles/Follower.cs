@@ -71,7 +71,8 @@ internal sealed class Follower(RaftState state)
             From = state.Id,
             Term = state.Term,
             Context = message.Context,
-            Reject = state.Disk != DiskState.Healthy,
+            Reject = state.Disk != DiskState.Healthy || state.Rank.IsLeaving,
+            Index = state.Rank.Priority,
         });
     }
 

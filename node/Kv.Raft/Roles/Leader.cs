@@ -100,6 +100,9 @@ internal sealed class Leader
         // The follower is alive, so unanswered appends were lost or delayed. Retry.
         follower.IsActive = true;
         follower.HasSlowDisk = message.Reject;
+        if (follower.Priority != message.Index)
+            follower.SoundRounds = 0; // the others' priorities may be about to change too
+        (follower.Priority, follower.HasAnswered) = (message.Index, true);
         follower.Resume();
         if (follower.Match < Log.LastIndex || follower.State == ProgressState.Probe)
             follower.IsProbeDue = true;
@@ -313,6 +316,7 @@ internal sealed class Leader
                 From = _state.Id,
                 Term = _state.Term,
                 Index = _state.KeepFrom,
+                LogTerm = (ulong)member.Turn,
                 Commit = Math.Min(member.Match, Log.Committed), // the follower may lack later entries
                 Context = context,
             });

@@ -7,6 +7,7 @@ internal sealed class RaftState
     public RaftState(RaftOptions options, RestoredState restored)
     {
         Options = options;
+        Rank = new LeaderRank(options.Priority);
         Held = new HeldProposals(options);
         Log = new RaftLog(restored, Writes);
         Term = restored.HardState.Term;
@@ -39,6 +40,8 @@ internal sealed class RaftState
     public RaftRole Role { get; set; }
 
     public DiskState Disk { get; set; }
+
+    public LeaderRank Rank { get; }
 
     /// <summary>The first entry that all members should keep for one that is behind, or zero. The leader's owner sets
     /// it, and heartbeats carry it to the followers. It is only advice to the owners, and Raft does not act on it.

@@ -10,6 +10,9 @@ internal sealed class Roles
     // A leader counts as silent after this many heartbeat intervals, which tolerates one late heartbeat.
     private const int SilentHeartbeats = 2;
 
+    // A follower whose turn is late leaves the others this long to notice that.
+    private const int LateHeartbeats = 6;
+
     // A stalled node waits this many more election timeouts, which gives the others two attempts. It must campaign in
     // the end, because its log may be the only one that can win.
     private const int StalledTimeouts = 4;
@@ -20,11 +23,13 @@ internal sealed class Roles
     private readonly Leader _leader;
     private readonly Forwarder _forwarder;
     private readonly StallHandover _handover;
+    private readonly PreferredHandover _preference;
 
     private int _electionElapsed;
     private int _heartbeatElapsed;
     private int _electionTimeout;
     private int _askedElapsed;
+    private CampaignTurn _turn;
 
     // The leader whose process appears to have exited. Cleared when this node hears from any leader.
     private NodeId _ended;
@@ -37,6 +42,7 @@ internal sealed class Roles
         _leader = leader;
         _forwarder = forwarder;
         _handover = new StallHandover(state, leader);
+        _preference = new PreferredHandover(state, leader);
         BecomeFollower(Term, NodeId.None);
     }
 
@@ -55,16 +61,26 @@ internal sealed class Roles
         _ => 0,
     };
 
+    // The random part of the timeout, squeezed into its first third or its second half.
+    private int TimeoutTicks => _turn switch
+    {
+        CampaignTurn.Early => (_electionTimeout + (2 * _state.Options.ElectionTicks)) / 3,
+        CampaignTurn.Late => (_electionTimeout / 2) + _state.Options.ElectionTicks,
+        _ => _electionTimeout,
+    };
+
     public void Tick()
     {
         _electionElapsed++;
         _askedElapsed++;
         _state.Held.OnTick();
+        if (_preference.Tick() is var preferred && preferred != NodeId.None)
+            BeginTransfer(preferred);
         if (Role == RaftRole.Leader)
         {
             TickLeader();
         }
-        else if (_electionElapsed >= _electionTimeout + DiskDelayTicks && CanCampaign())
+        else if (_electionElapsed >= TimeoutTicks + DiskDelayTicks && CanCampaign())
         {
             _electionElapsed = 0;
             DrawElectionTimeout();
@@ -121,7 +137,8 @@ internal sealed class Roles
         // The election timer keeps running, so if the pre-vote fails, this node still campaigns at the usual time.
         _ended = id;
         Trace?.OnDecided(RaftDecision.LeaderRefusesConnections, id);
-        if (CanCampaign() && _state.Disk == DiskState.Healthy && !_state.Log.HasUnappliedConfChange())
+        bool isDue = _turn != CampaignTurn.Late || _electionElapsed >= LateHeartbeats * _state.Options.HeartbeatTicks;
+        if (isDue && CanCampaign() && _state.Disk == DiskState.Healthy && !_state.Log.HasUnappliedConfChange())
             BecomePreCandidate();
     }
 
@@ -260,6 +277,8 @@ internal sealed class Roles
         _electionElapsed = 0;
         _state.Leader = message.From;
         _ended = NodeId.None;
+        if (message is { Type: MessageType.Heartbeat, LogTerm: <= (ulong)CampaignTurn.Late })
+            _turn = (CampaignTurn)message.LogTerm;
 
         if (message.Type == MessageType.Append)
             _follower.OnAppend(message);
@@ -289,7 +308,7 @@ internal sealed class Roles
         }
         else if (order < 0 && mayAsk)
         {
-            _electionElapsed = Math.Max(_electionElapsed, _electionTimeout);
+            _electionElapsed = Math.Max(_electionElapsed, TimeoutTicks);
         }
     }
 
@@ -369,6 +388,7 @@ internal sealed class Roles
     private void BecomeCandidate(bool isTransfer)
     {
         Reset(Term + 1);
+        _preference.OnCampaign(isTransfer);
         _state.Vote = Id; // counts once it is on disk: see OnPersisted
         SetRole(RaftRole.Candidate);
         _election.AskVotes(isTransfer);
@@ -401,6 +421,7 @@ internal sealed class Roles
         _state.Leader = NodeId.None;
         _ended = NodeId.None;
         _electionElapsed = 0;
+        _turn = CampaignTurn.Any;
         _heartbeatElapsed = 0;
         DrawElectionTimeout();
         _leader.Reset();

@@ -68,6 +68,8 @@ public sealed class ReplicaView
         internal set => _stall = value;
     }
 
+    public LeaderRank Rank { get; internal set; } = new(priority: 0);
+
     internal static bool IsLoneVoter(RaftNode raft) =>
         raft.Conf is { IsJoint: false, Voters: [var voter] } && voter == raft.Id;
 

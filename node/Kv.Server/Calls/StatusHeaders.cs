@@ -21,6 +21,7 @@ namespace Kv.Server.Calls;
 /// kv-damaged     wal                                 the file that would fail a start: "wal", "database" or "none"
 /// kv-hashes      at revision 12: 5b65=123, 73b0=456  the last comparison, by member ID; or "none"
 /// kv-quotas      9f86d081884c7d65                    see <see cref="QuotaFile.Fingerprint"/>
+/// kv-preferred   yes                                 see <see cref="LeaderRank.IsPreferred"/>; root may send a value
 /// </code></summary>
 /// <remarks>The operator starts the exchange: with each Status call, it sends the names above as request headers, with
 /// any value. The member returns only the requested headers, so other clients get the same response as from etcd, and
@@ -36,7 +37,7 @@ internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, Replic
 {
     private const int UsersMax = 16;
 
-    /// <param name="isRoot">Whether the caller may see the addresses of other clients.</param>
+    /// <param name="isRoot">Whether the caller may see other clients' addresses, and move the leader.</param>
     /// <returns>Empty if the caller asks for none.</returns>
     public Metadata For(GrpcCall call, bool isRoot)
     {
@@ -51,6 +52,9 @@ internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, Replic
         Add("kv-damaged", () => metrics.DataChecks.DamagedFile ?? "none");
         Add("kv-hashes", () => metrics.DataChecks.LastHashes is { Length: > 0 } hashes ? hashes : "none");
         Add("kv-quotas", () => quotas.Fingerprint);
+        if (isRoot && call.TryGetHeader("kv-preferred", out var wanted) && wanted is ["yes" or "no"])
+            view.Rank.IsPreferred = wanted == "yes";
+        Add("kv-preferred", () => view.Rank.IsPreferred ? "yes" : "no");
         return headers;
 
         void Add(string name, Func<string> read)

@@ -75,6 +75,9 @@ internal static class FlagList
         Switch("pre-vote", "true",
             "Start an election only if a majority would vote for this member, so that a rejoining member does not " +
             "disrupt the leader."),
+        Count("leader-priority", "0",
+            "The leader hands over to a healthy member with a higher priority. Any member can still be elected. Not " +
+            "an etcd flag."),
         Duration("raft-read-timeout", "5s", "Read timeout of peer connections. Values below 5s are raised to 5s."),
         Duration("raft-write-timeout", "5s", "Write timeout of peer connections. Values below 5s are raised to 5s."),
     ];

@@ -71,6 +71,8 @@ public sealed record TimingSettings
 
     public required bool HasPreVote { get; init; }
 
+    public required int LeaderPriority { get; init; }
+
     /// <summary>A peer connection is closed if it receives nothing for this long.</summary>
     public required TimeSpan PeerRead { get; init; }
 

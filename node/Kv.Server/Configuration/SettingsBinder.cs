@@ -85,6 +85,7 @@ internal static class SettingsBinder
         Election = TimeSpan.FromMilliseconds(settings.Count("election-timeout")),
         SkipsFirstTicks = settings.Switch("initial-election-tick-advance"),
         HasPreVote = settings.Switch("pre-vote"),
+        LeaderPriority = settings.Count("leader-priority"),
         PeerRead = AtLeast(PeerTimeoutMin, settings.Duration("raft-read-timeout")),
         PeerWrite = AtLeast(PeerTimeoutMin, settings.Duration("raft-write-timeout")),
         WatchProgress = settings.Duration("watch-progress-notify-interval"),

@@ -112,15 +112,17 @@ internal sealed class PeerNetwork : IAsyncDisposable
         _listening.SetResult();
     }
 
-    /// <summary>Transfers leadership to the longest-connected voter before shutdown, so that the cluster need not wait
-    /// for an election timeout. If the transfer times out, a normal election follows.</summary>
+    /// <summary>Transfers leadership to the preferred or else the longest-connected voter before shutdown, so that the
+    /// cluster need not wait for an election timeout. If the transfer times out, a normal election follows.</summary>
     public async Task HandOverAsync(Leadership leadership, CancellationToken cancellationToken)
     {
+        LeaderRank rank = leadership.View.Rank;
+        rank.IsLeaving = true;
         var heir = _member.Store.Members.Members
             .Where(member => !member.IsLearner && member.Id != _member.MemberId)
             .Select(member => (member.Id, Since: Transport.ActiveSince(new NodeId(member.Id))))
             .Where(member => member.Since is not null)
-            .OrderBy(member => member.Since)
+            .OrderBy(member => member.Id == rank.Heir.Value ? null : member.Since)
             .FirstOrDefault();
         if (heir.Since is null || !leadership.View.IsLeader)
             return;

@@ -56,6 +56,7 @@ internal sealed class ReplicatedMember : IDisposable
             new MembershipReporter(member.ClusterId, member.MemberId, diagnostics.Log).OnReconfigured;
         RaftOptions raftOptions = HeapLimit.Fitted(ToRaft(member.MemberId, timing, diagnostics), MemoryLimits.Fit);
         var raft = new RaftNode(raftOptions, member.Log.State);
+        raft.Rank.Changed = (succession, voter) => SuccessionLog.Write(diagnostics.Log, succession, voter);
         var applier = new EntryApplier(
             member.Lanes.Apply,
             Inbox,
@@ -68,8 +69,7 @@ internal sealed class ReplicatedMember : IDisposable
         var ids = new RequestIds(member.MemberId, TimeProvider.System.GetUtcNow());
         var timed = new HeartbeatMonitor(
             network, timing.Heartbeat, diagnostics.Metrics.Server.Role, TimeProvider.System, diagnostics.Log);
-        ReplicaOptions options = ToReplica(configuration) with { Disk = member.Disk };
-        HeapLimit.Fitted(options, MemoryLimits.Fit);
+        var options = HeapLimit.Fitted(ToReplica(configuration) with { Disk = member.Disk }, MemoryLimits.Fit);
         Contradicted = new ContradictionReporter(diagnostics, TimeProvider.System).OnFound;
         var replica = new Replica(raft, timed, _logLane, applier, ids, options)
         {
@@ -117,6 +117,7 @@ internal sealed class ReplicatedMember : IDisposable
         Random = new Random(),
         ElectionTicks = timing.ElectionTicks,
         PreVote = timing.HasPreVote,
+        Priority = timing.LeaderPriority,
         Trace = RaftDebugLog.IfEnabled(diagnostics.Log),
     };
 

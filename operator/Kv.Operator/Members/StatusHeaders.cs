@@ -9,6 +9,8 @@ namespace Kv.Operator.Members;
 /// only some of them, and etcd sends none.</summary>
 internal static class StatusHeaders
 {
+    public const string Preferred = "kv-preferred";
+
     private const string Release = "kv-release";
     private const string Clients = "kv-clients";
     private const string Writes = "kv-writes";
@@ -20,7 +22,7 @@ internal static class StatusHeaders
     private const string Quotas = "kv-quotas";
 
     private static readonly string[] Names =
-        [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas];
+        [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas, Preferred];
 
     public static Metadata Request(Metadata? others) =>
         [.. others ?? [], .. Names.Select(name => new Metadata.Entry(name, "?"))];
@@ -44,6 +46,7 @@ internal static class StatusHeaders
         DamagedFile = headers.GetValue(Damaged) is ("wal" or "database") and var file ? file : null,
         Hashes = headers.GetValue(Hashes) is { Length: <= 1000 } hashes and not "none" ? hashes : "",
         Quotas = headers.GetValue(Quotas),
+        IsPreferred = headers.GetValue(Preferred) is { } word ? word == "yes" : null,
     };
 
     private static DateTimeOffset? ReadTime(string? text) =>

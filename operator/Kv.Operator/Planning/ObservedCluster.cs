@@ -192,6 +192,9 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
     /// <summary>The fingerprint of its quotas for prefixes; null if its release has none.</summary>
     public string? Quotas { get; init; }
 
+    /// <summary>Whether it knows that it is in a preferred zone; null if its release has no priorities.</summary>
+    public bool? IsPreferred { get; init; }
+
     /// <summary>The recent clients of a port that accepts TLS and plain text; null if the member cannot have one,
     /// or if the operator's user lacks the role root.</summary>
     public IReadOnlyList<PortUser>? PortUsers { get; init; }

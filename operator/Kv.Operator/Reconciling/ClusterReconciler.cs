@@ -147,7 +147,10 @@ public sealed class ClusterReconciler(
         state.Voter = observation.PreferredEndpoint(isOwn: true);
         state.History.Add(observation.Observed.Now, observation.Observed.Answers);
         if (calls is IMemberCalls anyCalls)
+        {
             await state.Usage.KeepAsync(cluster, observation, anyCalls, events, cancellationToken);
+            await PreferenceSender.SendAsync(cluster, observation, anyCalls, cancellationToken);
+        }
 
         // Members that deny the operator access are not down, so this time must not count towards their replacement.
         bool isLockedOut = AccessReport.IsLockedOut(desired, observation);

@@ -20,7 +20,7 @@ public static class Conditions
     [
         "SpecValid", "Paused", "Available", "Ready", "Progressing", "Degraded", "MembersUpdated", "StorageReady",
         "Adopted", "Stalled", FaultTolerance.ConditionType, Exposure.ConditionType, Hibernated,
-        DeletionProtection.ConditionType,
+        DeletionProtection.ConditionType, LeaderPlace.ConditionType,
     ];
 
     public static void Write(
@@ -49,6 +49,8 @@ public static class Conditions
         Protection(writer, step.IsProtected);
         if (FaultTolerance.Of(context, status) is { } tolerance)
             writer.Set(FaultTolerance.ConditionType, tolerance.IsTolerant, tolerance.Reason, tolerance.Message);
+        if (LeaderPlace.Of(context, layout.Cluster.Spec.PreferredLeaderZones) is { } place)
+            writer.Set(LeaderPlace.ConditionType, place.IsPreferred, place.Reason, place.Message);
         writer.Set(Exposure.ConditionType, exposure.IsOpen, exposure.Reason, exposure.Message);
         status.Conditions = ConditionList.Replace(
             status.Conditions,

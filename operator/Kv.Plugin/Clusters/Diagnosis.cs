@@ -43,6 +43,7 @@ internal static partial class Diagnosis
         ("ForeignBackups", "True", false, "If this cluster should have their data, restore one of them."),
         ("DeletionProtected", "False", false, "Install the operator's chart with deletionProtection: true."),
         ("Paused", "True", false, "The operator repairs nothing until you set spec.paused to false."),
+        ("LeaderPreferred", "False", false, "If this lasts, check spec.preferredLeaderZones and the members there."),
         ("FaultTolerant", "False", false, "Add nodes or zones, and spread the members with spec.scheduling."),
         ("Open", "True", false, "Set spec.tls.peer, and spec.tls.client.requireClientCertificate."),
     ];

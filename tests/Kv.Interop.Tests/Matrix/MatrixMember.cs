@@ -7,8 +7,6 @@ namespace Kv.Interop.Tests.Matrix;
 /// <summary>A member on a <see cref="FaultyVolume"/>, with the output of all its starts.</summary>
 internal sealed class MatrixMember : IAsyncDisposable
 {
-    private const int SpareLogBytes = 256 * 1024;
-
     private static readonly NodeSettings Template = new("");
 
     private readonly Site _site;
@@ -45,12 +43,6 @@ internal sealed class MatrixMember : IAsyncDisposable
 
     public void Start(NodeProgram program, IEnumerable<string> flags)
     {
-        // Reading 64 MB of preallocated zeros would be most of the cost of a start.
-        Volume.Change(root =>
-        {
-            foreach ((_, Inode file) in root.Walk().Where(each => Path.GetExtension(each.Path) == ".wal"))
-                file.Resize(Math.Min(file.Length, ((file.UsedBytes / SpareLogBytes) + 2) * SpareLogBytes));
-        });
         string[] extra = ["--heartbeat-interval=100", "--election-timeout=500", "--bcrypt-cost=4", .. flags];
         Client.Token = null;
         Process = _site.Inside(() => NodeProcess.Launch(program, Settings with { Extra = extra }));

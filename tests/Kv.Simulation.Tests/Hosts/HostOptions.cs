@@ -20,6 +20,9 @@ internal sealed record HostOptions(
     /// machine without power.</summary>
     public bool RefusesWhenEnded { get; init; }
 
+    /// <summary>A member's leader priority, by its ID.</summary>
+    public Func<ulong, int> PriorityOf { get; init; } = static _ => 0;
+
     /// <summary>Null if members neither check nor repair their data.</summary>
     public CheckDriver? Repairs { get; init; }
 

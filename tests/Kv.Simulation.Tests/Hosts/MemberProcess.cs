@@ -148,7 +148,7 @@ internal sealed class MemberProcess : Process
             Checkpoints = options.Checkpoints,
             Replica = options.Replica with { Disk = disk },
             Random = new Random(World.Random.Next()),
-            Raft = options.Raft,
+            Raft = options.Raft with { Priority = options.PriorityOf(_host.Id) },
             Watches = options.Watches,
             Time = _host.Clock,
             LeaseTtlMin = options.History is null ? 1 : HostHistory.LeaseTtlMinOf(_host.Id),

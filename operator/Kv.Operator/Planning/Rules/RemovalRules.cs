@@ -105,7 +105,8 @@ public static class RemovalRules
 
         MemberContext? successor = context.Voters
             .Where(other => other != member && other is { IsHealthy: true, Record.Phase: MemberPhase.Ready })
-            .OrderBy(other => other.IsOutdated)
+            .OrderByDescending(other => other.Answer!.IsPreferred == true)
+            .ThenBy(other => other.IsOutdated)
             .ThenBy(other => context.LagOf(other.Answer!))
             .ThenBy(other => other.Record.Serial)
             .FirstOrDefault();
