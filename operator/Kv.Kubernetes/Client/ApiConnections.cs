@@ -1,14 +1,13 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
 using Kv.Kubernetes.Configuration;
+using Settings = k8s.KubernetesClientConfiguration;
 
 namespace Kv.Kubernetes.Client;
 
-/// <summary>The pool of connections to the API server. Connections with pending requests are pinged, because a watch on
-/// a silently dropped connection would wait forever. Their lifetime is limited so that DNS and load balancer changes
-/// take effect. A new client certificate requires new connections.</summary>
+/// <summary>Sends requests through KubernetesClient, which needs a new client whenever the credentials change.
+/// Connections with pending requests are pinged, because a watch on a silently dropped connection would wait forever.
+/// Their lifetime is limited so that DNS and load balancer changes take effect.</summary>
 internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDisposable
 {
     private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(10);
@@ -17,66 +16,86 @@ internal sealed class ApiConnections(KubernetesClientConfiguration config) : IDi
     private static readonly TimeSpan LifeMax = TimeSpan.FromMinutes(10);
 
     private readonly Lock _lock = new();
-    private HttpMessageInvoker? _invoker;
-    private X509Certificate2Collection? _certificates;
+    private RawClient? _client;
+    private (string?, string?, string?, string?) _identity;
+    private bool _isDisposed;
 
-    public HttpMessageInvoker For(ClientIdentity identity)
-    {
-        lock (_lock)
-        {
-            if (_invoker is null || !ReferenceEquals(_certificates, identity.Certificates))
-            {
-                // The previous invoker is not disposed because it may have requests in flight. It closes its
-                // connections when they become idle.
-                _invoker = new HttpMessageInvoker(CreateSockets(identity.Certificates));
-                _certificates = identity.Certificates;
-            }
-
-            return _invoker;
-        }
-    }
+    /// <exception cref="k8s.Autorest.HttpOperationException">The response is an error.</exception>
+    public Task<HttpResponseMessage> SendAsync(
+        HttpRequestMessage message, Settings login, CancellationToken cancellationToken) =>
+        For(login).SendAsync(message, cancellationToken);
 
     public void Dispose()
     {
         lock (_lock)
-            _invoker?.Dispose();
+        {
+            _isDisposed = true;
+            _client?.Dispose();
+        }
     }
 
-    [SuppressMessage("Security", "CA5359", Justification = "The user has asked for no verification.")]
-    private SocketsHttpHandler CreateSockets(X509Certificate2Collection? certificates)
+    private RawClient For(Settings login)
     {
-        var sockets = new SocketsHttpHandler
+        var identity = (login.AccessToken, login.Username, login.Password, login.ClientCertificateData);
+        lock (_lock)
         {
-            ConnectTimeout = ConnectMax,
-            KeepAlivePingDelay = PingEvery,
-            KeepAlivePingTimeout = PingMax,
-            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
-            EnableMultipleHttp2Connections = true,
-            PooledConnectionLifetime = LifeMax,
-            AutomaticDecompression = DecompressionMethods.GZip,
-            AllowAutoRedirect = false,
-            UseCookies = false,
-            ActivityHeadersPropagator = null,
-        };
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+
+            // The previous client is not disposed because it may have requests in flight. It closes its connections
+            // when they become idle.
+            if (_client is null || identity != _identity)
+                (_client, _identity) = (Create(login), identity);
+            return _client;
+        }
+    }
+
+    private RawClient Create(Settings login) => new(new Settings
+    {
+        Host = config.Host.AbsoluteUri,
+        SkipTlsVerify = config.SkipTlsVerify,
+        TlsServerName = config.TlsServerName,
+        UserAgent = "kv-operator",
+        AccessToken = login.AccessToken,
+        Username = login.Username,
+        Password = login.Password,
+        ClientCertificateData = login.ClientCertificateData,
+        ClientCertificateKeyData = login.ClientCertificateKeyData,
+        FirstMessageHandlerSetup = sockets => SetUp(sockets, login),
+    });
+
+    private void SetUp(SocketsHttpHandler sockets, Settings login)
+    {
+        sockets.ConnectTimeout = ConnectMax;
+        sockets.KeepAlivePingDelay = PingEvery;
+        sockets.KeepAlivePingTimeout = PingMax;
+        sockets.PooledConnectionLifetime = LifeMax;
+        sockets.AutomaticDecompression = DecompressionMethods.GZip;
+        sockets.AllowAutoRedirect = false;
+        sockets.UseCookies = false;
+        sockets.ActivityHeadersPropagator = null;
         if (config.Proxy is not null)
             sockets.Proxy = new WebProxy(config.Proxy);
-        if (config.SkipTlsVerify)
-        {
-            sockets.SslOptions.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
-        }
-        else if (config.Authorities is { } authorities)
+
+        // The package's own check would also trust the system's roots, and would never reread the CA file.
+        if (config is { SkipTlsVerify: false, Authorities: { } authorities })
         {
             sockets.SslOptions.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
                 authorities.Accept(certificate, chain, errors);
         }
 
-        if (certificates is { Count: > 0 })
+        // The package would send the certificate without its issuers.
+        if (RenewedCredential.ChainOf(login) is [var own, .. var issuers])
         {
-            var others = new X509Certificate2Collection(certificates.Skip(1).ToArray());
             sockets.SslOptions.ClientCertificateContext =
-                SslStreamCertificateContext.Create(certificates[0], others, offline: true);
+                SslStreamCertificateContext.Create(own, [.. issuers], offline: true);
         }
+    }
 
-        return sockets;
+    /// <summary>The typed methods fail a whole list if one of its objects is unreadable, so this exposes the method
+    /// beneath them.</summary>
+    private sealed class RawClient(Settings settings) : k8s.Kubernetes(settings, new ErrorBodyLimit())
+    {
+        public Task<HttpResponseMessage> SendAsync(HttpRequestMessage message, CancellationToken cancellationToken) =>
+            SendRequestRaw("", message, cancellationToken);
     }
 }

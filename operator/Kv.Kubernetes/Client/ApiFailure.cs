@@ -1,6 +1,6 @@
 using System.Net;
-using System.Text;
 using System.Text.Json;
+using k8s.Autorest;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 
@@ -10,34 +10,14 @@ namespace Kv.Kubernetes.Client;
 /// it may send any body.</summary>
 internal static class ApiFailure
 {
-    private const int BodyBytesMax = 1 << 20;
     private const int MessageLengthMax = 1024;
 
-    public static async Task<KubernetesException> ReadAsync(
-        ApiRequest request,
-        HttpResponseMessage response,
-        CancellationToken cancellationToken)
-    {
-        byte[] body = await ReadBodyAsync(response, cancellationToken);
-        return new KubernetesException(StatusOf(body, response), request.ToString());
-    }
-
-    private static async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancellationToken)
-    {
-        using var body = new MemoryStream();
-        await using var stream = await response.Content.ReadAsStreamAsync(cancellationToken);
-        byte[] buffer = new byte[8192];
-        while (body.Length < BodyBytesMax && await stream.ReadAsync(buffer, cancellationToken) is > 0 and int read)
-            body.Write(buffer, 0, read);
-        return body.ToArray();
-    }
-
-    private static V1Status StatusOf(byte[] body, HttpResponseMessage response)
+    public static KubernetesException Of(ApiRequest request, HttpResponseMessageWrapper response)
     {
         V1Status? status = null;
         try
         {
-            status = JsonSerializer.Deserialize<V1Status>(body, KubernetesJson.Options);
+            status = JsonSerializer.Deserialize<V1Status>(response.Content, KubernetesJson.Options);
         }
         catch (JsonException)
         {
@@ -45,15 +25,15 @@ internal static class ApiFailure
         }
 
         if (status is not { Kind: "Status" })
-            status = new V1Status { Status = "Failure", Message = TextOf(body, response) };
+            status = new V1Status { Status = "Failure", Message = TextOf(response) };
         status.Code ??= (int)response.StatusCode;
         status.Reason ??= ReasonOf(response.StatusCode);
-        return status;
+        return new KubernetesException(status, request.ToString());
     }
 
-    private static string TextOf(byte[] body, HttpResponseMessage response)
+    private static string TextOf(HttpResponseMessageWrapper response)
     {
-        string text = Encoding.UTF8.GetString(body.AsSpan(0, Math.Min(body.Length, MessageLengthMax))).Trim();
+        string text = response.Content[..Math.Min(response.Content.Length, MessageLengthMax)].Trim();
         return text.Length > 0 ? text : response.ReasonPhrase ?? response.StatusCode.ToString();
     }
 

@@ -1,5 +1,7 @@
 using System.Net;
+using System.Net.Http.Headers;
 using System.Text.Json;
+using k8s.Autorest;
 using Kv.Kubernetes.Configuration;
 using Kv.Kubernetes.Json;
 using Kv.Kubernetes.Metrics;
@@ -90,14 +92,11 @@ internal sealed class ApiTransport(
         try
         {
             var response = await SendOnceAsync(request, either.Token);
-            if (response.IsSuccessStatusCode)
-                return new Outcome<T>(await read(response, either.Token), Failure: null, RetryAfter: null);
-
-            using (response)
-            {
-                var failure = await ApiFailure.ReadAsync(request, response, either.Token);
-                return new Outcome<T>(default, failure, RetryAfter(response));
-            }
+            return new Outcome<T>(await read(response, either.Token), Failure: null, RetryAfter: null);
+        }
+        catch (HttpOperationException refused)
+        {
+            return new Outcome<T>(default, ApiFailure.Of(request, refused.Response), RetryAfter(refused.Response));
         }
         catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
         {
@@ -112,42 +111,39 @@ internal sealed class ApiTransport(
 
     private async Task<HttpResponseMessage> SendOnceAsync(ApiRequest request, CancellationToken cancellationToken)
     {
-        var identity = await config.Credential.GetAsync(cancellationToken);
-        using var message = CreateMessage(request, identity);
+        var login = await config.Credential.GetAsync(cancellationToken);
+        using var message = CreateMessage(request);
         long start = time.GetTimestamp();
-        HttpResponseMessage response;
+        HttpStatusCode? code = null;
         try
         {
-            response = await _connections.For(identity).SendAsync(message, cancellationToken);
+            var response = await _connections.SendAsync(message, login, cancellationToken);
+            code = response.StatusCode;
+            return response;
         }
-        catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException)
+        catch (HttpOperationException refused)
         {
-            metrics.CountRequest(request, _host, code: null, time.GetElapsedTime(start));
+            code = refused.Response.StatusCode;
+            if (code == HttpStatusCode.Unauthorized)
+                config.Credential.Reject(login);
             throw;
         }
-
-        metrics.CountRequest(request, _host, (int)response.StatusCode, time.GetElapsedTime(start));
-        if (response.StatusCode == HttpStatusCode.Unauthorized)
-            config.Credential.Reject(identity);
-        return response;
+        finally
+        {
+            metrics.CountRequest(request, _host, (int?)code, time.GetElapsedTime(start));
+        }
     }
 
-    private HttpRequestMessage CreateMessage(ApiRequest request, ClientIdentity identity)
+    private HttpRequestMessage CreateMessage(ApiRequest request)
     {
         var message = new HttpRequestMessage(request.Method, new Uri(config.Host, request.PathAndQuery))
         {
             Version = HttpVersion.Version20,
             VersionPolicy = HttpVersionPolicy.RequestVersionOrLower,
         };
-        message.Headers.Authorization = identity.Header;
         message.Headers.TryAddWithoutValidation("Accept", request.Accept);
-        message.Headers.TryAddWithoutValidation("User-Agent", "kv-operator");
         foreach ((string name, string value) in config.Impersonation)
             message.Headers.TryAddWithoutValidation(name, value);
-
-        // TLS uses the Host header for SNI and certificate validation; the API server ignores it.
-        if (config.TlsServerName is not null)
-            message.Headers.Host = config.TlsServerName;
         if (request.Body is { } body)
         {
             message.Content = new ReadOnlyMemoryContent(body);
@@ -189,12 +185,16 @@ internal sealed class ApiTransport(
             : null;
     }
 
-    private TimeSpan? RetryAfter(HttpResponseMessage response) => response.Headers.RetryAfter switch
+    private TimeSpan? RetryAfter(HttpResponseMessageWrapper response)
     {
-        { Delta: { } delta } => delta,
-        { Date: { } date } => date > time.GetUtcNow() ? date - time.GetUtcNow() : TimeSpan.Zero,
-        _ => null,
-    };
+        if (!response.Headers.TryGetValue("Retry-After", out var values)
+            || !RetryConditionHeaderValue.TryParse(values.FirstOrDefault(), out var after))
+        {
+            return null;
+        }
+
+        return after.Delta ?? (after.Date > time.GetUtcNow() ? after.Date - time.GetUtcNow() : TimeSpan.Zero);
+    }
 
     private sealed record Outcome<T>(T? Answer, KubernetesException? Failure, TimeSpan? RetryAfter);
 }

@@ -1,15 +1,14 @@
-using System.Text.Json;
-using System.Text.Json.Serialization;
-using Kv.Kubernetes.Json;
+using k8s.KubeConfigModels;
+using YamlDotNet.Core;
+using YamlDotNet.Serialization;
 
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>Merges kubeconfig files as kubectl does: the earlier file wins for entries with the same name and for the
-/// current context.</summary>
+/// <summary>Loads kubeconfig files into KubernetesClient's model, and merges them as kubectl does: the earlier file
+/// wins. The package's own loader fails on a missing file and on as-user-extra, and resolves all paths against the
+/// first file.</summary>
 internal static class KubeConfigFiles
 {
-    private static readonly JsonSerializerOptions Lenient = CreateLenient();
-
     /// <summary>The paths in KUBECONFIG, or else the file in the home directory. Empty if neither exists.</summary>
     public static IReadOnlyList<string> DefaultPaths()
     {
@@ -24,71 +23,65 @@ internal static class KubeConfigFiles
 
     /// <summary>Loads the files, skipping missing ones.</summary>
     /// <exception cref="KubeConfigException">All files are missing, or one cannot be read.</exception>
-    public static KubeConfig Load(IReadOnlyList<string> paths)
+    public static K8SConfiguration Load(IReadOnlyList<string> paths)
     {
-        string[] found = [.. paths.Where(File.Exists)];
-        if (found.Length == 0)
+        K8SConfiguration[] files = [.. paths.Where(File.Exists).Select(Read)];
+        if (files.Length == 0)
             throw new KubeConfigException($"No kubeconfig was found at {string.Join(", ", paths)}.");
 
-        var merged = new KubeConfig { Clusters = [], Users = [], Contexts = [] };
-        foreach (string path in found)
+        return new K8SConfiguration
         {
-            var next = Read(path);
-            merged.CurrentContext = string.IsNullOrEmpty(merged.CurrentContext)
-                ? next.CurrentContext
-                : merged.CurrentContext;
-            Merge(merged.Clusters, next.Clusters, path);
-            Merge(merged.Users, next.Users, path);
-            Merge(merged.Contexts, next.Contexts, path);
-        }
-
-        return merged;
+            CurrentContext = Array.Find(files, file => !string.IsNullOrEmpty(file.CurrentContext))?.CurrentContext,
+            Clusters = [.. files.SelectMany(file => file.Clusters ?? []).DistinctBy(each => each.Name)],
+            Users = [.. files.SelectMany(file => file.Users ?? []).DistinctBy(each => each.Name)],
+            Contexts = [.. files.SelectMany(file => file.Contexts ?? []).DistinctBy(each => each.Name)],
+        };
     }
 
-    private static KubeConfig Read(string path)
+    private static K8SConfiguration Read(string path)
     {
+        var reader = new DeserializerBuilder()
+            .WithTypeMapping<ClusterEndpoint, KubeConfigCluster>()
+            .WithTypeMapping<UserCredentials, KubeConfigUser>()
+            .WithTypeMapping<ExternalExecution, KubeConfigExec>()
+            .WithAttributeOverride<UserCredentials>(user => user.ImpersonateUserExtra, new YamlIgnoreAttribute())
+            .WithAttemptingUnquotedStringTypeDeserialization()
+            .IgnoreUnmatchedProperties()
+            .Build();
         try
         {
-            return KubernetesYaml.Deserialize<KubeConfig>(File.ReadAllText(path), Lenient);
+            using var text = File.OpenText(path);
+            var file = reader.Deserialize<K8SConfiguration?>(new MergingParser(new Parser(text))) ?? new();
+            ResolvePaths(file, Path.GetDirectoryName(Path.GetFullPath(path))!);
+            return file;
         }
-        catch (Exception failure) when (failure is FormatException or IOException or UnauthorizedAccessException)
+        catch (YamlException wrong)
+        {
+            throw new KubeConfigException(
+                $"{path}: Line {wrong.Start.Line}: {wrong.GetBaseException().Message}", wrong);
+        }
+        catch (Exception failure) when (
+            failure is IOException or UnauthorizedAccessException or InvalidOperationException)
         {
             throw new KubeConfigException($"{path}: {failure.Message}", failure);
         }
     }
 
-    private static void Merge(List<KubeConfigEntry> merged, List<KubeConfigEntry>? next, string path)
+    private static void ResolvePaths(K8SConfiguration file, string folder)
     {
-        string folder = Path.GetDirectoryName(Path.GetFullPath(path)) ?? "/";
-        foreach (var entry in next ?? [])
+        string? Full(string? path) => string.IsNullOrEmpty(path) ? null : Path.Combine(folder, path);
+
+        foreach (var cluster in (file.Clusters ?? []).Select(each => each.ClusterEndpoint).OfType<ClusterEndpoint>())
+            cluster.CertificateAuthority = Full(cluster.CertificateAuthority);
+        foreach (var user in (file.Users ?? []).Select(each => each.UserCredentials).OfType<KubeConfigUser>())
         {
-            entry.Folder = folder;
-            if (merged.TrueForAll(known => known.Name != entry.Name))
-                merged.Add(entry);
+            user.TokenFile = Full(user.TokenFile);
+            user.ClientCertificate = Full(user.ClientCertificate);
+            user.ClientKey = Full(user.ClientKey);
+
+            // A bare name is looked up on the PATH.
+            if (user.ExternalExecution is { } exec && Path.GetFileName(exec.Command) != exec.Command)
+                exec.Command = Full(exec.Command);
         }
-    }
-
-    private static JsonSerializerOptions CreateLenient()
-    {
-        var options = new JsonSerializerOptions(KubernetesJson.Options);
-        options.Converters.Add(new TextConverter());
-        return options;
-    }
-
-    /// <summary>Reads any scalar as a string, so that a numeric password needs no quotes.</summary>
-    private sealed class TextConverter : JsonConverter<string>
-    {
-        public override string? Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
-            reader.TokenType switch
-            {
-                JsonTokenType.String => reader.GetString(),
-                JsonTokenType.True => "true",
-                JsonTokenType.False => "false",
-                JsonTokenType.Number => JsonElement.ParseValue(ref reader).GetRawText(),
-                _ => throw new JsonException("Expected a string."),
-            };
-
-        public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(value);
     }
 }

@@ -1,64 +1,76 @@
+using System.Text;
+using k8s.KubeConfigModels;
+using Settings = k8s.KubernetesClientConfiguration;
+
 namespace Kv.Kubernetes.Configuration;
 
-/// <summary>Builds a client configuration from one context of a kubeconfig.</summary>
+/// <summary>Has KubernetesClient build the settings for one context of a kubeconfig. The package gets only that
+/// context, because it would confuse names that differ in case.</summary>
 internal static class KubeConfigReader
 {
+    /// <summary>Tokens are refreshed early so that they do not expire while a request is in flight.</summary>
+    private static readonly TimeSpan RefreshEarly = TimeSpan.FromSeconds(30);
+
     /// <exception cref="KubeConfigException">A name is undefined, or a setting is invalid.</exception>
-    public static KubernetesClientConfiguration Read(KubeConfig config, string? context, TimeProvider time)
+    public static KubernetesClientConfiguration Read(K8SConfiguration config, string? context, TimeProvider time)
     {
         string name = context ?? config.CurrentContext ?? "";
-        if (name.Length == 0)
+        var chosen = Find(config.Contexts, each => each.Name, name, "context").ContextDetails
+            ?? throw new KubeConfigException($"The context '{name}' of the kubeconfig is empty.");
+        var endpoint = Find(config.Clusters, each => each.Name, chosen.Cluster, "cluster").ClusterEndpoint;
+        if (endpoint is not KubeConfigCluster cluster
+            || !Uri.TryCreate(cluster.Server, UriKind.Absolute, out var host) || host.Scheme is not ("http" or "https"))
         {
             throw new KubeConfigException(
-                $"The kubeconfig has no current context. Available: {Names(config.Contexts)}.");
+                $"The kubeconfig cluster '{chosen.Cluster}' needs a server of the form https://host:port.");
         }
 
-        var contextOf = Find(config.Contexts, name, "context").Context
-            ?? throw new KubeConfigException($"The context '{name}' of the kubeconfig is empty.");
-        var clusterEntry = Find(config.Clusters, contextOf.Cluster ?? "", "cluster");
-        var cluster = clusterEntry.Cluster ?? new KubeConfigCluster();
-        var authorities = AuthoritiesOf(cluster, clusterEntry.Folder);
-        var userEntry = string.IsNullOrEmpty(contextOf.User) ? null : Find(config.Users, contextOf.User, "user");
-        var user = userEntry?.User ?? new KubeConfigUser();
-
-        return new KubernetesClientConfiguration
+        var authorities = AuthoritiesOf(cluster);
+        var entry = HasAny(chosen.User) ? Find(config.Users, each => each.Name, chosen.User, "user") : null;
+        var user = entry?.UserCredentials as KubeConfigUser ?? new KubeConfigUser();
+        return KubernetesClientConfiguration.Of(Build(cluster, new UserCredentials(), chosen.Namespace)) with
         {
-            Host = HostOf(cluster, contextOf.Cluster),
-            Namespace = string.IsNullOrEmpty(contextOf.Namespace) ? "default" : contextOf.Namespace,
             CurrentContext = name,
             Authorities = authorities,
-            SkipTlsVerify = cluster.InsecureSkipTlsVerify,
-            TlsServerName = cluster.TlsServerName,
             Proxy = ProxyOf(cluster),
-            Credential = CredentialOf(user, userEntry?.Folder ?? "", cluster, authorities, time),
+            Credential = CredentialOf(user, cluster, authorities, time),
             Impersonation = [.. ImpersonationOf(user)],
         };
     }
 
-    private static KubeConfigEntry Find(List<KubeConfigEntry>? entries, string name, string what) =>
-        entries?.Find(each => each.Name == name)
-            ?? throw new KubeConfigException($"The kubeconfig has no {what} '{name}'. Available: {Names(entries)}.");
-
-    private static string Names(List<KubeConfigEntry>? entries) =>
-        entries is { Count: > 0 } ? string.Join(", ", entries.Select(each => each.Name)) : "none";
-
-    private static Uri HostOf(KubeConfigCluster cluster, string? name)
+    private static Settings Build(ClusterEndpoint cluster, UserCredentials user, string? @namespace = null)
     {
-        // Without a slash at the end, the last part of a path would be replaced, not extended.
-        string server = (cluster.Server ?? "").TrimEnd('/') + "/";
-        return Uri.TryCreate(server, UriKind.Absolute, out var host) && host.Scheme is "http" or "https"
-            ? host
-            : throw new KubeConfigException(
-                $"The kubeconfig cluster '{name}' needs a server of the form https://host:port.");
+        // The package refuses a user without credentials, and a name without a password.
+        const string Only = "only";
+        bool isComplete = HasAny(user.Token, user.ClientKeyData) || (HasAny(user.UserName) && HasAny(user.Password));
+        var details = new ContextDetails { Cluster = Only, User = isComplete ? Only : null, Namespace = @namespace };
+        var withoutAuthorities = new ClusterEndpoint
+        {
+            Server = cluster.Server,
+            SkipTlsVerify = cluster.SkipTlsVerify,
+            TlsServerName = cluster.TlsServerName,
+        };
+        var settings = Settings.BuildConfigFromConfigObject(new K8SConfiguration
+        {
+            CurrentContext = Only,
+            Contexts = [new Context { Name = Only, ContextDetails = details }],
+            Clusters = [new Cluster { Name = Only, ClusterEndpoint = withoutAuthorities }],
+            Users = [new User { Name = Only, UserCredentials = user }],
+        });
+        settings.Username ??= user.UserName;
+        return settings;
     }
 
-    private static TrustRoots? AuthoritiesOf(KubeConfigCluster cluster, string folder)
+    private static T Find<T>(IEnumerable<T> entries, Func<T, string> nameOf, string? name, string what) =>
+        entries.FirstOrDefault(each => nameOf(each) == (name ?? "")) ?? throw new KubeConfigException(
+            $"The kubeconfig has no {(HasAny(name) ? $"{what} '{name}'" : $"current {what}")}. " +
+            $"Available: {string.Join(", ", entries.Select(nameOf).DefaultIfEmpty("none"))}.");
+
+    private static TrustRoots? AuthoritiesOf(KubeConfigCluster cluster)
     {
-        if (!string.IsNullOrEmpty(cluster.CertificateAuthorityData))
+        if (HasAny(cluster.CertificateAuthorityData))
             return TrustRoots.OfPem(Decode(cluster.CertificateAuthorityData, "certificate-authority-data"));
-        return string.IsNullOrEmpty(cluster.CertificateAuthority)
-            ? null
-            : TrustRoots.OfFile(Path.Combine(folder, cluster.CertificateAuthority));
+        return cluster.CertificateAuthority is { } path ? TrustRoots.OfFile(path) : null;
     }
 
     private static Uri? ProxyOf(KubeConfigCluster cluster)
@@ -70,66 +82,70 @@ internal static class KubeConfigReader
             : throw new KubeConfigException($"The kubeconfig has an invalid proxy-url, '{cluster.ProxyUrl}'.");
     }
 
-    private static ICredential CredentialOf(
-        KubeConfigUser user,
-        string folder,
-        KubeConfigCluster cluster,
-        TrustRoots? authorities,
-        TimeProvider time)
+    private static RenewedCredential CredentialOf(
+        KubeConfigUser user, KubeConfigCluster cluster, TrustRoots? authorities, TimeProvider time)
     {
-        if (user.AuthPlugin is not null)
+        if (user.AuthProvider is not null)
         {
             throw new KubeConfigException(
                 "The kubeconfig user has an auth-provider, which is not supported. Use an exec plugin instead.");
         }
 
-        var certificate = CertificateOf(user, folder, time);
-        var header = HeaderOf(user, folder, time);
-        if (header is null && certificate is null && user.Exec is not null)
-            return new ExecCredential(ExecPlugin.From(user.Exec, folder, cluster, authorities?.ReadPem()), time);
-        return (certificate, header) switch
-        {
-            (null, null) => FixedCredential.Anonymous,
-            (not null, null) => certificate,
-            (null, not null) => header,
-            _ => new CombinedCredential(certificate, header),
-        };
-    }
-
-    private static ICredential? HeaderOf(KubeConfigUser user, string folder, TimeProvider time)
-    {
-        // As in client-go, the token file wins over the inline token because it is more recent.
-        if (!string.IsNullOrEmpty(user.TokenFile))
-            return new TokenFileCredential(Path.Combine(folder, user.TokenFile), time);
-        if (!string.IsNullOrEmpty(user.Token))
-            return FixedCredential.OfToken(user.Token);
-        return string.IsNullOrEmpty(user.Username)
-            ? null
-            : FixedCredential.OfPassword(user.Username, user.Password ?? "");
-    }
-
-    private static CertificateFileCredential? CertificateOf(KubeConfigUser user, string folder, TimeProvider time)
-    {
         bool hasCertificate = HasAny(user.ClientCertificateData, user.ClientCertificate);
-        bool hasKey = HasAny(user.ClientKeyData, user.ClientKey);
-        if (hasCertificate != hasKey)
+        if (hasCertificate != HasAny(user.ClientKeyData, user.ClientKey))
             throw new KubeConfigException("The kubeconfig user must have both a client certificate and a key.");
-        return hasCertificate
-            ? new CertificateFileCredential(
-                () => (
-                    TextOf(user.ClientCertificateData, user.ClientCertificate, folder, "client-certificate-data"),
-                    TextOf(user.ClientKeyData, user.ClientKey, folder, "client-key-data")),
-                time)
-            : null;
+        if (user.ExternalExecution is KubeConfigExec exec
+            && !hasCertificate && !HasAny(user.Token, user.TokenFile, user.UserName))
+        {
+            return CredentialOf(ExecPlugin.From(exec, cluster, authorities?.ReadPem(), time), cluster, time);
+        }
+
+        // As in client-go, the token file wins over the inline token because it is more recent.
+        return RenewedCredential.OfFiles(
+            async cancelled => Build(cluster, new UserCredentials
+            {
+                Token = user.TokenFile is { } at ? await RenewedCredential.ReadTokenAsync(at, cancelled) : user.Token,
+                UserName = user.UserName,
+                Password = user.Password,
+                ClientCertificateData = DataOf(user.ClientCertificateData, user.ClientCertificate),
+                ClientKeyData = DataOf(user.ClientKeyData, user.ClientKey),
+            }),
+            time);
     }
 
-    private static bool HasAny(string? first, string? second) =>
-        !string.IsNullOrEmpty(first) || !string.IsNullOrEmpty(second);
+    private static RenewedCredential CredentialOf(ExecPlugin plugin, ClusterEndpoint cluster, TimeProvider time) => new(
+        async (_, cancelled) =>
+        {
+            var status = await plugin.RunAsync(cancelled);
+            var settings = Build(cluster, new UserCredentials
+            {
+                Token = status.Token,
+                ClientCertificateData = Encode(status.ClientCertificateData),
+                ClientKeyData = Encode(status.ClientKeyData),
+            });
+            var life = status.ExpirationTimestamp?.ToUniversalTime() - time.GetUtcNow().UtcDateTime - RefreshEarly;
+            return (RenewedCredential.Checked(settings), life ?? TimeSpan.MaxValue);
+        },
+        time);
 
-    private static string TextOf(string? data, string? file, string folder, string field) =>
-        string.IsNullOrEmpty(data)
-            ? File.ReadAllText(Path.Combine(folder, file!))
-            : System.Text.Encoding.ASCII.GetString(Decode(data, field));
+    private static bool HasAny(params string?[] texts) => !texts.All(string.IsNullOrWhiteSpace);
+
+    private static string? DataOf(string? data, string? path)
+    {
+        try
+        {
+            return HasAny(data) || path is null
+                ? data
+                : Encode(File.ReadAllText(path)) ?? throw new IOException($"{path} is empty.");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new KubeConfigException($"The client certificate cannot be read: {failure.Message}", failure);
+        }
+    }
+
+    private static string? Encode(string? pem) =>
+        string.IsNullOrEmpty(pem) ? null : Convert.ToBase64String(Encoding.ASCII.GetBytes(pem));
 
     private static byte[] Decode(string base64, string field)
     {
@@ -153,7 +169,7 @@ internal static class KubeConfigReader
             yield return ("Impersonate-Group", group);
         foreach ((string key, var values) in user.ImpersonateExtra ?? [])
         {
-            foreach (string value in values)
+            foreach (string value in values ?? [])
                 yield return ($"Impersonate-Extra-{Uri.EscapeDataString(key)}", value);
         }
     }

@@ -1,11 +1,12 @@
+using System.Security.Cryptography;
+using Settings = k8s.KubernetesClientConfiguration;
+
 namespace Kv.Kubernetes.Configuration;
 
 /// <summary>The API server's address, the TLS settings to verify it, and the client's credentials.</summary>
 public sealed record KubernetesClientConfiguration
 {
-    private const string DefaultAccountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
-    private const string HostVariable = "KUBERNETES_SERVICE_HOST";
-    private const string PortVariable = "KUBERNETES_SERVICE_PORT";
+    private const string AccountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
 
     public required Uri Host { get; init; }
 
@@ -25,7 +26,7 @@ public sealed record KubernetesClientConfiguration
 
     public Uri? Proxy { get; init; }
 
-    public ICredential Credential { get; init; } = FixedCredential.Anonymous;
+    internal RenewedCredential Credential { get; init; } = RenewedCredential.Anonymous;
 
     /// <summary>Headers that make requests run as another user.</summary>
     public IReadOnlyList<(string Name, string Value)> Impersonation { get; init; } = [];
@@ -40,7 +41,7 @@ public sealed record KubernetesClientConfiguration
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Whether this process runs in a pod with a service account.</summary>
-    public static bool IsInCluster() => IsInCluster(DefaultAccountFolder, Environment.GetEnvironmentVariable);
+    public static bool IsInCluster() => Settings.IsInCluster();
 
     /// <summary>Uses <c>KUBECONFIG</c>, else the kubeconfig in the home directory, else the pod's service account.
     /// </summary>
@@ -58,8 +59,18 @@ public sealed record KubernetesClientConfiguration
 
     /// <summary>Uses the pod's service account. The token is reread as the kubelet renews it.</summary>
     /// <exception cref="KubeConfigException">The process is not in a pod with a service account.</exception>
-    public static KubernetesClientConfiguration InClusterConfig() =>
-        InClusterConfig(DefaultAccountFolder, Environment.GetEnvironmentVariable, TimeProvider.System);
+    public static KubernetesClientConfiguration InClusterConfig()
+    {
+        try
+        {
+            return OfAccount(Settings.InClusterConfig(), AccountFolder, TimeProvider.System);
+        }
+        catch (Exception failure) when (failure is k8s.Exceptions.KubeConfigException
+            or IOException or UnauthorizedAccessException or CryptographicException or FormatException)
+        {
+            throw new KubeConfigException($"The pod's service account cannot be used: {failure.Message}", failure);
+        }
+    }
 
     /// <param name="path">The file; null to use <c>KUBECONFIG</c>, or else the file in the home directory.</param>
     /// <param name="currentContext">The context; null for the file's current context.</param>
@@ -74,32 +85,24 @@ public sealed record KubernetesClientConfiguration
         return KubeConfigReader.Read(KubeConfigFiles.Load(paths), currentContext, TimeProvider.System);
     }
 
-    internal static KubernetesClientConfiguration InClusterConfig(
-        string accountFolder,
-        Func<string, string?> variable,
-        TimeProvider time)
-    {
-        if (!IsInCluster(accountFolder, variable))
+    internal static KubernetesClientConfiguration OfAccount(Settings settings, string folder, TimeProvider time) =>
+        Of(settings) with
         {
-            throw new KubeConfigException(
-                "In-cluster configuration requires a pod with a service account: " +
-                $"{HostVariable} and {PortVariable} must be set, and {accountFolder}/token must exist.");
-        }
-
-        string host = variable(HostVariable)!;
-        string bracketed = host.Contains(':', StringComparison.Ordinal) && host[0] != '[' ? $"[{host}]" : host;
-        string namespaceFile = Path.Combine(accountFolder, "namespace");
-        return new KubernetesClientConfiguration
-        {
-            Host = new Uri($"https://{bracketed}:{variable(PortVariable)}/"),
-            Namespace = File.Exists(namespaceFile) ? File.ReadAllText(namespaceFile).Trim() : "default",
-            Authorities = TrustRoots.OfFile(Path.Combine(accountFolder, "ca.crt")),
-            Credential = new TokenFileCredential(Path.Combine(accountFolder, "token"), time),
+            Authorities = TrustRoots.OfFile(Path.Combine(folder, "ca.crt")),
+            Credential = RenewedCredential.OfFiles(
+                async cancelled => new Settings
+                {
+                    AccessToken = await RenewedCredential.ReadTokenAsync(Path.Combine(folder, "token"), cancelled),
+                },
+                time),
         };
-    }
 
-    private static bool IsInCluster(string accountFolder, Func<string, string?> variable) =>
-        !string.IsNullOrEmpty(variable(HostVariable))
-        && !string.IsNullOrEmpty(variable(PortVariable))
-        && File.Exists(Path.Combine(accountFolder, "token"));
+    internal static KubernetesClientConfiguration Of(Settings settings) => new()
+    {
+        // Without a slash at the end, the last part of a path would be replaced, not extended.
+        Host = new Uri(settings.Host.TrimEnd('/') + "/"),
+        Namespace = string.IsNullOrWhiteSpace(settings.Namespace) ? "default" : settings.Namespace.Trim(),
+        SkipTlsVerify = settings.SkipTlsVerify,
+        TlsServerName = settings.TlsServerName,
+    };
 }

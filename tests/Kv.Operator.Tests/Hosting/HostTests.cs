@@ -94,13 +94,13 @@ public sealed partial class HostTests : IAsyncLifetime
 
     [Fact]
     [OutsideGate("It is a limit on size. WholeLifeTests runs the operator within the memory limit of the chart.")]
-    public async Task After_its_start_it_uses_less_than_110_MB()
+    public async Task After_its_start_it_uses_less_than_125_MB()
     {
         await StartAsync(collector: "");
         await _server.RequestAsync($"PATCH {Demo}/status");
         await _http.GetStringAsync($"http://{_metrics}/metrics");
 
-        Assert.InRange(_process!.WorkingSet64, 1, 110_000_000);
+        Assert.InRange(_process!.WorkingSet64, 1, 125_000_000);
     }
 
     [Fact]

@@ -15,7 +15,7 @@ internal sealed class ClientFixture : IAsyncDisposable
     private ClientFixture(FakeApiServer server)
     {
         Server = server;
-        Client = AddClient(FixedCredential.Anonymous);
+        Client = AddClient(RenewedCredential.Anonymous);
     }
 
     public ManualTime Time { get; } = new();
@@ -35,7 +35,7 @@ internal sealed class ClientFixture : IAsyncDisposable
     public static async Task<ClientFixture> StartAsync() => new(await FakeApiServer.StartAsync());
 
     /// <summary>Creates a client that lives until <see cref="Running"/> has ended.</summary>
-    public KubernetesApiClient AddClient(ICredential credential)
+    public KubernetesApiClient AddClient(RenewedCredential credential)
     {
         var configuration = new KubernetesClientConfiguration { Host = Server.Url, Credential = credential };
         _clients.Add(new KubernetesApiClient(configuration, Metrics, Time));

@@ -18,10 +18,10 @@ public sealed class ConfigurationTests : IDisposable
     {
         using var authority = new TestAuthority("cluster");
         Write("token", "first\n");
-        Write("namespace", "kv-system\n");
         File.WriteAllBytes(PathOf("ca.crt"), authority.Pem);
 
-        var config = KubernetesClientConfiguration.InClusterConfig(_folder.Path, InPod("fd00::1"), _time);
+        var config = KubernetesClientConfiguration.OfAccount(
+            new() { Host = "https://[fd00::1]:6443", Namespace = "kv-system\n" }, _folder.Path, _time);
         string before = await HeaderAsync(config);
         Write("token", "second");
         string soon = await HeaderAsync(config);
@@ -32,6 +32,7 @@ public sealed class ConfigurationTests : IDisposable
         Assert.Equal("Bearer second", await HeaderAsync(config));
         Write("token", ""); // the file is being replaced
         _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal("Bearer second", await HeaderAsync(config));
         File.Delete(PathOf("token"));
         Assert.Equal("Bearer second", await HeaderAsync(config));
     }
@@ -40,22 +41,60 @@ public sealed class ConfigurationTests : IDisposable
     public async Task A_rejected_token_is_reloaded_at_once()
     {
         Write("token", "first");
-        var credential = new TokenFileCredential(PathOf("token"), _time);
+        var credential = Read(Simple("{tokenFile: token}")).Credential;
         var identity = await credential.GetAsync(default);
         Write("token", "second");
 
         credential.Reject(identity);
 
-        Assert.Equal("second", (await credential.GetAsync(default)).Header?.Parameter);
+        Assert.Equal("second", (await credential.GetAsync(default)).AccessToken);
     }
 
     [Fact]
-    public void Outside_of_a_pod_there_is_no_service_account()
+    public async Task A_missing_token_file_is_reported()
     {
-        var refusal = Assert.Throws<KubeConfigException>(() =>
-            KubernetesClientConfiguration.InClusterConfig(_folder.Path, InPod("10.0.0.1"), _time));
+        var config = Read(Simple("{tokenFile: gone}"));
 
-        Assert.Contains("requires a pod", refusal.Message, StringComparison.Ordinal);
+        var refusal = await Assert.ThrowsAsync<KubeConfigException>(() => HeaderAsync(config));
+
+        Assert.Contains("gone cannot be read", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("{}", "")]
+    [InlineData("null", "")]
+    [InlineData("{username: a}", "Basic YTo=")]
+    [InlineData("{username: a, password: b, token: t}", "Bearer t")]
+    [InlineData("{token: t, exec: {command: unused, env: null, args: null}}", "Bearer t")]
+    [InlineData("{unknown: &shared {token: t}, <<: *shared}", "Bearer t")]
+    public async Task A_user_may_have_few_or_many_credentials(string user, string header) =>
+        Assert.Equal(header, await HeaderAsync(Read(Simple(user))));
+
+    [Fact]
+    public void Contexts_whose_names_differ_in_case_are_kept_apart()
+    {
+        var upper = Read(
+            """
+            {"current-context": "A", "users": null, "preferences": {},
+             "contexts": [{"name": "a", "context": {"cluster": "c"}}, {"name": "A", "context": {"cluster": "C"}}],
+             "clusters": [{"name": "c", "cluster": {"server": "http://lower"}},
+                          {"name": "C", "cluster": {"server": "http://upper"}}]}
+            """);
+        var lower = KubernetesClientConfiguration.BuildConfigFromConfigFile(PathOf("config"), "a");
+
+        Assert.Equal(("upper", "lower"), (upper.Host.Host, lower.Host.Host));
+    }
+
+    [Fact]
+    public async Task An_exec_plugin_that_hangs_times_out()
+    {
+        var header = HeaderAsync(Read(Simple(
+            "{exec: {apiVersion: client.authentication.k8s.io/v1, command: sleep, args: [60], env: [{name: A}]}}")));
+
+        _time.Advance(TimeSpan.FromMinutes(2));
+
+        var refusal = await Assert.ThrowsAsync<KubeConfigException>(() => header);
+        Assert.EndsWith("timed out after 120 s.", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -97,7 +136,7 @@ public sealed class ConfigurationTests : IDisposable
     {
         var config = Read(Simple("{username: 007, password: 12345}"));
 
-        string expected = Convert.ToBase64String(Encoding.UTF8.GetBytes("7:12345"));
+        string expected = Convert.ToBase64String(Encoding.UTF8.GetBytes("007:12345"));
         Assert.Equal($"Basic {expected}", await HeaderAsync(config));
     }
 
@@ -184,7 +223,7 @@ public sealed class ConfigurationTests : IDisposable
             """,
             $$$"""
             {server: "https://h:1", certificate-authority-data: "{{{data}}}",
-             extensions: [{name: client.authentication.k8s.io/exec, extension: {audience: x}}]}
+             extensions: [{name: client.authentication.k8s.io/exec, extension: {audience: x, port: 443}}]}
             """));
 
         Assert.Equal("Bearer arg-hello-0", await HeaderAsync(config));
@@ -199,7 +238,7 @@ public sealed class ConfigurationTests : IDisposable
         var cluster = asked["spec"]!["cluster"]!;
         Assert.Equal("https://h:1", (string?)cluster["server"]);
         Assert.Equal(data, (string?)cluster["certificate-authority-data"]);
-        Assert.Equal("x", (string?)cluster["config"]?["audience"]);
+        Assert.Equal("""{"audience":"x","port":443}""", cluster["config"]?.ToJsonString());
     }
 
     [Fact]
@@ -254,10 +293,7 @@ public sealed class ConfigurationTests : IDisposable
         Assert.EndsWith("Get it.", refusal.Message, StringComparison.Ordinal);
     }
 
-    private static Func<string, string?> InPod(string host) =>
-        name => name == "KUBERNETES_SERVICE_HOST" ? host : "6443";
-
-    private static string Simple(string user, string cluster = "{server: 'http://h:1'}") =>
+    internal static string Simple(string user, string cluster = "{server: 'http://h:1'}") =>
         $$$"""
         current-context: x
         contexts: [{name: x, context: {cluster: c, user: u}}]
@@ -269,8 +305,13 @@ public sealed class ConfigurationTests : IDisposable
           user: {{{user.ReplaceLineEndings(" ")}}}
         """;
 
-    private static async Task<string> HeaderAsync(KubernetesClientConfiguration config) =>
-        (await config.Credential.GetAsync(default)).Header?.ToString() ?? "";
+    private static async Task<string> HeaderAsync(KubernetesClientConfiguration config)
+    {
+        using var request = new HttpRequestMessage();
+        if (k8s.Kubernetes.CreateCredentials(await config.Credential.GetAsync(default)) is { } credentials)
+            await credentials.ProcessHttpRequestAsync(request, default);
+        return request.Headers.Authorization?.ToString() ?? "";
+    }
 
     private KubernetesClientConfiguration Read(string text)
     {

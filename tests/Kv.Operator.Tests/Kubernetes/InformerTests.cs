@@ -305,7 +305,7 @@ public sealed class InformerTests : IAsyncLifetime
     {
         _fixture.Server.On(List, Answers.Json(Answers.PodList("9", "", Answers.PodItem("a", "1"))));
         _fixture.Server.On(Watch, new WatchFeed().Answer);
-        Start(client: _fixture.AddClient(new LateConnection()));
+        Start(client: _fixture.AddClient(LateConnection()));
 
         await RestAsync();
 
@@ -366,17 +366,13 @@ public sealed class InformerTests : IAsyncLifetime
         $"{change.Type} {change.New.Name()} {change.New.ResourceVersion()}";
 
     /// <summary>Fails the first request with a simulated connect timeout.</summary>
-    private sealed class LateConnection : ICredential
+    private static RenewedCredential LateConnection()
     {
-        private int _asked;
-
-        public ValueTask<ClientIdentity> GetAsync(CancellationToken cancellationToken) =>
-            Interlocked.Increment(ref _asked) > 1
-                ? ValueTask.FromResult(ClientIdentity.Anonymous)
-                : throw new TaskCanceledException("No connection in time.", new TimeoutException());
-
-        public void Reject(ClientIdentity identity)
-        {
-        }
+        int asked = 0;
+        return RenewedCredential.OfFiles(
+            _ => ++asked > 1
+                ? Task.FromResult(new k8s.KubernetesClientConfiguration())
+                : throw new TaskCanceledException("No connection in time.", new TimeoutException()),
+            TimeProvider.System);
     }
 }

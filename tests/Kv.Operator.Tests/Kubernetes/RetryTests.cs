@@ -1,4 +1,3 @@
-using System.Net.Http.Headers;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Client;
@@ -109,7 +108,9 @@ public sealed class RetryTests : IAsyncLifetime
     [Fact]
     public async Task A_credential_that_is_refused_is_replaced_once()
     {
-        var credential = new CountingCredential();
+        int count = 0;
+        var credential = RenewedCredential.OfFiles(
+            _ => Task.FromResult(new k8s.KubernetesClientConfiguration { AccessToken = $"t{++count}" }), _time);
         using var client = Client(new KubernetesClientConfiguration { Host = _server.Url, Credential = credential });
         _server.On(
             $"GET {Pods}/a",
@@ -147,14 +148,4 @@ public sealed class RetryTests : IAsyncLifetime
 
     private KubernetesApiClient Client(KubernetesClientConfiguration? config = null) =>
         new(config ?? new KubernetesClientConfiguration { Host = _server.Url }, _metrics, _time);
-
-    private sealed class CountingCredential : ICredential
-    {
-        private int _current = 1;
-
-        public ValueTask<ClientIdentity> GetAsync(CancellationToken cancellationToken) =>
-            ValueTask.FromResult(new ClientIdentity(new AuthenticationHeaderValue("Bearer", $"t{_current}"), null));
-
-        public void Reject(ClientIdentity identity) => _current++;
-    }
 }

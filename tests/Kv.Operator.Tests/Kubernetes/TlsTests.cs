@@ -1,3 +1,4 @@
+using System.Text.Json;
 using k8s.Models;
 using Kv.Kubernetes.Client;
 using Kv.Kubernetes.Configuration;
@@ -66,31 +67,64 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_client_certificate_is_presented_and_reloaded_after_renewal()
+    public async Task A_client_certificate_is_presented_beside_a_token_and_reloaded_after_renewal()
     {
         var time = new ManualTime();
-        var pair = _authority.Issue("first");
         await using var server = await ServerAsync(_authority, Address);
-        var config = new KubernetesClientConfiguration
-        {
-            Host = server.Url,
-            Authorities = TrustRoots.OfPem(_authority.Pem),
-            Credential = new CertificateFileCredential(() => pair, time),
-        };
-        using var client = new KubernetesApiClient(config, _metrics);
+        using var client = ClientOf(server, "{client-certificate: crt, client-key: key, token: t}", time);
+        var second = _authority.Issue("second");
 
-        await client.GetAsync<V1Namespace>("n");
-        pair = _authority.Issue("second");
-        await client.GetAsync<V1Namespace>("n");
-        time.Advance(TimeSpan.FromMinutes(1));
-        await client.GetAsync<V1Namespace>("n");
-        pair = (pair.Certificate, _authority.Issue("half-written").Key);
-        time.Advance(TimeSpan.FromMinutes(1));
-        await client.GetAsync<V1Namespace>("n");
+        await AskWithAsync(_authority.Issue("first"), minutes: 0);
+        await AskWithAsync(second, minutes: 0);
+        await AskWithAsync(second, minutes: 1);
+        await AskWithAsync((_authority.Issue("half-written").Certificate, second.Key), minutes: 1);
+        await AskWithAsync(("", ""), minutes: 1);
 
         Assert.Equal(
-            ["CN=first", "CN=first", "CN=second", "CN=second"],
+            ["CN=first", "CN=first", "CN=second", "CN=second", "CN=second"],
             server.Requests.Select(each => each.Certificate?.Subject));
+        Assert.All(server.Requests, each => Assert.Equal("Bearer t", each.Header("Authorization")));
+
+        Task AskWithAsync((string Certificate, string Key) pair, int minutes)
+        {
+            File.WriteAllText(_folder["crt"], pair.Certificate);
+            File.WriteAllText(_folder["key"], pair.Key);
+            time.Advance(TimeSpan.FromMinutes(minutes));
+            return client.GetAsync<V1Namespace>("n");
+        }
+    }
+
+    [Fact]
+    public async Task The_certificate_of_an_exec_plugin_is_renewed_when_it_expires()
+    {
+        const string Version = "client.authentication.k8s.io/v1";
+        var time = new ManualTime();
+        await using var server = await ServerAsync(_authority, Address);
+        using var client = ClientOf(
+            server, $"{{exec: {{apiVersion: {Version}, command: cat, args: ['{_folder["an answer"]}']}}}}", time);
+
+        foreach (string name in (string[])["first", "second"])
+        {
+            (string clientCertificateData, string clientKeyData) = _authority.Issue(name);
+            var expirationTimestamp = time.GetUtcNow().AddHours(1).ToOffset(TimeSpan.FromHours(2));
+            var status = new { clientCertificateData, clientKeyData, expirationTimestamp };
+            File.WriteAllText(
+                _folder["an answer"],
+                JsonSerializer.Serialize(new { apiVersion = Version, kind = "ExecCredential", status }));
+            await client.GetAsync<V1Namespace>("n");
+            time.Advance(TimeSpan.FromHours(1));
+        }
+
+        Assert.Equal(["CN=first", "CN=second"], server.Requests.Select(each => each.Certificate?.Subject));
+    }
+
+    private KubernetesApiClient ClientOf(FakeApiServer server, string user, TimeProvider time)
+    {
+        File.WriteAllBytes(_folder["ca"], _authority.Pem);
+        File.WriteAllText(
+            _folder["config"],
+            ConfigurationTests.Simple(user, $"{{server: '{server.Url}', certificate-authority: ca}}"));
+        return new(KubeConfigReader.Read(KubeConfigFiles.Load([_folder["config"]]), context: null, time), _metrics);
     }
 
     private static async Task<FakeApiServer> ServerAsync(TestAuthority authority, string name)

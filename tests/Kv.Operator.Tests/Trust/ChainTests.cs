@@ -144,7 +144,13 @@ public sealed class ChainTests : IDisposable
         {
             Host = _url,
             Authorities = TrustRoots.OfPem(Encoding.ASCII.GetBytes(trust.Authorities)),
-            Credential = new CertificateFileCredential(() => (trust.Certificate, trust.Key), TimeProvider.System),
+            Credential = RenewedCredential.OfFiles(
+                _ => Task.FromResult(new k8s.KubernetesClientConfiguration
+                {
+                    ClientCertificateData = Convert.ToBase64String(Encoding.ASCII.GetBytes(trust.Certificate)),
+                    ClientCertificateKeyData = Convert.ToBase64String(Encoding.ASCII.GetBytes(trust.Key)),
+                }),
+                TimeProvider.System),
         };
         using var metrics = new RuntimeMetrics();
         using var client = new KubernetesApiClient(config, metrics);
