@@ -154,8 +154,8 @@ for architecture in "${architectures[@]}"; do write_tarball "$architecture"; don
 echo "Building the plugin"
 bash release/build-plugin.sh "$draft" "$url" "${plugins[@]}"
 package_charts "$draft" "$scratch"
-sed "s/@RELEASE@/$version/; s/@ETCD_VERSION@/$etcd_version/; s/@IMAGES@/${images[*]}/" release/install.sh \
-    > "$draft/install.sh"
+sed "s/@RELEASE@/$version/; s/@ETCD_VERSION@/$etcd_version/; s/@IMAGES@/${images[*]}/" release/install.sh |
+    sed -e '/^source .*registry\.sh/{r release/registry.sh' -e 'd}' > "$draft/install.sh"
 chmod +x "$draft/install.sh"
 write_checksums "$draft"
 

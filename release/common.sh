@@ -18,10 +18,11 @@ require() { # PROGRAM...
 }
 
 # Writes both charts and the plain manifests. With a registry, they pull from it by default.
-package_charts() { # FOLDER SCRATCH [REGISTRY]
+package_charts() { # FOLDER SCRATCH [REGISTRY FLAT]
     local out=$1 copy=$2/charts registry=${3:-} chart
     cp -r charts "$copy"
     sed -i "s|^  registry: \"\"|  registry: \"$registry\"|" "$copy/kv-operator/values.yaml"
+    [ "${4:-no}" = no ] || sed -i 's|^  repository: kvoperator/|  repository: |' "$copy/kv-operator/values.yaml"
     bash charts/generate.sh "$copy"
     [ -z "$registry" ] || sed -i '/^# The images are not published/d' "$copy/install.yaml"
     cp "$copy"/{install.yaml,uninstall.yaml,kv-cluster/values-production.yaml} "$out"

@@ -50,30 +50,8 @@ while [ $# -gt 0 ]; do
     shift
 done
 
-# Container tools send a name without a host to Docker Hub.
-[[ $registry =~ ^(localhost|[^/]+[.:][^/]+)(/[a-z0-9._/-]+)?$ && $registry != *://* ]] ||
-    fail "'$registry' is not a registry. Give a host without a scheme and a path in lower case, such as ghcr.io/you."
-
-host=${registry%%/*} pull_advice=
 push_advice="Check that you are logged in. For a registry without TLS, add --insecure."
-case $host in
-    docker.io | *.docker.io)
-        [[ $registry =~ ^[^/]+/[^/]+$ ]] || fail "Docker Hub allows only your account as the path: docker.io/you."
-        flat=yes push_advice="Log in to $host with an access token that may write to the account ${registry#*/}."
-        ;;
-    ghcr.io)
-        push_advice="Log in to ghcr.io with a classic access token that has the scope write:packages."
-        pull_advice="New packages on ghcr.io are private, until you change that in their settings. "
-        ;;
-esac
-path=$registry/kvoperator names=
-[ "$flat" = no ] || path=$registry names=,image.repository=kv-operator,members.repository=kv-node
-if [[ $host == *.dkr[.-]ecr[.-]* ]]; then
-    prefix=$path/ prefix=${prefix#*/}
-    push_advice="ECR needs the repositories ${prefix}kv-node and ${prefix}kv-operator first: use"
-    push_advice+=" 'aws ecr create-repository'. A login with 'aws ecr get-login-password' lasts 12 hours."
-    pull_advice="On EKS, the role of the nodes must be allowed to pull from ECR. "
-fi
+source "$folder/registry.sh" # build.sh puts the file in place of this line
 
 [ -f "$folder/SHA256SUMS" ] || fail "$folder is not a release. Run release/build.sh, and use the install.sh that it writes."
 command -v skopeo > /dev/null || fail "install skopeo first."
@@ -173,7 +151,7 @@ for image in "${images[@]}"; do
     if [ -z "$pushed" ]; then
         missing+=("$image")
     elif [ "$pushed" != "$built" ]; then
-        grep -qs "^$image .*:$pushed$" "$folder/digests.txt" || # publish.sh pushes another format
+        grep -qs "^$image .*:$pushed$" "$folder/digests.txt" || # publish.sh can push another format
             fail "$registry has another build of $image, which members may run. To replace it, add --overwrite."
     fi
 done

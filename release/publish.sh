@@ -2,14 +2,20 @@
 # Publishes the release that build.sh has written to artifacts/release: pushes and signs the images and both charts,
 # makes the registry their default, and adds SBOMs and signed checksums to the folder.
 #
-#   release/publish.sh REGISTRY [options of cosign, such as --key FILE]
+#   release/publish.sh REGISTRY [--flat] [options of cosign, such as --key FILE]
+#
+#   --flat  pushes to REGISTRY/kv-node instead of REGISTRY/kvoperator/kv-node. Docker Hub implies it.
 #
 # Log in to the registry first. Without a key, cosign signs with the identity of the workflow or of your browser.
 set -euo pipefail
-registry=${1:?usage: release/publish.sh REGISTRY [options of cosign]}
-signing=(--yes "${@:2}")
+registry=${1:?usage: release/publish.sh REGISTRY [--flat] [options of cosign]}
+registry=${registry%/} flat=no signing=(--yes) push_advice="Check that you are logged in."
+for option in "${@:2}"; do
+    if [ "$option" = --flat ]; then flat=yes; else signing+=("$option"); fi
+done
 source "$(dirname "$0")/common.sh"
-require buildah helm jq cosign syft
+source release/registry.sh
+require skopeo helm jq cosign syft
 export SYFT_CHECK_FOR_APP_UPDATE=false
 
 out=artifacts/release
@@ -18,21 +24,31 @@ trap 'rm -rf "$scratch"' EXIT
 [ -f "$out/kv-operator-$version.tgz" ] || fail "$out does not hold release $version. Run release/build.sh first."
 bash release/audit.sh
 
-# The images come from buildah's storage, because the archives lack the health check. Any later build replaces them.
 for image in "${images[@]}"; do
-    archived=$(tar -xOf "$out/${image/:/-}.oci.tar" index.json | jq -r '.manifests[0].digest')
-    buildah manifest push --quiet --all --format oci --digestfile "$scratch/digest" \
-        "localhost/kv-release/$image" "oci-archive:$scratch/stored.tar" && [ "$(< "$scratch/digest")" = "$archived" ] ||
-        fail "buildah's storage does not hold the $image of $out. Run release/build.sh without --local-bases or --docker."
+    (cd "$out" && sha256sum -- "${image/:/-}.oci.tar") | grep -qxFf - "$out/SHA256SUMS" ||
+        fail "the archive of $image does not match its checksum. Run release/build.sh again."
 done
 rm -f "$out/digests.txt"
 
+is_in_storage() { # IMAGE ARCHIVE
+    buildah manifest push --quiet --all --format oci --digestfile "$scratch/digest" \
+        "localhost/kv-release/$1" "oci-archive:$scratch/stored.tar" &> /dev/null &&
+        [ "$(< "$scratch/digest")" = "$(tar -xOf "$2" index.json | jq -r '.manifests[0].digest')" ]
+}
+
 for image in "${images[@]}"; do
-    buildah manifest push --all --format v2s2 --digestfile "$scratch/digest" \
-        "localhost/kv-release/$image" "docker://$registry/kvoperator/$image"
-    buildah manifest push --all --format v2s2 \
-        "localhost/kv-release/$image" "docker://$registry/kvoperator/${image/:$version/:$etcd_version}"
-    reference=$registry/kvoperator/${image%:*}@$(< "$scratch/digest")
+    # buildah leaves the health check out of its archives, so its storage is preferred if it holds the same build.
+    archive=$out/${image/:/-}.oci.tar
+    if is_in_storage "$image" "$archive"; then
+        push=(buildah manifest push --all --format v2s2 --digestfile "$scratch/digest" "localhost/kv-release/$image")
+    else
+        echo "Pushing $image from its archive. If buildah wrote that, the image has no health check for Docker."
+        push=(skopeo copy --all --digestfile "$scratch/digest" "oci-archive:$archive")
+    fi
+    for name in "${image/:$version/:$etcd_version}" "$image"; do
+        "${push[@]}" "docker://$path/$name" || fail "could not push to $path. $push_advice"
+    done
+    reference=$path/${image%:*}@$(< "$scratch/digest")
     cosign sign --recursive "${signing[@]}" "$reference"
     echo "$image $reference" >> "$out/digests.txt"
     for architecture in "${architectures[@]}"; do
@@ -44,10 +60,13 @@ for image in "${images[@]}"; do
     done
 done
 
-package_charts "$out" "$scratch" "$registry"
+package_charts "$out" "$scratch" "$registry" "$flat"
 for chart in kv-operator kv-cluster; do
-    pushed=$(helm push "$out/$chart"-*.tgz "oci://$registry/kvoperator/charts" 2>&1) || { echo "$pushed" >&2; exit 1; }
-    reference=$registry/kvoperator/charts/$chart@$(sed -n 's/^Digest: //p' <<< "$pushed")
+    # Without a path of its own, the operator's chart would replace its image, which has the same name and tag.
+    [ "$allows_paths" = yes ] || { echo "$host has no path for charts, so $chart is only in $out."; continue; }
+    pushed=$(helm push "$out/$chart"-*.tgz "oci://$path/charts" 2>&1) ||
+        fail "could not push to $path/charts/$chart. Log in with Helm. On ECR, create that repository first. $pushed"
+    reference=$path/charts/$chart@$(sed -n 's/^Digest: //p' <<< "$pushed")
     cosign sign "${signing[@]}" "$reference"
     echo "$chart $reference" >> "$out/digests.txt"
 done

@@ -34,6 +34,7 @@ public sealed class DockerBuildTests
         [
             "release/build.sh --docker --this-machine --out $HOME/out",
             "cat $HOME/calls",
+            "{ ! $HOME/out/install.sh you 2>&1; } | grep 'is not a registry'",
             "tar -xOf $HOME/out/kv-node-*.tar.gz --wildcards '*/kv-node'",
         ];
 

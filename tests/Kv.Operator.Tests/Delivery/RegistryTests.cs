@@ -16,6 +16,7 @@ public sealed class RegistryTests : IDisposable
         helm package charts/kv-operator --destination "$HOME" > /dev/null
         sed "s/@RELEASE@/$RELEASE/; s/@ETCD_VERSION@/3.7.1/; s/@IMAGES@/kv-node:$RELEASE kv-operator:$RELEASE/" \
             release/install.sh > "$HOME/install.sh"
+        cp release/registry.sh "$HOME"
         cd "$HOME"
         touch kv-{node,operator}-$RELEASE.oci.tar
         sha256sum kv-* > SHA256SUMS
