@@ -86,6 +86,7 @@ internal static class CommandTable
         ("cosign verify", Verification.Not("there is no registry with signed images")),
         ("kind load", Verification.Not("kind needs a Docker engine")),
         ("minikube image load", Verification.Not("minikube needs a Docker engine or a virtual machine")),
+        ("tests/tools/machines.sh", Verification.Not("it is a test itself, and needs root and emulators")),
         ("tests/tools/cluster.sh", Verification.Not("it needs root; tests/run.sh starts its real cluster with it")),
         ("dotnet run -c Release --project node/Kv.Server", Verification.Followed),
         ("dotnet run -c Release --project tests/Kv.Simulation.Tests", Verification.Not("it takes minutes, or hours")),
