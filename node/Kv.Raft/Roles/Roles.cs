@@ -61,10 +61,11 @@ internal sealed class Roles
         _ => 0,
     };
 
-    // The random part of the timeout, squeezed into its first third or its second half.
+    // The random part of the timeout, squeezed into its first quarter or its second half. In its very first tick, a
+    // follower whose ticks come later would still ignore the request.
     private int TimeoutTicks => _turn switch
     {
-        CampaignTurn.Early => (_electionTimeout + (2 * _state.Options.ElectionTicks)) / 3,
+        CampaignTurn.Early => ((_electionTimeout + (3 * _state.Options.ElectionTicks)) / 4) + 1,
         CampaignTurn.Late => (_electionTimeout / 2) + _state.Options.ElectionTicks,
         _ => _electionTimeout,
     };

@@ -181,14 +181,8 @@ internal sealed class FuseCalls(Inode root)
         if (Faults.OnWrite(root, file) is > 0 and var error)
             return -error;
         bool keepsSize = Get(request, 24) != 0;
-
-        // Reading a segment's 64 MB of preallocated zeros would be most of the cost of a start.
-        const int SegmentBytesMin = 32 << 20, SpareBytes = 256 << 10;
-        int end = Get(request, 8) + Get(request, 16);
-        if (end >= SegmentBytesMin)
-            end = ((file.UsedBytes / SpareBytes) + 2) * SpareBytes;
         if (!keepsSize)
-            file.Resize(Math.Max(file.Length, end));
+            file.Resize(Math.Max(file.Length, Get(request, 8) + Get(request, 16)));
         return 0;
     }
 

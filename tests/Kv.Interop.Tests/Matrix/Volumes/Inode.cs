@@ -99,6 +99,10 @@ internal sealed class Inode(bool isDirectory)
 
     public void Resize(int length)
     {
+        // Reading a segment's 64 MB of preallocated zeros would be most of the cost of a start.
+        const int SegmentBytes = 64_000_000, SpareBytes = 256 << 10;
+        if (length == SegmentBytes)
+            length = ((UsedBytes / SpareBytes) + 2) * SpareBytes;
         if (length < Length && length % BlockBytes != 0)
             Write(length, new byte[BlockBytes - (length % BlockBytes)]);
         foreach (int number in Blocks.Keys.Where(number => number * BlockBytes >= length).ToArray())
