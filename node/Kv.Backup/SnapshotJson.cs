@@ -15,6 +15,7 @@ namespace Kv.Backup;
 [JsonSerializable(typeof(SnapshotLock))]
 [JsonSerializable(typeof(ArchiveStatus))]
 [JsonSerializable(typeof(RestorePoint))]
+[JsonSerializable(typeof(StandbyStatus))]
 public sealed partial class SnapshotJson : JsonSerializerContext
 {
     /// <summary>Options for command output, which must also be readable by people.</summary>

@@ -95,4 +95,7 @@ public enum KvError
 
     /// <summary>A prefix is above its quota. Clients see <see cref="NoSpace"/>, but no alarm is raised.</summary>
     PrefixFull,
+
+    /// <summary>See <see cref="Seals"/>.</summary>
+    Sealed,
 }

@@ -131,6 +131,7 @@ public static class KvErrorTable
         (KvError.TooManyLeases, ResourceExhausted, "etcdserver: too many leases"),
         (KvError.TooManyLeaseKeys, ResourceExhausted, "etcdserver: too many keys on the lease"),
         (KvError.WatchInterrupted, Unavailable, "etcdserver: a compaction interrupted the watch"),
+        (KvError.Sealed, Unavailable, "etcdserver: the cluster is sealed for a switchover"),
         (KvError.PrefixFull, ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
     ];
 }

@@ -217,8 +217,15 @@ internal sealed class AuthGrpcService(
     private async Task<ResponseHeader> LogAsync(InternalRaftRequest request, ServerCallContext context) =>
         await LogAsync(request, await RequireRootAsync(context));
 
-    private async Task<ResponseHeader> LogAsync(InternalRaftRequest request, Caller caller) =>
-        headers.At((await log.ProposeAsync(request, caller)).Revision);
+    private async Task<ResponseHeader> LogAsync(InternalRaftRequest request, Caller caller)
+    {
+        // etcd applies these entries in spite of a seal, so this member must too. One that follows the seal in the log
+        // may not reach the standby, and is not acknowledged.
+        GrpcErrors.ThrowIfRefused(log.IsSealed ? KvError.Sealed : KvError.None);
+        long revision = (await log.ProposeAsync(request, caller)).Revision;
+        GrpcErrors.ThrowIfRefused(log.IsSealed ? KvError.Sealed : KvError.None);
+        return headers.At(revision);
+    }
 
     // Rejects non-root callers before they cause any work or log entries. Waits for a read index first, because this
     // member may not have applied a recent role grant yet.

@@ -102,9 +102,11 @@ internal sealed class LogFeedGrpcService(
     {
         bool isConfirmed = await TryConfirmAsync();
         using var timer = new PeriodicTimer(LogFeedPace.PauseMax, time);
+        await using var source = new FeedFacts(member.Store, time, Task.Run);
         LogBatch batch;
         do
         {
+            MemberFacts facts = await source.ReadAsync();
             EntryId applied = (await LookAsync(call.CancellationToken)).Applied;
             long bytes = 0;
             do
@@ -114,6 +116,7 @@ internal sealed class LogFeedGrpcService(
                     return;
                 RequireLogin(call);
                 batch = cursor.Read(applied);
+                batch.Facts = facts;
                 bytes += batch.Entries.Length;
                 while (takesPieces && batch.Entries.Memory is { Length: > PieceBytes } entries)
                 {

@@ -40,8 +40,9 @@ internal sealed class MaintenanceGrpcService(
             throw GrpcErrors.ToException(KvError.UnknownAlarmAction);
         bool isReading = request.Action == AlarmRequest.Types.AlarmAction.Get;
         Caller caller = isReading ? authorizer.RequireUser(context) : authorizer.RequireRoot(context);
-        (AlarmResponse response, long revision) = await log.ProposeAsync<AlarmResponse>(
-            new InternalRaftRequest { Alarm = request }, caller);
+        (AlarmResponse response, long revision) =
+            await new SealHandler(store.Alarms, log).TryChangeAsync(request, caller, context)
+            ?? await log.ProposeAsync<AlarmResponse>(new InternalRaftRequest { Alarm = request }, caller);
         response.Header = headers.At(revision);
         return response;
     }

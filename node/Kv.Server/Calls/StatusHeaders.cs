@@ -6,6 +6,7 @@ using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Metrics;
 using Kv.Server.Usage;
+using Kv.Store;
 
 namespace Kv.Server.Calls;
 
@@ -22,6 +23,7 @@ namespace Kv.Server.Calls;
 /// kv-hashes      at revision 12: 5b65=123, 73b0=456  the last comparison, by member ID; or "none"
 /// kv-quotas      9f86d081884c7d65                    see <see cref="QuotaFile.Fingerprint"/>
 /// kv-preferred   yes                                 see <see cref="LeaderRank.IsPreferred"/>; root may send a value
+/// kv-seal        1f3a9c7e                            see <see cref="Seals"/>; or "none"
 /// </code></summary>
 /// <remarks>The operator starts the exchange: with each Status call, it sends the names above as request headers, with
 /// any value. The member returns only the requested headers, so other clients get the same response as from etcd, and
@@ -33,7 +35,8 @@ namespace Kv.Server.Calls;
 /// after the file is written, so after a crash or a failed call the operator still sees a difference and retries. The
 /// operator parses the headers in its own <c>StatusHeaders</c> class, possibly in another release, so keep the formats
 /// stable.</remarks>
-internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, ReplicaView view, QuotaFile quotas)
+internal sealed class StatusHeaders(
+    PortUsers users, NodeMetrics metrics, ReplicaView view, QuotaFile quotas, AlarmStore alarms)
 {
     private const int UsersMax = 16;
 
@@ -55,6 +58,7 @@ internal sealed class StatusHeaders(PortUsers users, NodeMetrics metrics, Replic
         if (isRoot && call.TryGetHeader("kv-preferred", out var wanted) && wanted is ["yes" or "no"])
             view.Rank.IsPreferred = wanted == "yes";
         Add("kv-preferred", () => view.Rank.IsPreferred ? "yes" : "no");
+        Add(Seals.Header, () => alarms.Seal ?? Seals.None);
         return headers;
 
         void Add(string name, Func<string> read)

@@ -10,8 +10,10 @@ using Kv.Store;
 namespace Kv.Server.Consensus;
 
 /// <summary>Proposes requests that are not on the hot path and returns the result of applying them.</summary>
-internal sealed class RequestProposer(Proposer proposer, ProposalObserver observer)
+internal sealed class RequestProposer(Proposer proposer, ProposalObserver observer, AlarmStore? alarms = null)
 {
+    public bool IsSealed => alarms?.Seal is not null;
+
     /// <summary>Proposes a request. Throws <see cref="RpcException"/> with etcd's code and text if it is rejected.
     /// </summary>
     /// <param name="onlyInTerm">Applies only to priority requests; see <see cref="Proposer.ProposePriority"/>.</param>

@@ -41,7 +41,8 @@ internal sealed class LeaseExpiry(
     /// the loop starts.</summary>
     public void SyncLeadership()
     {
-        ulong term = leadership.Term;
+        // No lease can be renewed under a seal, so that time counts as little as time without a leader.
+        ulong term = requests.IsSealed ? 0 : leadership.Term;
         if (term == expiryTracker.Term)
             return;
         if (term != 0)

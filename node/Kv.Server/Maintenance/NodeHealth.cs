@@ -34,8 +34,7 @@ internal sealed class NodeHealth(
 
     public bool IsLearner => store.Members.Find(memberId) is { IsLearner: true };
 
-    public IReadOnlyList<string> Alarms =>
-        [.. store.Alarms.Raised(AlarmType.None).Select(alarm => alarm.Alarm.ToString().ToUpperInvariant())];
+    public IReadOnlyList<string> Alarms => [.. store.Alarms.Raised(AlarmType.None).Select(store.Alarms.NameOf)];
 
     public string? DiskStall => view.Stall?.ToString();
 

@@ -23,7 +23,7 @@ internal sealed class ClusterStateReporter
         _log = log;
         _version = store.Members.Version;
         ShowVersion();
-        foreach (AlarmMember alarm in store.Alarms.Raised(AlarmType.None))
+        foreach (AlarmMember alarm in Reported())
         {
             _alarms.Add(alarm);
             Show(alarm, isRaised: true);
@@ -32,7 +32,7 @@ internal sealed class ClusterStateReporter
 
     public void ReportAlarmChanges()
     {
-        HashSet<AlarmMember> raised = [.. _store.Alarms.Raised(AlarmType.None)];
+        HashSet<AlarmMember> raised = [.. Reported()];
         foreach (AlarmMember alarm in raised.Where(alarm => !_alarms.Contains(alarm)))
         {
             Show(alarm, isRaised: true);
@@ -64,7 +64,12 @@ internal sealed class ClusterStateReporter
         ShowVersion();
     }
 
-    private static string Name(AlarmMember alarm) => alarm.Alarm.ToString().ToUpperInvariant();
+    // A seal is reported without its guard.
+    private IEnumerable<AlarmMember> Reported() =>
+        _store.Alarms.Raised(AlarmType.None).Where(alarm => alarm.MemberID != 0 || !_store.Alarms.IsOfSeal(alarm));
+
+    private static string Name(AlarmMember alarm) =>
+        Seals.IdOf(alarm) is null ? alarm.Alarm.ToString().ToUpperInvariant() : "SEALED";
 
     // Metrics and log lines have major and minor only.
     private static string Short(string version) => version[..version.LastIndexOf('.')];

@@ -64,7 +64,7 @@ internal sealed class NodeServices : IDisposable
         diagnostics.Metrics.Load.ReadFrom(Budget, _proposer);
         _diagnostics = diagnostics;
         _proposals = new ProposalObserver(diagnostics.Metrics.Server.Proposals, diagnostics.Metrics.Requests);
-        Proposals = new RequestProposer(_proposer, _proposals);
+        Proposals = new RequestProposer(_proposer, _proposals, member.Store.Alarms);
         Reads = new LinearizableReads(
             replicated.Inbox, replicated.View, configuration.Timing.RequestTimeout, diagnostics);
         StoreMaintenance = new StoreMaintenance(store, member.Lanes.Apply, TimeProvider.System, diagnostics);
@@ -168,7 +168,7 @@ internal sealed class NodeServices : IDisposable
             Quota,
             _authorizer,
             _headers,
-            new StatusHeaders(Clients, _diagnostics.Metrics, Leadership.View, Usage.File),
+            new StatusHeaders(Clients, _diagnostics.Metrics, Leadership.View, Usage.File, store.Alarms),
             _configuration.Member.AnnouncedVersion)));
         server.Add(Auth.BindService(new AuthGrpcService(
             Proposals, Reads, store.Auth, _authorizer, _headers, _logins)));

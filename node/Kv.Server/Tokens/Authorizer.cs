@@ -98,9 +98,10 @@ internal sealed class Authorizer(AuthStore auth, StoreParts store, IUserTokens t
         auth.CheckRange(caller, isWrite: false, key, rangeEnd);
 
     /// <summary>Checks that the caller may control a lease, which requires access to all keys attached to it.
+    /// A sealed cluster renews no lease, because its holder would keep a lock that the other site grants again.
     /// </summary>
-    public KvError CheckLease(Caller caller, long lease) =>
-        IsAuthDisabled ? KvError.None : PermissionChecks.Lease(store, caller, lease);
+    public KvError CheckLease(Caller caller, long lease) => store.Alarms.Seal is not null ? KvError.Sealed
+        : IsAuthDisabled ? KvError.None : PermissionChecks.Lease(store, caller, lease);
 
     /// <summary>Whether the caller is root, or auth is off.</summary>
     public bool IsRoot(Caller caller) => auth.CheckRoot(caller.UserName) == KvError.None;

@@ -22,8 +22,15 @@ public sealed class AlarmStore
     /// <summary>Whether a NOSPACE alarm is active, which blocks writes that use space.</summary>
     public bool HasNoSpace { get; private set; }
 
-    /// <summary>Whether a CORRUPT alarm is active, which blocks all writes.</summary>
+    /// <summary>Whether a CORRUPT alarm is active, which blocks all writes. Those of a seal do not count.</summary>
     public bool IsCorrupt { get; private set; }
+
+    /// <summary>The ID of the seal, which blocks the same writes; null if there is none.</summary>
+    public string? Seal { get; private set; }
+
+    public bool IsOfSeal(AlarmMember alarm) => Seals.IsPart(alarm, _raised);
+
+    public string NameOf(AlarmMember alarm) => IsOfSeal(alarm) ? "SEALED" : alarm.Alarm.ToString().ToUpperInvariant();
 
     /// <summary>Returns the alarms of a type, or all alarms for NONE. The caller must not modify them.</summary>
     public IEnumerable<AlarmMember> Raised(AlarmType kind) =>
@@ -32,7 +39,7 @@ public sealed class AlarmStore
     /// <summary>The alarms as text for the Status response.</summary>
     public IEnumerable<string> Texts() => _raised.Select(alarm => string.Create(
         CultureInfo.InvariantCulture,
-        $"memberID:{alarm.MemberID} alarm:{alarm.Alarm.ToString().ToUpperInvariant()} "));
+        $"memberID:{alarm.MemberID} alarm:{NameOf(alarm)} "));
 
     /// <summary>Raises an alarm, or returns the existing one.</summary>
     public AlarmMember Activate(ulong memberId, AlarmType kind)
@@ -81,6 +88,7 @@ public sealed class AlarmStore
     private void Publish()
     {
         HasNoSpace = Array.Exists(_raised, static alarm => alarm.Alarm == AlarmType.Nospace);
-        IsCorrupt = Array.Exists(_raised, static alarm => alarm.Alarm == AlarmType.Corrupt);
+        IsCorrupt = Array.Exists(_raised, alarm => alarm.Alarm == AlarmType.Corrupt && !IsOfSeal(alarm));
+        Seal = _raised.Select(Seals.IdOf).Min(StringComparer.Ordinal);
     }
 }

@@ -26,7 +26,7 @@ public sealed class ArchiveCommands
     private ArchiveCommands(JobCommand job, IDisk disk, IBackupFormats? formats) =>
         (_job, _disk, _source) = (job, disk, new ArchiveSource(disk, formats));
 
-    /// <summary>These commands, with <c>run</c>, <c>undo</c> and <c>history</c>.</summary>
+    /// <summary>These commands, with <c>run</c>, <c>undo</c>, <c>history</c> and those of a standby.</summary>
     public static ArchiveCommandFactory All => (disk, formats, output, error, print) =>
     {
         var job = new JobCommand(output, error);
@@ -36,6 +36,7 @@ public sealed class ArchiveCommands
             new ArchiveRunCommand(job, formats, error).Build(), reading.List(print), reading.Restore(),
             reading.Verify(), new UndoCommand(job, new ArchiveSource(disk, formats), output).Build(),
             new HistoryCommand(job, new ArchiveSource(disk, formats), error, print).Build(),
+            .. new StandbyCommands(job, disk, new ArchiveSource(disk, formats)).Build(),
         ];
     };
 

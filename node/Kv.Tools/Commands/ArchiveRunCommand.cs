@@ -4,6 +4,8 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Kv.Backup;
+using Kv.Client.Tls;
+using Kv.Files;
 using Kv.Primitives;
 
 namespace Kv.Tools.Commands;
@@ -66,6 +68,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
             Recipients = string.Join(
                 ',',
                 _encoding.ReadRecipients(parsed).Select(each => each.Trim()).Distinct().Order(StringComparer.Ordinal)),
+            Authorities = () => ReadAuthorities(_cluster.Read(parsed).CaFile),
             Log = line => error.WriteLine($"{TimeProvider.System.GetUtcNow():u} {line}"),
         };
         var taking = new TakeOptions(_cluster.Read(parsed))
@@ -99,7 +102,11 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
         return 0;
     }
 
-    private static StatusPort? Listen(string address) => address switch
+    private static string? ReadAuthorities(string? file) => file is not null && UserFile.Exists(file)
+        ? string.Join(',', Thumbprints.Of(UserFile.ReadText(file)))
+        : null;
+
+    internal static StatusPort? Listen(string address) => address switch
     {
         "" => null,
 

@@ -88,7 +88,7 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
         // Another member's corruption says nothing about this copy. An alarm without a member concerns all of them.
         foreach (AlarmMember alarm in store.Alarms.Raised(AlarmType.Corrupt))
         {
-            if (alarm.MemberID != old.NodeId && alarm.MemberID != 0)
+            if (alarm.MemberID != old.NodeId && alarm.MemberID != 0 && !store.Alarms.IsOfSeal(alarm))
                 store.Alarms.Deactivate(alarm.MemberID, alarm.Alarm);
         }
 
@@ -104,7 +104,7 @@ internal sealed class DirectoryDetach(IDisk disk, MemberFiles files, ClusterMemb
             disk.DeleteFile(Path.Combine(files.Snapshots, name));
 
         var alarms = new AlarmStore(backend);
-        foreach (AlarmMember alarm in alarms.Raised(AlarmType.None))
+        foreach (AlarmMember alarm in alarms.Raised(AlarmType.None).Where(each => !alarms.IsOfSeal(each)))
         {
             alarms.Deactivate(alarm.MemberID, alarm.Alarm);
             alarms.Activate(self.Id, alarm.Alarm);

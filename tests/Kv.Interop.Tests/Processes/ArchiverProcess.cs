@@ -13,11 +13,14 @@ internal sealed class ArchiverProcess : IAsyncDisposable
     private readonly Process _process;
     private readonly ProcessOutput _output;
 
-    public ArchiverProcess(IEnumerable<string> flags, IReadOnlyDictionary<string, string>? variables = null)
+    /// <param name="follows">Runs a standby instead.</param>
+    public ArchiverProcess(
+        IEnumerable<string> flags, IReadOnlyDictionary<string, string>? variables = null, bool follows = false)
     {
+        string[] command = follows ? ["follow"] : ["run", "--interval=1s"];
         var start = new ProcessStartInfo(
             NodeProgram.Ours.File,
-            ["archive", "run", "--interval=1s", $"--listen={_http.BaseAddress!.Authority}", .. flags])
+            ["archive", .. command, $"--listen={_http.BaseAddress!.Authority}", .. flags])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

@@ -47,6 +47,8 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
 
     public ulong ClusterId { get; private set; } = MemberSetup.ClusterId;
 
+    public Action<MemberFacts>? Falsify { get; set; }
+
     public long HeldBytes { get; set; } = 1 << 30;
 
     /// <summary>The members that the archiver cannot reach.</summary>
@@ -178,11 +180,14 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
         bool isConfirmed = await Task.FromResult(IsConfirmed(followed));
         var cursor =
             new LogFeedCursor(Stepped.Disk(member.MemberId), SteppedMember.Files, index, _feeds[member.MemberId].Marks);
+        await using var facts = new FeedFacts(followed.Store, Clock, hash => Task.FromResult(hash()));
         while (Reachable().Contains(followed))
         {
             Backend store = followed.Store.Backend;
             LogBatch batch = cursor.Read(new EntryId(store.Term, store.ConsistentIndex));
             (batch.IsConfirmed, batch.UnixMilliseconds) = (isConfirmed, NowOf(followed));
+            batch.Facts = await facts.ReadAsync();
+            Falsify?.Invoke(batch.Facts);
             yield return LogBatch.Parser.ParseFrom(batch.ToByteArray());
             if (batch.IsMissing)
                 yield break;

@@ -33,16 +33,7 @@ public sealed class LeaseExpiryTests
         var time = new ManualTime();
         using var metrics = new NodeMetrics(() => []);
         var tracker = new LeaseExpiryTracker(member.Store.Leases, time, new LeaseExpiryOptions());
-        var expiry = new LeaseExpiry(
-            tracker,
-            member.Store.Auth,
-            new LeadershipVerifier(member.Inbox, new LeadershipProof(member.View, time, Second)),
-            new RequestProposer(
-                new Proposer(member.Inbox, new RequestIds(1, time.GetUtcNow()), member.View, 1000),
-                new ProposalObserver(metrics.Server.Proposals, metrics.Requests)),
-            time,
-            Second,
-            new NodeDiagnostics(metrics, new RecordingLogger()));
+        LeaseExpiry expiry = Create(member, tracker, time, metrics);
         expiry.SyncLeadership();
         time.Advance(3 * Second);
 
@@ -62,4 +53,44 @@ public sealed class LeaseExpiryTests
         await stop.CancelAsync();
         await running;
     }
+
+    [Fact]
+    public void Time_under_a_seal_expires_no_lease()
+    {
+        using var disk = new SimulatedDisk(new Random(1));
+        using var member = SteppedMember.Start(disk, MemberSetup.Lone);
+        var time = new ManualTime();
+        using var metrics = new NodeMetrics(() => []);
+        var tracker = new LeaseExpiryTracker(member.Store.Leases, time, new LeaseExpiryOptions());
+        LeaseExpiry expiry = Create(member, tracker, time, metrics);
+
+        Assert.Empty(ExpiredAfter(new() { LeaseGrant = new() { ID = 1, TTL = 10 } }, seconds: 1));
+        Assert.Empty(ExpiredAfter(new() { Alarm = Seals.Request("0123abcd", isSealed: true) }, seconds: 60));
+        Assert.Empty(ExpiredAfter(new() { Alarm = Seals.Request("0123abcd", isSealed: false) }, seconds: 5));
+        Assert.Single(ExpiredAfter(new() { Alarm = new() }, seconds: 10));
+
+        List<long> ExpiredAfter(InternalRaftRequest request, int seconds)
+        {
+            _ = member.Begin(request);
+            member.RunUntilIdle();
+            expiry.SyncLeadership();
+            time.Advance(seconds * Second);
+            List<long> expired = [];
+            tracker.TakeExpired(expired);
+            return expired;
+        }
+    }
+
+    private static LeaseExpiry Create(
+        SteppedMember member, LeaseExpiryTracker tracker, ManualTime time, NodeMetrics metrics) => new(
+            tracker,
+            member.Store.Auth,
+            new LeadershipVerifier(member.Inbox, new LeadershipProof(member.View, time, Second)),
+            new RequestProposer(
+                new Proposer(member.Inbox, new RequestIds(1, time.GetUtcNow()), member.View, 1000),
+                new ProposalObserver(metrics.Server.Proposals, metrics.Requests),
+                member.Store.Alarms),
+            time,
+            Second,
+            new NodeDiagnostics(metrics, new RecordingLogger()));
 }

@@ -216,7 +216,8 @@ public sealed partial class ArchiveContents
         + @"bases/(?<name>[0-9TZ]{16}-[0-9a-f]{8})(\.json|\.begun|\.base(\.[0-9a-f]{12})?(\.label)?)))\z")]
     private static partial Regex FileName();
 
-    // Keys that are not stray files: access checks, and folders, which some stores list as objects.
-    [GeneratedRegex(@"(\.access-check|/|(\A|/)(timelines|[0-9]{8}-[0-9a-f]{8}(/log|/bases)?))\z")]
+    // Keys that are not stray files: access checks, marks, and folders, which some stores list as objects.
+    [GeneratedRegex(
+        @"(\.access-check|/|(\A|/)(timelines|replaced(/[0-9a-f]{1,16})?|[0-9]{8}-[0-9a-f]{8}(/log|/bases)?))\z")]
     private static partial Regex Harmless();
 }

@@ -11,6 +11,7 @@ namespace Kv.Backup;
 ///           NAME.json                  a BaseRecord, with a copy of the timeline's; written once the snapshot is known
 ///                                      to belong to the timeline
 ///     log/0000000000000001.log         a SegmentHeader and entries; the numbers have no holes
+/// replaced/CLUSTER-ID                  a standby has taken over from that cluster; the content means nothing
 /// </code>
 /// Records and segments have the form of a <see cref="SealedFile"/>. Two archivers compete for the next name, and the
 /// loser continues after the winner's file.</summary>
@@ -34,6 +35,8 @@ public sealed class ArchiveFolder(IObjectStore store, string prefix)
 
     public string SegmentKey(string timeline, long sequence) =>
         string.Create(CultureInfo.InvariantCulture, $"{prefix}{timeline}/log/{sequence:d16}{SegmentEnding}");
+
+    public string ReplacedKey(string clusterId) => $"{prefix}replaced/{clusterId}";
 
     public ArchiveDamagedException Damage(string key, string finding) => new(store.UrlOf(key), finding);
 

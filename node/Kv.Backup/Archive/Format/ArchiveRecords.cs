@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Kv.Replication;
+using Kv.Store;
 
 namespace Kv.Backup;
 
@@ -100,6 +101,17 @@ public sealed record RecipientChange(ulong Index, string Before);
 /// <param name="Request">The ID of the entry's request; 0 if it is not known.</param>
 public sealed record LogAnchor(ulong Index, ulong Term, ulong Request);
 
+/// <summary>What a standby needs to know about the archived cluster. Releases before 10.4.0 record none.</summary>
+/// <param name="Hash">A member's newest hash. It may be of a revision in an earlier or a later segment.</param>
+/// <param name="Seal">The cluster's seal, if the log has reached it and the hash is that of the sealed state.</param>
+public sealed record SourceFacts(string Release, KeyValueHash? Hash, string? Seal)
+{
+    public int IntervalSeconds { get; init; }
+
+    /// <inheritdoc cref="StandbyStatus.Authorities"/>
+    public string? Authorities { get; init; }
+}
+
 /// <summary>The header of a segment. The payload is <see cref="PackedEntries"/>, through zstd and age if it is
 /// encoded. A segment without entries only says that time has passed.</summary>
 /// <param name="Previous">The checksum of the previous segment; empty in the first.</param>
@@ -133,6 +145,9 @@ public sealed record SegmentHeader(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Recipients { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public SourceFacts? Source { get; init; }
+
     /// <inheritdoc cref="LogEnd.Change"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RecipientChange? Change { get; init; }
@@ -154,6 +169,8 @@ public sealed record LogEnd(long Segment, string Sha256, ulong Last, ulong Term,
     /// <summary>The timeline's last change of the recipients.</summary>
     public RecipientChange? Change { get; init; }
 
+    public SourceFacts? Source { get; init; }
+
     public static LogEnd Of(BaseRecord first) =>
         new(0, "", first.Index, first.Term, new(first.Index, first.Term, 0), first.Mark) { Watched = first.Watched };
 
@@ -163,6 +180,7 @@ public sealed record LogEnd(long Segment, string Sha256, ulong Last, ulong Term,
             Watched = header.Watched,
             Recipients = header.Recipients,
             Change = header.Change,
+            Source = header.Source,
         };
 }
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Kv.Backup;
 
@@ -23,11 +24,11 @@ public static class SealedFile
 
     private const int SealBytes = 65;
 
-    public static void Begin<T>(MemoryStream file, T header)
+    public static void Begin<T>(MemoryStream file, T header, JsonSerializerContext? json = null)
         where T : IArchiveRecord
     {
         file.SetLength(0);
-        JsonSerializer.Serialize(file, header, typeof(T), ArchiveJson.Default);
+        JsonSerializer.Serialize(file, header, typeof(T), json ?? ArchiveJson.Default);
         file.WriteByte((byte)'\n');
     }
 
@@ -42,7 +43,7 @@ public static class SealedFile
     }
 
     /// <exception cref="ArchiveDamagedException">The file is cut or altered, or has a later format.</exception>
-    public static SealedFile<T> Parse<T>(ArraySegment<byte> file, string url)
+    public static SealedFile<T> Parse<T>(ArraySegment<byte> file, string url, JsonSerializerContext? json = null)
         where T : IArchiveRecord
     {
         if (!file.AsSpan().StartsWith("{\"version\":"u8))
@@ -56,8 +57,12 @@ public static class SealedFile
         {
             int version = JsonSerializer.Deserialize(body[..end], ArchiveJson.Default.AnyRecord)!.Version;
             if (version != Version)
-                throw new ArchiveDamagedException(url, $"has format {version}; read it with a later release");
-            var header = (T)JsonSerializer.Deserialize(body[..end], typeof(T), ArchiveJson.Default)!;
+            {
+                string finding = $"has format {version}; read it with a later release";
+                throw new ArchiveDamagedException(url, finding) { IsOfLaterRelease = true };
+            }
+
+            var header = (T)JsonSerializer.Deserialize(body[..end], typeof(T), json ?? ArchiveJson.Default)!;
             return new SealedFile<T>(header, body[end..], sha256, url);
         }
         catch (JsonException)

@@ -76,6 +76,10 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
             throw folder.Damage(key, $"is foreign: it ends with entry {Store.Index} instead of {start.Index}");
     }
 
+    /// <summary>Opens the file that an earlier replay of this timeline has left.</summary>
+    internal void Resume(TimelineRecord timeline) =>
+        (_timeline, _store) = (timeline, new ReplayStore(disk, pageFile, timeline.ParseClusterId()));
+
     /// <summary>Applies entries until <paramref name="isReached"/> returns true.</summary>
     /// <returns>False if the log ends before that.</returns>
     /// <exception cref="IOException">A segment cannot be used. The message says how far a restore can get.</exception>
@@ -125,7 +129,7 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
     /// <summary>Closes the file.</summary>
     public void Dispose() => Interlocked.Exchange(ref _store, null)?.Dispose();
 
-    private bool Apply(SealedFile<SegmentHeader> segment, Func<ReplayStore, bool> isReached)
+    internal bool Apply(SealedFile<SegmentHeader> segment, Func<ReplayStore, bool> isReached)
     {
         ReplayStore store = Store;
         IReadOnlyList<TimeMark> marks = segment.Header.Marks;

@@ -76,10 +76,15 @@ internal sealed class SegmentChain(ArchiveFolder folder, SnapshotDecoding decodi
     private async Task<SealedFile<SegmentHeader>> ReadOneAsync(BaseRecord start, long sequence, CancellationToken token)
     {
         await Task.Yield(); // Checksums and decoding then run beside the replay.
-        SealedFile<SegmentHeader> file = await folder.ReadSegmentAsync(start.Timeline, sequence, token);
+        return await DecodeAsync(await folder.ReadSegmentAsync(start.Timeline, sequence, token), start.Index, token);
+    }
 
+    /// <param name="applied">The last entry that the store has.</param>
+    public async Task<SealedFile<SegmentHeader>> DecodeAsync(
+        SealedFile<SegmentHeader> file, ulong applied, CancellationToken token)
+    {
         // Do not decode a segment that the base already covers: it may be encrypted for an earlier key.
-        if (!file.Header.IsEncoded || file.Header.Last <= start.Index)
+        if (!file.Header.IsEncoded || file.Header.Last <= applied)
             return file;
         if (file.Header.Bytes is < 0 or > (int)SealedFile.BytesMax)
             throw new ArchiveDamagedException(file.Url, "is altered: its header gives an impossible size");

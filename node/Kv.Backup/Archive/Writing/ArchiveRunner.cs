@@ -40,6 +40,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
                 Problem = _problem ?? _archiver.Delay,
                 UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem,
                 ClockProblem = _archiver.ClockProblem,
+                Replaced = _upkeep.IsReplaced,
                 Timelines = _timelines.With(progress),
                 Keys = _timelines.KeysWith(progress),
             };

@@ -1,5 +1,4 @@
-using System.Globalization;
-using System.Text;
+using static Kv.Backup.StatusPort;
 
 namespace Kv.Backup;
 
@@ -33,6 +32,9 @@ public sealed record ArchiveStatus
     /// <summary>Which clocks differ from the leader's.</summary>
     public string? ClockProblem { get; init; }
 
+    /// <summary>Whether a standby has taken over from the cluster; null until the archiver has looked.</summary>
+    public bool? Replaced { get; init; }
+
     /// <summary>The newest timelines that can be restored, oldest first. Null until the archive has been listed.
     /// </summary>
     public IReadOnlyList<TimelineStatus>? Timelines { get; init; }
@@ -56,7 +58,6 @@ public sealed record ArchiveStatus
     /// <summary>The same facts in Prometheus's text format.</summary>
     public string ToMetrics()
     {
-        static double? Seconds(DateTime? time) => (time - DateTime.UnixEpoch)?.TotalSeconds;
         (string Name, string Help, double? Value)[] gauges =
         [
             ("kv_archive_timeline", "Number of the timeline that is being archived.", Timeline),
@@ -66,10 +67,8 @@ public sealed record ArchiveStatus
             ("kv_archive_gap_timestamp_seconds", "Unix time at which the last gap ended.", Seconds(GapEnded)),
             ("kv_archive_failing", "1 while the archiver has a problem.", (Problem ?? UpkeepProblem) is null ? 0 : 1),
             ("kv_archive_clocks_differ", "1 while a clock differs from the leader's.", ClockProblem is null ? 0 : 1),
+            ("kv_archive_replaced", "1 if a standby has taken over from the cluster.", Replaced == true ? 1 : 0),
         ];
-        var text = new StringBuilder();
-        foreach ((string name, string help, double? value) in gauges.Where(each => each.Value is not null))
-            text.Append(CultureInfo.InvariantCulture, $"# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}\n");
-        return text.ToString();
+        return StatusPort.ToMetrics(gauges);
     }
 }

@@ -12,6 +12,11 @@ public sealed class ArchiveUpkeep(
     private long? _trimmedAt;
     private long _steps;
     private int _trimCount;
+    private long _looks;
+    private volatile bool _isReplaced;
+
+    /// <summary>Whether a standby has taken over from the cluster; null until that is known. Thread-safe.</summary>
+    public bool? IsReplaced => Volatile.Read(ref _looks) > 0 ? _isReplaced : null;
 
     /// <summary>The number of finished retention passes, including failed ones. Thread-safe.</summary>
     public int TrimCount => Volatile.Read(ref _trimCount);
@@ -33,6 +38,14 @@ public sealed class ArchiveUpkeep(
             await RecordAsync(_taken, progress, cancellationToken);
         try
         {
+            // A replaced cluster is still archived, because it may have writes that the standby lacks. But it deletes
+            // nothing: the moments before the promotion are only here.
+            if (_looks % ArchiverOptions.IdleIntervals == 0)
+                await LookForMarkAsync(progress.Timeline, cancellationToken);
+            _looks++;
+            if (_isReplaced)
+                return;
+
             // Run retention before taking a base: it frees space in a full store, and finds other archivers' bases.
             if (_trimmedAt is not { } last || options.Clock.GetElapsedTime(last) >= TrimInterval
                 || await HasLostNewestAsync(progress, cancellationToken))
@@ -46,6 +59,14 @@ public sealed class ArchiveUpkeep(
             if (_taken is null && archiver.Progress is { } now && now.Timeline == progress.Timeline && NeedsBase(now))
                 await TakeAsync(now.Timeline, now.Bases.Count > 0 ? before : now.End, cancellationToken);
         }
+    }
+
+    private async Task LookForMarkAsync(TimelineRecord timeline, CancellationToken token)
+    {
+        bool isMarked = await folder.Store.FindAsync(folder.ReplacedKey(timeline.ClusterId), token) is not null;
+        if (isMarked && !_isReplaced)
+            options.Log("a standby has replaced this cluster; keep clients away from it");
+        _isReplaced = isMarked;
     }
 
     // Checks now and then that the newest base still exists. If the folder was emptied or unmounted, writing segments

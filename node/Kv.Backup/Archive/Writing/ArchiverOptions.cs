@@ -29,6 +29,9 @@ public sealed record ArchiverOptions
     /// segment fits in one part of an upload.</summary>
     public int SegmentBytes { get; init; } = 6 << 20;
 
+    /// <summary>Reads <see cref="SourceFacts.Authorities"/>.</summary>
+    public Func<string?> Authorities { get; init; } = () => null;
+
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     /// <summary>Receives a line for each event that an operator may want to know of.</summary>

@@ -141,7 +141,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     private bool IsDue()
     {
         TimeSpan waited = _storedAt is { } last ? _clock.GetElapsedTime(last) : TimeSpan.MaxValue;
-        return _segment.IsFull
+        return _segment.IsFull || _segment.HasNewSeal
             || (_segment.HasNews && (waited >= options.Interval || _follower is null))
             || (!_segment.IsEmpty && waited >= options.Interval * ArchiverOptions.IdleIntervals);
     }

@@ -28,6 +28,9 @@ internal sealed class SegmentBuilder(int bytesMax)
     /// <summary>Whether storing the segment would make more data restorable, and not only a later time.</summary>
     public bool HasNews => Collected.Last > Stored.Last || Collected.Mark.Index > Stored.Mark.Index;
 
+    /// <summary>Whether a switchover waits for this segment.</summary>
+    public bool HasNewSeal => Collected.Source?.Seal is { } seal && seal != Stored.Source?.Seal;
+
     public bool IsEmpty => Collected == Stored;
 
     /// <summary>Discards the buffered entries and marks, and begins the segment that follows
@@ -85,6 +88,8 @@ internal sealed class SegmentBuilder(int bytesMax)
         _skew = ClockCheck.Worse(_skew, skew);
         anchor = new LogAnchor(anchorIndex, anchorTerm, anchorRequest);
         Collected = Collected with { Last = last, Term = term, Anchor = anchor, Mark = _marks[^1] };
+        if (!isForced)
+            Collected = Collected with { Source = FactsOf(batch) };
         return !isForced;
     }
 
@@ -109,6 +114,13 @@ internal sealed class SegmentBuilder(int bytesMax)
         {
             Watched = Stored.Watched + (long)watched.TotalMilliseconds,
             Skew = _skew,
+            Source = Collected.Source is { } source
+                ? source with
+                {
+                    IntervalSeconds = (int)options.Interval.TotalSeconds,
+                    Authorities = options.Authorities(),
+                }
+                : null,
             Recipients = options.Recipients is "" ? null : options.Recipients,
             Change = Stored.Recipients is { } before && before != options.Recipients
                 ? new RecipientChange(Stored.Last, before)
@@ -126,6 +138,19 @@ internal sealed class SegmentBuilder(int bytesMax)
         }
 
         return LogEnd.Of(header, SealedFile.End(file));
+    }
+
+    // The hash and the seal count only once all that the member has applied is known to belong to this timeline.
+    private SourceFacts? FactsOf(LogBatch batch)
+    {
+        if (batch.Facts is not { } facts)
+            return null;
+        SourceFacts known = (Collected.Source ?? new SourceFacts("", null, null)) with { Release = facts.Release };
+        return Collected.Last < batch.Applied || facts.HashRevision == 0 ? known : known with
+        {
+            Hash = new(facts.Hash, facts.CompactRevision, facts.HashRevision),
+            Seal = facts.Seal is "" ? null : facts.Seal,
+        };
     }
 
     private void AddMark(LogMark mark, long now)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -40,6 +41,17 @@ public sealed class StatusPort : IDisposable
     /// <param name="pages">Returns the text at a path, or null if there is none.</param>
     public Task ServeAsync(Func<string, string?> pages, CancellationToken cancellationToken) =>
         Task.WhenAll(Enumerable.Range(0, ClientsMax).Select(_ => AcceptAsync(pages, cancellationToken)));
+
+    /// <summary>Formats the gauges that have a value in Prometheus's text format.</summary>
+    public static string ToMetrics(params (string Name, string Help, double? Value)[] gauges)
+    {
+        var text = new StringBuilder();
+        foreach ((string name, string help, double? value) in gauges.Where(each => each.Value is not null))
+            text.Append(CultureInfo.InvariantCulture, $"# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}\n");
+        return text.ToString();
+    }
+
+    public static double? Seconds(DateTime? time) => (time - DateTime.UnixEpoch)?.TotalSeconds;
 
     public void Dispose() => _listener.Dispose();
 

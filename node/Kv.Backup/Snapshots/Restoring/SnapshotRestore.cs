@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
+using Etcdserverpb;
+using Google.Protobuf;
 using Kv.Files;
 using Kv.Files.Log;
 using Kv.Files.Pages;
@@ -88,6 +90,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         using var write = pages.BeginWrite();
         var members = Empty(pages, write, "members"u8);
         Empty(pages, write, "members_removed"u8);
+        DropSeal(pages, write);
         foreach (var member in _members)
             members.Put(Encoding.ASCII.GetBytes(MemberIds.ToText(member.Id)), MemberJson.Encode(member));
 
@@ -129,6 +132,28 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         for (bool isThere = rows.SeekFirst(); isThere; isThere = rows.Next())
             bucket.Delete(rows.Key);
         return bucket;
+    }
+
+    // A seal stops one cluster, and a restore begins another.
+    private static void DropSeal(PageFile pages, WriteTransaction write)
+    {
+        using ReadTransaction read = pages.BeginRead();
+        if (!read.TryOpenBucket("alarm"u8, out Bucket stored))
+            return;
+        List<AlarmMember> raised = [];
+        Cursor rows = stored.OpenCursor();
+        try
+        {
+            for (bool isThere = rows.SeekFirst(); isThere; isThere = rows.Next())
+                raised.Add(AlarmMember.Parser.ParseUntrusted(rows.Key));
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            throw new CorruptDataException("the snapshot", "an alarm cannot be read");
+        }
+
+        foreach (AlarmMember alarm in raised.Where(each => Seals.IsPart(each, raised)))
+            write.CreateBucketIfMissing("alarm"u8).Delete(alarm.ToByteArray());
     }
 
     private static void PutNumber(WriteBucket bucket, ReadOnlySpan<byte> key, ulong number)

@@ -26,13 +26,13 @@ public sealed class StagedRestore(
     public const string MarkerName = "restored-from.json";
 
     /// <summary>Disk space for the WAL, which preallocates the current segment and the next one.</summary>
-    private const long LogBytes = 2 * 64_000_000;
+    internal const long LogBytes = 2 * 64_000_000;
 
     private const int MarkerBytesMax = 16 << 10;
 
     private readonly string _data = UserFile.ToNamedDirectory(options.DataDirectory);
 
-    private string Partial => _data + ".partial";
+    internal string Partial => _data + ".partial";
 
     /// <param name="open">Called only if there is something to restore.</param>
     /// <param name="cancellationToken">Aborts the restore. The next run starts over.</param>

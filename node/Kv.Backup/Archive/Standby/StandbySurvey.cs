@@ -1,0 +1,73 @@
+namespace Kv.Backup;
+
+/// <summary>A standby cannot go on, for a reason that has a name.</summary>
+internal sealed class StandbyException(StandbyState state, string message) : IOException(message)
+{
+    public StandbyState State => state;
+}
+
+/// <summary>Answers a standby's questions that need a listing of the archive.</summary>
+internal sealed class StandbySurvey(ArchiveFolder folder, ArchiveContents contents)
+{
+    /// <summary>Chooses the timeline to begin with. It fails instead of guessing between clusters.</summary>
+    /// <param name="held">The timeline whose data the standby has, if any.</param>
+    public async Task<Timeline> ChooseAsync(int? named, TimelineRecord? held, CancellationToken cancellationToken)
+    {
+        if (named is not null)
+        {
+            Timeline chosen = contents.Restorable.FirstOrDefault(each => each.Number == named)
+                ?? throw new StandbyException(StandbyState.NoArchive, $"{folder.Url} has no timeline {named}");
+            return held is null || LineOf(held).Contains(chosen) ? chosen : throw OtherThan(held);
+        }
+
+        if (contents.NewestLoss is { } loss)
+            throw loss;
+        List<Timeline> ends = [];
+        foreach (Timeline end in contents.Restorable.Where(each => LineOf(each.Record!)[^1] == each))
+        {
+            if (await folder.Store.FindAsync(folder.ReplacedKey(end.Record!.ClusterId), cancellationToken) is null)
+                ends.Add(end);
+        }
+
+        return ends switch
+        {
+            [var only] => only,
+            [] => throw NoArchive(),
+            _ => throw new StandbyException(
+                StandbyState.OtherCluster,
+                $"{folder.Url} holds the archives of several clusters, so name a timeline: " + string.Join(
+                    ", ", ends.TakeLast(8).Select(each => $"{each.Number} is of {each.Record!.ClusterId}"))),
+        };
+    }
+
+    /// <summary>Explains why the next segment was missing or damaged, even after the listing.</summary>
+    /// <returns>The standby's timeline if its newest base lies beyond the loss; null if the log just ends.</returns>
+    public Timeline? Explain(StandbyRecord held, ArchiveDamagedException? damage)
+    {
+        Timeline? own = contents.All.FirstOrDefault(each => each.Id == held.Timeline.Id);
+        if (own is { Record: not null, Bases: [.., var newest] } && newest.Segment > held.Segment + 1)
+            return own;
+        if (LineOf(held.Timeline) is [.., { Record: { } later }] && later.Number > held.Timeline.Number)
+        {
+            throw new StandbyException(
+                later.Cause is TimelineCause.Gap or TimelineCause.Damage
+                    ? StandbyState.Gap
+                    : StandbyState.SourceRestored,
+                $"timeline {held.Timeline.Number} has ended ({later.Cause}); to replace the standby's data with that "
+                + $"of timeline {later.Number}, name that timeline");
+        }
+
+        if (damage is not null || own?.Segments.Last > held.Segment)
+            throw damage ?? folder.Damage(folder.SegmentKey(held.Timeline.Id, held.Segment + 1), "is missing");
+        return own is not null ? null : throw (contents.All.Any() ? OtherThan(held.Timeline) : NoArchive());
+    }
+
+    private IReadOnlyList<Timeline> LineOf(TimelineRecord record) => contents.RelatedTo(record.ClusterId, record.Owner);
+
+    private StandbyException NoArchive() =>
+        new(StandbyState.NoArchive, $"{folder.Url} holds no archive, or only that of a replaced cluster");
+
+    private StandbyException OtherThan(TimelineRecord held) => new(
+        StandbyState.OtherCluster,
+        $"the standby has data of the cluster {held.ClusterId}, but the timeline in {folder.Url} is another's");
+}

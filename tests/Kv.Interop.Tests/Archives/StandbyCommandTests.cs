@@ -1,0 +1,88 @@
+using Etcdserverpb;
+using Google.Protobuf;
+using Kv.Interop.Tests.Clusters;
+using Kv.Interop.Tests.Processes;
+using Kv.Testing;
+using static System.StringComparison;
+using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;
+
+namespace Kv.Interop.Tests.Archives;
+
+/// <summary>Runs a switchover with the commands, as processes against real members.</summary>
+public sealed class StandbyCommandTests : IDisposable
+{
+    private const string Seal = "--seal=0123abcd";
+
+    private readonly TempDirectory _folder = new();
+
+    private string Url => $"file://{_folder["archive"]}";
+
+    [Fact]
+    public async Task A_switchover_keeps_revisions_history_leases_and_users()
+    {
+        await using NodeProcess source = await NodeProcess.StartAsync(NodeProgram.Ours, new(_folder["source"]));
+        string recipient = await CreateKeyAsync(_folder["key"]);
+        await using var archiver =
+            new ArchiverProcess([$"--endpoints={source.Url}", $"--to={Url}", $"--recipient={recipient}"]);
+        await archiver.UntilAsync(revision: 1);
+        var next = new NodeSettings(_folder["standby"]);
+        string[] follow = [$"--from={Url}", $"--data-dir={next.DataDirectory}", $"--identity={_folder["key"]}"];
+        await using (var keyless = new ArchiverProcess(follow[..^1], follows: true))
+            await keyless.UntilAsync(status => $"{status["state"]}" == "WrongKey");
+
+        await using var standby = new ArchiverProcess(follow, follows: true);
+        string lease = (await CtlAsync(source, "lease grant 600")).MustSucceed().Output.Split(' ')[1];
+        foreach (string line in new[] { "put a old", $"put a new --lease={lease}", "role add app" })
+            (await CtlAsync(source, line)).MustSucceed();
+        (await ArchiveAsync("seal", Seal, $"--endpoints={source.Url}")).MustSucceed();
+        foreach (string line in new[] { "alarm disarm", "del a", "role add late", $"lease keep-alive --once {lease}" })
+            Assert.Contains("seal", (await CtlAsync(source, line)).Errors, Ordinal);
+        await standby.UntilAsync(status => status["seal"] is not null);
+        Assert.Contains("kv_standby_revision 3\n", await standby.GetAsync("/metrics"), Ordinal);
+        Assert.Equal(0, await standby.StopAsync());
+
+        string[] promote =
+        [
+            "promote", follow[1], "--name=m1", $"--initial-cluster=m1={next.PeerUrl}",
+            $"--initial-advertise-peer-urls={next.PeerUrl}",
+        ];
+        MustFail(await ArchiveAsync(promote), "pass either --seal");
+        string id = Json(await ArchiveAsync([.. promote, Seal])).GetProperty("clusterId").GetString()!;
+        (await ArchiveAsync("mark-replaced", follow[0], $"--cluster-id={id}")).MustSucceed();
+        await using NodeProcess promoted = await NodeProcess.StartAsync(NodeProgram.Ours, next);
+
+        Assert.Equal("a\nold\n", (await CtlAsync(promoted, "get a --rev=2")).Output);
+        Assert.Equal("app\n", (await CtlAsync(promoted, "role list")).Output);
+        Assert.Matches("\"revision\":4", (await CtlAsync(promoted, $"put b c --lease={lease} -w json")).Output);
+        await archiver.UntilAsync(status => (bool?)status["replaced"] == true);
+    }
+
+    [Fact]
+    public async Task A_seal_outlasts_restarts_and_a_move_to_etcd_but_is_not_set_on_etcd()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Ours]);
+        string[] seal = ["seal", Seal, $"--endpoints={cluster.Nodes["m1"].Url}"];
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("a") };
+        (await ArchiveAsync(seal)).MustSucceed();
+
+        await cluster.KillAsync("m1");
+        await cluster.RestartAsync("m1", NodeProgram.Etcd35);
+        Assert.Contains("corrupt", (await cluster.RefuseAsync("m1", "KV/Put", put)).Message, Ordinal);
+        MustFail(await ArchiveAsync(seal), "it is etcd");
+        await cluster.KillAsync("m1");
+        await cluster.RestartAsync("m1", NodeProgram.Ours);
+        (await ArchiveAsync("seal", "--seal=ffffffff", seal[2], "--lift")).MustSucceed();
+        Assert.Contains("sealed", (await cluster.RefuseAsync("m1", "KV/Put", put)).Message, Ordinal);
+
+        (await ArchiveAsync([.. seal, "--lift"])).MustSucceed();
+        Assert.Equal(2, (await cluster.AskAsync<PutResponse>("m1", "KV/Put", put)).Header.Revision);
+    }
+
+    public void Dispose() => _folder.Dispose();
+
+    private static Task<ProgramRun> ArchiveAsync(params string[] words) =>
+        NodeProgram.Ours.RunAsync(["archive", .. words]);
+
+    private static Task<ProgramRun> CtlAsync(NodeProcess node, string line) => NodeProgram.Ours.RunAsync(
+        ["etcdctl", $"--endpoints={node.Url}", "--command-timeout=30s", "--dial-timeout=30s", .. line.Split(' ')]);
+}
