@@ -25,7 +25,7 @@ data:
     if status.phase == "Unavailable" then
       return { status = "Degraded", message = status.message }
     end
-    if is.Ready then
+    if is.Ready or (status.phase == "Standby" and is.Following) then
       return { status = "Healthy", message = (is.ForeignBackups or status).message }
     end
     return { status = "Progressing", message = status.message }

@@ -2141,6 +2141,215 @@ spec:
                   rule: "self.schedule.matches('^ *([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?(,([*]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]?)?)* +([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?(,([*]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]?)?)* +([*]|(0?[1-9]|1[0-2]|[A-Za-z]{3})(-(0?[1-9]|1[0-2]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?(,([*]|(0?[1-9]|1[0-2]|[A-Za-z]{3})(-(0?[1-9]|1[0-2]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?)* +([*]|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?(,([*]|([0-7]|[A-Za-z]{3})(-([0-7]|[A-Za-z]{3}))?)(/[1-9][0-9]?)?)* *$')"
                 - message: "spec.snapshots.copyTo cannot set compression or encryption: a copy has the same bytes as its original"
                   rule: "!has(self.copyTo) || !(has(self.copyTo.compression) || has(self.copyTo.encryption))"
+              standby:
+                description: "Makes a new cluster a standby, which follows another cluster's archive and serves no clients. Only a KvRestore promotes it. This field never stops a cluster that has formed."
+                type: object
+                required:
+                - destination
+                properties:
+                  cluster:
+                    description: "Name of the source. Defaults to this cluster's name."
+                    type: string
+                    minLength: 1
+                    maxLength: 40
+                    pattern: "^[a-z]([-a-z0-9]*[a-z0-9])?$"
+                  destination:
+                    description: "The destination of the source's archive. To follow it, the credentials need only list and read."
+                    type: object
+                    properties:
+                      azure:
+                        description: Stores snapshots in Azure Blob Storage.
+                        type: object
+                        required:
+                        - account
+                        - container
+                        properties:
+                          account:
+                            description: Name of the storage account.
+                            type: string
+                            minLength: 3
+                            maxLength: 24
+                            pattern: "^[a-z0-9]+$"
+                          container:
+                            description: Name of the container. The container must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            pattern: "^[a-z0-9](-?[a-z0-9])*$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with the key accountKey or sasToken, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the account's blob service. Defaults to https://ACCOUNT.blob.core.windows.net."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+(/[a-z0-9]*)?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.azure.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      compression:
+                        description: Compression of new snapshots. Zstd adds .zst to their names. Defaults to None.
+                        type: string
+                        enum:
+                        - None
+                        - Zstd
+                      encryption:
+                        description: Encrypts new snapshots in the age format, and adds .age to their names.
+                        type: object
+                        required:
+                        - recipients
+                        properties:
+                          recipients:
+                            description: Public keys from age-keygen. The private key of any one of them can restore the snapshot.
+                            type: array
+                            maxItems: 16
+                            items:
+                              type: string
+                              maxLength: 62
+                              pattern: "^age1[02-9ac-hj-np-z]{58}$"
+                        x-kubernetes-validations:
+                        - message: encryption.recipients needs at least one public key
+                          rule: size(self.recipients) > 0
+                      gcs:
+                        description: Stores snapshots in Google Cloud Storage.
+                        type: object
+                        required:
+                        - bucket
+                        properties:
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 222
+                            pattern: "^[a-z0-9][-a-z0-9._]*[a-z0-9]$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with a service account's key in credentials.json, and optionally ca.crt. To use the workload identity of the pod's service account, leave it unset."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: "URL of the service, such as a private endpoint. Defaults to https://storage.googleapis.com."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s$]+/?$"
+                          prefix:
+                            description: Prefix of the names. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.gcs.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      persistentVolumeClaim:
+                        description: Stores snapshots in a directory on a PersistentVolumeClaim.
+                        type: object
+                        required:
+                        - claimName
+                        properties:
+                          claimName:
+                            description: Name of the PersistentVolumeClaim, in the same namespace.
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          path:
+                            description: Directory for snapshots, relative to the root of the volume. Each file is stored as PATH/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                        x-kubernetes-validations:
+                        - message: "destination.persistentVolumeClaim.path must be a relative path: it cannot start with '/' or contain '..'"
+                          rule: "!has(self.path) || !self.path.matches('(^/|(^|/)[.][.](/|$))')"
+                        - message: "destination.persistentVolumeClaim.path cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                      s3:
+                        description: Stores snapshots in S3 or an S3-compatible object store.
+                        type: object
+                        required:
+                        - bucket
+                        properties:
+                          addressing:
+                            description: "Whether the bucket's name is in the URL's path or in its host name. Defaults to Path if endpoint is set, and otherwise to VirtualHost."
+                            type: string
+                            enum:
+                            - Path
+                            - VirtualHost
+                          bucket:
+                            description: Name of the bucket. The bucket must already exist.
+                            type: string
+                            minLength: 3
+                            maxLength: 63
+                            pattern: "^[a-z0-9][-a-z0-9.]*[a-z0-9]$"
+                          credentialsSecret:
+                            description: "Name of a Secret in the same namespace with the keys accessKeyId and secretAccessKey, and optionally sessionToken and ca.crt. To use the workload identity of the pod's service account, leave it unset or name a Secret that has only ca.crt."
+                            type: string
+                            minLength: 1
+                            maxLength: 253
+                            pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                          endpoint:
+                            description: URL of the S3-compatible service. Leave unset for AWS S3.
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^https?://[^/\\s]+/?$"
+                          kmsKeyId:
+                            description: "ID, ARN or alias of the KMS key for server-side encryption. Defaults to the bucket's setting."
+                            type: string
+                            minLength: 1
+                            maxLength: 512
+                            pattern: "^[-A-Za-z0-9:/_.]+$"
+                          prefix:
+                            description: Prefix of the object keys. Each snapshot is stored as PREFIX/NAMESPACE/CLUSTER/SNAPSHOT.db.
+                            type: string
+                            maxLength: 512
+                          region:
+                            description: Region used to sign requests. Defaults to us-east-1.
+                            type: string
+                            minLength: 1
+                            maxLength: 64
+                        x-kubernetes-validations:
+                        - message: "destination.s3.prefix cannot contain '..', '%2e', '%2f', tabs or line breaks"
+                          rule: "!has(self.prefix) || !self.prefix.matches('(^|/)[.][.](/|$)|%2[eEfF]|[\\n\\r\\t]')"
+                    x-kubernetes-validations:
+                    - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
+                      rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
+                  identitySecret:
+                    description: Name of the Secret whose key identity holds the private key of an encrypted archive. Defaults to CLUSTER-backup-identity.
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  namespace:
+                    description: "Namespace of the source. Defaults to this cluster's namespace."
+                    type: string
+                    minLength: 1
+                    maxLength: 63
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  serviceAccountName:
+                    description: "Service account of the standby's pod. Defaults to that of the snapshot Jobs."
+                    type: string
+                    minLength: 1
+                    maxLength: 253
+                    pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  setAside:
+                    description: ID of a deleted cluster of this name, whose volumes are set aside and kept. The volumes of any other cluster are resumed instead of starting a standby.
+                    type: string
+                    minLength: 1
+                    maxLength: 16
+                    pattern: "^[1-9a-f][0-9a-f]*$"
+                  timeline:
+                    description: The timeline to begin with. Defaults to the newest. Naming a later one than the standby has replaces its data, once the new data is on its volume.
+                    type: integer
+                    format: int32
+                    minimum: 1
               storage:
                 description: Persistent storage. Each member gets its own PersistentVolumeClaim.
                 type: object
@@ -2576,6 +2785,8 @@ spec:
               rule: "!has(self.archive) || has(self.archive.destination) || has(self.snapshots)"
             - message: "spec.prefixQuotas cannot be nested: no prefix may begin with another"
               rule: "!has(self.prefixQuotas) || self.prefixQuotas.all(a, self.prefixQuotas.exists_one(b, b.prefix.startsWith(a.prefix)))"
+            - message: spec.standby and spec.bootstrap cannot both be set
+              rule: "!(has(self.standby) && has(self.bootstrap))"
           status:
             type: object
             default:
@@ -2715,6 +2926,9 @@ spec:
                         recipient:
                           description: The public key.
                           type: string
+                  replaced:
+                    description: True if the archive says that a standby has taken over. The archiver then deletes nothing.
+                    type: boolean
                   reportedSettings:
                     description: Hash of the destination, recipients and credentials with which the archiver last reported.
                     type: string
@@ -3134,11 +3348,14 @@ spec:
                   restoreUid:
                     description: UID of the KvRestore. Unset if an earlier operator began the recovery.
                     type: string
+                  seal:
+                    description: "The seal that the standby's data must match in a switchover."
+                    type: string
                   snapshot:
                     description: Name of the KvSnapshot that the cluster is rebuilt from.
                     type: string
                   source:
-                    description: "Where the data comes from: Survivor, Snapshot, Archive or OldVolumes."
+                    description: "Where the data comes from: Survivor, Snapshot, Archive, OldVolumes or Standby."
                     type: string
                   startedAt:
                     description: Time when the recovery started.
@@ -3169,6 +3386,31 @@ spec:
                 description: How far the revision is ahead of the one that a restore without a quorum takes from the clock. Such a restore adds it. Usually unset.
                 type: integer
                 format: int64
+              seal:
+                description: State of the seal that stops all changes for a switchover.
+                type: object
+                properties:
+                  calledOff:
+                    description: IDs of the last seals that were called off. None of them is set again.
+                    type: array
+                    maxItems: 32
+                    items:
+                      type: string
+                  id:
+                    description: ID of the latest seal.
+                    type: string
+                  message:
+                    description: Why the seal was refused, or what delays its step.
+                    type: string
+                  step:
+                    description: State of that seal.
+                    type: string
+                    enum:
+                    - Sealing
+                    - Sealed
+                    - Lifting
+                    - Lifted
+                    - Refused
               selector:
                 description: Label selector for the member pods. Autoscalers read it through the scale subresource.
                 type: string
@@ -3289,6 +3531,46 @@ spec:
                     description: Number of snapshots that were started because one had failed or the settings had changed.
                     type: integer
                     format: int32
+              standby:
+                description: What the standby has replayed. It stays after a promotion, until the source is marked as replaced.
+                type: object
+                properties:
+                  asOf:
+                    description: The standby has all writes up to this time. An idle source moves it every six archive intervals.
+                    type: string
+                    format: date-time
+                  restoreUid:
+                    description: UID of the KvRestore after which the source is marked as replaced.
+                    type: string
+                  revision:
+                    description: A revision that the standby has replayed. Like asOf, it advances about every 30 seconds.
+                    type: integer
+                    format: int64
+                  seal:
+                    description: "ID of the source's seal, while the standby matches it."
+                    type: string
+                  sourceId:
+                    description: ID of the source, in hexadecimal.
+                    type: string
+                  sourceRelease:
+                    description: Release of the source. Unset if it is older than 10.4.0.
+                    type: string
+                  timeline:
+                    description: The timeline that the standby follows.
+                    type: integer
+                    format: int32
+                  verifiedAt:
+                    description: Time of that comparison.
+                    type: string
+                    format: date-time
+                  verifiedHash:
+                    description: That hash.
+                    type: integer
+                    format: int64
+                  verifiedRevision:
+                    description: "The last revision at which the standby had the source's hash."
+                    type: integer
+                    format: int64
               tls:
                 description: What the client and peer ports accept. Set once the cluster has formed.
                 type: object
@@ -3370,6 +3652,8 @@ spec:
           rule: "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromSnapshot)) == (has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromSnapshot)) || (has(oldSelf.status) && has(oldSelf.status.restoredFrom))"
         - message: spec.bootstrap cannot be added to or removed from a cluster unless it has finished adopting etcd
           rule: "(has(self.spec) && has(self.spec.bootstrap) && has(self.spec.bootstrap.fromEtcd)) == (has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromEtcd)) || (has(oldSelf.status) && has(oldSelf.status.adoption) && has(oldSelf.status.adoption.adoptedAt))"
+        - message: "spec.standby cannot be removed from a standby: promote it with a KvRestore"
+          rule: "!has(oldSelf.spec) || !has(oldSelf.spec.standby) || (has(self.spec) && has(self.spec.standby)) || (has(oldSelf.status) && has(oldSelf.status.clusterId))"
         - message: spec.storage.size needs a unit, as in 10Gi
           rule: "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || !self.spec.storage.size.matches('[0-9]$')"
         - message: spec.storage.quota needs a unit, as in 2Gi

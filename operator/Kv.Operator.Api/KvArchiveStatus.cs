@@ -34,6 +34,9 @@ public sealed class KvArchiveStatus : ApiModel
     [Description("Time when archiving went on after the last gap.")]
     public DateTime? GapEndedAt { get; set; }
 
+    [Description("True if the archive says that a standby has taken over. The archiver then deletes nothing.")]
+    public bool? Replaced { get; set; }
+
     [ItemsMaximum(KvOldKeyStatus.CountMax)]
     [Description("The keys that were removed from the recipients, but that older moments still need.")]
     public IList<KvOldKeyStatus>? OldKeys { get; set; }

@@ -30,6 +30,8 @@ namespace Kv.Operator.Api;
     "!has(self.prefixQuotas) || " +
     "self.prefixQuotas.all(a, self.prefixQuotas.exists_one(b, b.prefix.startsWith(a.prefix)))",
     "spec.prefixQuotas cannot be nested: no prefix may begin with another")]
+[ValidationRule(
+    "!(has(self.standby) && has(self.bootstrap))", "spec.standby and spec.bootstrap cannot both be set")]
 public sealed class KvClusterSpec : ApiModel
 {
     public const int ReplicasMax = 9;
@@ -70,6 +72,11 @@ public sealed class KvClusterSpec : ApiModel
         "empty. It can be removed once the cluster has formed and an adoption has finished. Adding it again then " +
         "has no effect.")]
     public BootstrapSpec? Bootstrap { get; set; }
+
+    [Description(
+        "Makes a new cluster a standby, which follows another cluster's archive and serves no clients. Only a " +
+        "KvRestore promotes it. This field never stops a cluster that has formed.")]
+    public StandbySpec? Standby { get; set; }
 
     [Description("Tuning options for kv-node. Changing an option restarts the members one at a time.")]
     public NodeOptions? Options { get; set; }

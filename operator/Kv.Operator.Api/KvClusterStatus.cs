@@ -149,6 +149,12 @@ public sealed class KvClusterStatus : ApiModel
     [Description("State of the archive in spec.archive.")]
     public KvArchiveStatus? Archive { get; set; }
 
+    [Description("What the standby has replayed. It stays after a promotion, until the source is marked as replaced.")]
+    public KvStandbyStatus? Standby { get; set; }
+
+    [Description("State of the seal that stops all changes for a switchover.")]
+    public KvSealStatus? Seal { get; set; }
+
     [Description("State of spec.auth.enabled and of the KvUsers. Unset if the cluster has never had either.")]
     public KvAuthStatus? Auth { get; set; }
 
@@ -289,8 +295,11 @@ public sealed class KvRecoveryStatus : ApiModel
     [Description("Current step of the recovery: Fencing, Forcing, Restarting, Seeding, Clearing or Ending.")]
     public string? Step { get; set; }
 
-    [Description("Where the data comes from: Survivor, Snapshot, Archive or OldVolumes.")]
+    [Description("Where the data comes from: Survivor, Snapshot, Archive, OldVolumes or Standby.")]
     public string? Source { get; set; }
+
+    [Description("The seal that the standby's data must match in a switchover.")]
+    public string? Seal { get; set; }
 
     [Description("Name of the member that starts on the prepared or the old volume.")]
     public string? Member { get; set; }

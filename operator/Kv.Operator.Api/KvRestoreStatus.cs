@@ -31,6 +31,9 @@ public sealed class KvRestoreStatus : ApiModel
     [Description("What the restore would do. Set once the data is prepared.")]
     public KvRestorePlan? Plan { get; set; }
 
+    [Description("The value for the source's annotation kvoperator.io/unseal, once a switchover can never promote.")]
+    public string? UnsealKey { get; set; }
+
     [ItemsMaximum(32)]
     [Description("The volumes that the restore has set aside. They are kept until you delete them.")]
     public IList<KvOldVolume>? OldVolumes { get; set; }
@@ -94,6 +97,9 @@ public sealed class KvRestorePlan : ApiModel
 
     [Description("The timeline of the archive that has the moment.")]
     public int? Timeline { get; set; }
+
+    [Description("In a switchover, the value for the source's annotation kvoperator.io/seal.")]
+    public string? SealRequest { get; set; }
 }
 
 public sealed class KvOldVolume : ApiModel

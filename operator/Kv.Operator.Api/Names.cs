@@ -44,6 +44,15 @@ public static class Names
     /// <summary>On a claim on which no member has run yet: the UID of the KvRestore that fills it.</summary>
     public const string PreparedFor = "kvoperator.io/prepared-for";
 
+    /// <summary>On a claim: it has the data of a standby, which no member has served yet.</summary>
+    public const string Standby = "kvoperator.io/standby";
+
+    /// <summary>On a cluster: a switchover's request to stop all changes.</summary>
+    public const string Seal = "kvoperator.io/seal";
+
+    /// <summary>On a cluster: the key of a switchover that was called off, or <c>force-SEAL</c>.</summary>
+    public const string Unseal = "kvoperator.io/unseal";
+
     /// <summary>On a cluster: the member that is to lead. The operator removes it when it is done.</summary>
     public const string MoveLeader = "kvoperator.io/move-leader";
 

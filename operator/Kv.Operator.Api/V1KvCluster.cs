@@ -49,6 +49,10 @@ namespace Kv.Operator.Api;
     "(has(oldSelf.spec) && has(oldSelf.spec.bootstrap) && has(oldSelf.spec.bootstrap.fromEtcd)) || " +
     "(has(oldSelf.status) && has(oldSelf.status.adoption) && has(oldSelf.status.adoption.adoptedAt))",
     "spec.bootstrap cannot be added to or removed from a cluster unless it has finished adopting etcd")]
+[ValidationRule(
+    "!has(oldSelf.spec) || !has(oldSelf.spec.standby) || (has(self.spec) && has(self.spec.standby)) || " +
+    "(has(oldSelf.status) && has(oldSelf.status.clusterId))",
+    "spec.standby cannot be removed from a standby: promote it with a KvRestore")]
 // Only a new object has no status. StorageSpec checks changes, so a stored byte count stays valid.
 [ValidationRule(
     "has(self.status) || !has(self.spec) || !has(self.spec.storage.size) || " +

@@ -48,12 +48,15 @@ public sealed class KvRestoreSpec : ApiModel
         "Set it to status.plan.id to carry out that plan. Removing it withdraws the restore. A KvRestore " +
         "that has it before it has a plan is refused.")]
     public string? Confirm { get; set; }
+
+    [Description("Withdraws the restore, as its deletion would. A switchover then shows status.unsealKey.")]
+    public bool? CallOff { get; set; }
 }
 
 [ValidationRule(
     "(has(self.snapshot) ? 1 : 0) + (has(self.archive) ? 1 : 0) + (has(self.survivor) ? 1 : 0) + " +
-    "(has(self.oldVolumes) ? 1 : 0) == 1",
-    "set exactly one of snapshot, archive, survivor and oldVolumes in spec.from")]
+    "(has(self.oldVolumes) ? 1 : 0) + (has(self.standby) ? 1 : 0) == 1",
+    "set exactly one of snapshot, archive, survivor and oldVolumes in spec.from, or standby")]
 public sealed class RestoreOrigin : ApiModel
 {
     [Description("Restores a KvSnapshot.")]
@@ -67,6 +70,9 @@ public sealed class RestoreOrigin : ApiModel
 
     [Description("Returns to the volumes that an earlier restore has set aside.")]
     public OldVolumesOrigin? OldVolumes { get; set; }
+
+    [Description("Promotes a standby. Once the KvRestore is Switching, that cannot be withdrawn.")]
+    public StandbyOrigin? Standby { get; set; }
 }
 
 public sealed class SnapshotOrigin : ApiModel

@@ -554,3 +554,17 @@ tests:
     - exp_labels: { namespace: data, job: demo, instance: demo-0, severity: warning }
   - eval_time: 30m
     alertname: KvMemberAuditGap
+- interval: 1m
+  input_series:
+  - { series: 'kvcluster_condition{namespace="data",kvcluster="bad",type="Following"}', values: '0x60' }
+  - { series: 'kvcluster_condition{namespace="data",kvcluster="good",type="Following"}', values: '0x5 1x60' }
+  - { series: 'kvcluster_ready{namespace="data",kvcluster="good"}', values: '0x60' }
+  alert_rule_test:
+  - eval_time: 9m
+    alertname: KvClusterStandbyNotReady
+  - eval_time: 10m
+    alertname: KvClusterStandbyNotReady
+    exp_alerts:
+    - exp_labels: { namespace: data, kvcluster: bad, type: Following, severity: warning }
+  - eval_time: 40m
+    alertname: KvClusterNotReady

@@ -49,6 +49,8 @@ public sealed class ArchiveReconciler(
         if (cluster is null || cluster.DeletionTimestamp() is not null)
             return null;
         var layout = new ClusterLayout(cluster, defaults);
+        if (layout.IsStandby)
+            return null; // Its own archive begins when it gets a cluster ID.
         if (layout.ArchiveDestination is not null && cluster.Status.Archive is null)
         {
             // Write status.archive before creating the pod. If spec.archive is removed later, the status shows that
@@ -142,6 +144,7 @@ public sealed class ArchiveReconciler(
         foreach (KvTimelineStatus each in earlier)
             (each.From, each.Until) = (Ceiling(each.From), Floor(each.Until ?? until));
         status.EarlierTimelines = earlier.Length > 0 ? earlier : null;
+        status.Replaced = (report.Replaced ?? status.Replaced) == true ? true : null;
         status.GapEndedAt = report.GapEnded is { } gap ? Floor(gap) : status.GapEndedAt;
         return status;
     }

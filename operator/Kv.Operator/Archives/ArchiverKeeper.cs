@@ -79,8 +79,8 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         layout.Cluster.Status?.Hibernation is { Step: nameof(Planning.HibernationStep.Asleep), Since: { } since } &&
         (clock.GetUtcNow().UtcDateTime - since).TotalSeconds > 2 * layout.Spec.Archive!.IntervalSeconds;
 
-    private static V1ContainerStatus? ContainerOf(V1Pod pod) =>
-        pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == ArchiverPod.Container);
+    private static V1ContainerStatus? ContainerOf(V1Pod pod, string name = ArchiverPod.Container) =>
+        pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == name);
 
     private bool IsDead(V1Pod pod) => pod.Status.Phase is "Failed" or "Succeeded" ||
         (ContainerOf(pod)?.State?.Running is not null && pod.Status.ContainerStatuses!.All(each => each.Ready) &&
@@ -88,14 +88,15 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             pod.Status.Conditions?.Any(each => each is { Type: "Ready", Status: not "True" } &&
                 clock.GetUtcNow().UtcDateTime - each.LastTransitionTime > SilentNodeLimit) == true);
 
-    private static string? TroubleOf(V1Pod pod)
+    internal static string? TroubleOf(
+        V1Pod pod, string name = ArchiverPod.Container, string resources = "spec.archive.resources")
     {
-        V1ContainerStatus? container = ContainerOf(pod);
+        V1ContainerStatus? container = ContainerOf(pod, name);
         V1ContainerStateTerminated? ended = container?.State?.Terminated ?? container?.LastState?.Terminated;
         string? trouble = (container?.State, ended) switch
         {
             ({ Running: not null }, _) => null,
-            (_, { Reason: "OOMKilled" }) => "ran out of memory. Raise the limit in spec.archive.resources",
+            (_, { Reason: "OOMKilled" }) => $"ran out of memory. Raise the limit in {resources}",
             (_, not null) => $"exited with code {ended.ExitCode}: " +
                 (JobResult.Parse<Failure>(ended.Message)?.Error ?? ContainerError.Of(ended.Message)),
             ({ Waiting: { Reason: not ("ContainerCreating" or "PodInitializing") } waiting }, _) =>

@@ -4,7 +4,7 @@ using Kv.Operator.Snapshots;
 namespace Kv.Operator.Archives;
 
 /// <inheritdoc cref="IArchiverClient"/>
-public sealed class HttpArchiverClient : IArchiverClient, IDisposable
+public sealed class HttpArchiverClient : IArchiverClient, IStandbyClient, IDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false })
     {
@@ -12,12 +12,21 @@ public sealed class HttpArchiverClient : IArchiverClient, IDisposable
         MaxResponseContentBufferSize = 32 << 10,
     };
 
-    public async Task<ArchiverReport?> AskAsync(string address, CancellationToken cancellationToken)
+    public Task<ArchiverReport?> AskAsync(string address, CancellationToken cancellationToken) =>
+        GetAsync<ArchiverReport>(address, cancellationToken);
+
+    public Task<StandbyStatus?> AskStandbyAsync(string address, CancellationToken cancellationToken) =>
+        GetAsync<StandbyStatus>(address, cancellationToken);
+
+    public void Dispose() => _http.Dispose();
+
+    private async Task<T?> GetAsync<T>(string address, CancellationToken cancellationToken)
+        where T : class
     {
         try
         {
             Uri url = new UriBuilder("http", address, ClusterLayout.MetricsPort, "/status").Uri;
-            return JobResult.Parse<ArchiverReport>(await _http.GetStringAsync(url, cancellationToken));
+            return JobResult.Parse<T>(await _http.GetStringAsync(url, cancellationToken));
         }
         catch (Exception fault) when (fault is HttpRequestException or OperationCanceledException)
         {
@@ -25,6 +34,4 @@ public sealed class HttpArchiverClient : IArchiverClient, IDisposable
             return null;
         }
     }
-
-    public void Dispose() => _http.Dispose();
 }

@@ -10,6 +10,12 @@ public interface IArchiverClient
     Task<ArchiverReport?> AskAsync(string address, CancellationToken cancellationToken);
 }
 
+public interface IStandbyClient
+{
+    /// <returns>Null if the standby's pod does not respond with a valid report.</returns>
+    Task<StandbyStatus?> AskStandbyAsync(string address, CancellationToken cancellationToken);
+}
+
 /// <summary>The response of <c>kv-node archive run</c> at /status. Until the archiver has read the archive, only the
 /// problem fields are set.</summary>
 public sealed record ArchiverReport
@@ -39,6 +45,9 @@ public sealed record ArchiverReport
     public string? UpkeepProblem { get; init; }
 
     public string? ClockProblem { get; init; }
+
+    /// <summary>Null until the archiver has looked for the mark.</summary>
+    public bool? Replaced { get; init; }
 }
 
 /// <summary>A part of a timeline that is encrypted for the same keys.</summary>

@@ -37,8 +37,8 @@ internal sealed class ClusterMetrics
                 .Select(condition => One(each, 1, ("reason", condition.Reason))));
         Observe(meter, "kvcluster_unavailable", "1 while the cluster has no quorum, by reason.", each =>
             ConditionsOf(each)
-                .Where(condition =>
-                    condition is { Type: "Available", Status: "False", Reason: not Conditions.Hibernated })
+                .Where(condition => condition is { Type: "Available", Status: "False" })
+                .Where(condition => condition.Reason is not (Conditions.Hibernated or Conditions.Standby))
                 .Select(condition => One(each, 1, ("reason", condition.Reason))));
         Observe(
             meter, "kvcluster_quorum_at_risk",
@@ -62,6 +62,25 @@ internal sealed class ClusterMetrics
                 each.Status.CertificatesExpireAt is { } end ? [One(each, Seconds(end))] : []);
         ObserveBackups(meter);
         ObserveArchives(meter);
+        ObserveStandbys(meter);
+    }
+
+    private void ObserveStandbys(Meter meter)
+    {
+        void ObserveTime(string name, string text, Func<KvStandbyStatus, DateTime?> read) => Observe(
+            meter, name, text, each => each.Status is { ClusterId: null, Standby: { } standby } &&
+                read(standby) is { } time ? [One(each, Seconds(time))] : []);
+        ObserveTime(
+            "kvcluster_standby_as_of_timestamp_seconds",
+            "Unix time up to which a standby has its source's writes.",
+            standby => standby.AsOf);
+        ObserveTime(
+            "kvcluster_standby_verified_timestamp_seconds",
+            "Unix time at which a standby last had its source's hash.",
+            standby => standby.VerifiedAt);
+        Observe(meter, "kvcluster_standby_following", "1 if a standby keeps up, otherwise 0, by reason.", each =>
+            ConditionsOf(each).Where(condition => condition.Type == "Following")
+                .Select(condition => One(each, condition.Status == "True" ? 1 : 0, ("reason", condition.Reason))));
     }
 
     private void ObserveArchives(Meter meter)

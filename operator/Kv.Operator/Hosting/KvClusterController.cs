@@ -6,13 +6,18 @@ using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Restores;
+using Kv.Operator.Sites;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Operator.Hosting;
 
 /// <summary>The KvCluster controller. Reconciling and finalizing run the same logic.</summary>
 public sealed class KvClusterController(
-    ClusterReconciler reconciler, RestoreReconciler restores, IKubernetesClient client, ILogger logger)
+    ClusterReconciler reconciler,
+    SiteReconciler sites,
+    RestoreReconciler restores,
+    IKubernetesClient client,
+    ILogger logger)
     : IEntityController<V1KvCluster>, IEntityFinalizer<V1KvCluster>
 {
     /// <summary>The retry delay after the cluster rejects a change. Retrying sooner would not help.</summary>
@@ -69,7 +74,8 @@ public sealed class KvClusterController(
             again = AfterRefusal;
         }
 
-        return new[] { again, await restores.ReconcileAsync(@namespace, name, cancellationToken) }.Min();
+        TimeSpan? ofSite = await sites.ReconcileAsync(@namespace, name, cancellationToken);
+        return new[] { again, ofSite, await restores.ReconcileAsync(@namespace, name, cancellationToken) }.Min();
     }
 
     /// <summary>Renews status.observedAt, whose age shows that no operator is watching the cluster.</summary>

@@ -18,6 +18,7 @@ using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Reporting;
 using Kv.Operator.Restores;
+using Kv.Operator.Sites;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Trust;
 using Kv.Telemetry;
@@ -162,6 +163,9 @@ internal static class OperatorHost
         .AddSingleton<IArchiverClient, HttpArchiverClient>()
         .AddSingleton<ArchiveReconciler>()
         .AddSingleton(services => ActivatorUtilities.CreateInstance<RestoreReconciler>(
+            services, services.Get<CachedObjects>()))
+        .AddSingleton<IStandbyClient, HttpArchiverClient>()
+        .AddSingleton(services => ActivatorUtilities.CreateInstance<SiteReconciler>(
             services, services.Get<CachedObjects>()))
         .AddSingleton<KvRestoreController>()
         .AddSingleton<KvClusterController>()

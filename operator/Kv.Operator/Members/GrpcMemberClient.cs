@@ -97,6 +97,7 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
         [
             .. answer.Alarms
                 .Where(alarm => alarm.Alarm is AlarmType.Nospace or AlarmType.Corrupt)
+                .Where(alarm => !Seals.IsPart(alarm, answer.Alarms))
                 .Select(alarm => new ObservedAlarm(
                     alarm.MemberID,
                     alarm.Alarm == AlarmType.Nospace ? AlarmKind.NoSpace : AlarmKind.Corrupt)),
@@ -169,6 +170,12 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
                     Alarm = alarm.Kind == AlarmKind.NoSpace ? AlarmType.Nospace : AlarmType.Corrupt,
                 },
                 options), ChangeLimit, cancellationToken);
+
+    public Task SealAsync(MemberEndpoint member, string id, bool isSealed, CancellationToken cancellationToken) =>
+        ChangeAsync(member, $"{(isSealed ? "set" : "lift")} the seal {id}", (invoker, options) =>
+            new Maintenance.MaintenanceClient(invoker).AlarmAsync(
+                Seals.Request(id, isSealed), options.WithHeaders([.. options.Headers ?? [], new(Seals.Header, id)])),
+            ChangeLimit, cancellationToken);
 
     // Unauthenticated right after a login only means that the token has not reached this member yet.
     private static bool IsLockedOut(RpcException refused) =>

@@ -40,6 +40,9 @@ public interface IMemberClient
     Task DefragmentAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
     Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken cancellationToken);
+
+    /// <summary>Sets or lifts the seal with this ID. Both can be repeated.</summary>
+    Task SealAsync(MemberEndpoint member, string id, bool isSealed, CancellationToken cancellationToken);
 }
 
 /// <summary>A call to a member was rejected or timed out.</summary>

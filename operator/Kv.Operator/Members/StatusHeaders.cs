@@ -23,6 +23,7 @@ internal static class StatusHeaders
 
     private static readonly string[] Names =
         [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas, Preferred];
+        [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas, Seals.Header];
 
     public static Metadata Request(Metadata? others) =>
         [.. others ?? [], .. Names.Select(name => new Metadata.Entry(name, "?"))];
@@ -47,6 +48,7 @@ internal static class StatusHeaders
         Hashes = headers.GetValue(Hashes) is { Length: <= 1000 } hashes and not "none" ? hashes : "",
         Quotas = headers.GetValue(Quotas),
         IsPreferred = headers.GetValue(Preferred) is { } word ? word == "yes" : null,
+        Seal = headers.GetValue(Seals.Header),
     };
 
     private static DateTimeOffset? ReadTime(string? text) =>

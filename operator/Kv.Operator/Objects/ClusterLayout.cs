@@ -82,6 +82,9 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>Whether the members are stopped on purpose, or are stopping or starting.</summary>
     public bool IsAsleep => cluster.Status?.Hibernation is { Step: not nameof(HibernationStep.TakingSnapshot) };
 
+    /// <summary>Whether the cluster is a standby, or is being promoted.</summary>
+    public bool IsStandby => IsStandbyCluster(cluster);
+
     public bool HasClientTls => TlsState.Client.HasCertificates;
 
     public bool HasPeerTls => TlsState.Peer.HasCertificates;
@@ -195,6 +198,9 @@ public sealed class ClusterLayout(V1KvCluster cluster, OperatorDefaults defaults
     /// <summary>The names that only the certificate of the client port has.</summary>
     public IReadOnlyList<string> ExtraNames() =>
         [.. Tls?.Client?.ExtraNames ?? [], .. (Spec.ClientService?.Aliases ?? []).SelectMany(NamesOf)];
+
+    public static bool IsStandbyCluster(V1KvCluster each) =>
+        each.Status?.ClusterId is null && (each.Spec.Standby is not null || each.Status?.Standby is not null);
 
     public static string VolumeNameOf(string member) => $"data-{member}";
 

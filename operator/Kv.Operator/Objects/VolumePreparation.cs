@@ -20,19 +20,13 @@ public static class VolumePreparation
     /// <summary>The command that restores a member's data directory from a snapshot or an archive.</summary>
     public static List<string> RestoreArguments(ClusterLayout layout, string member, RestoreSource source)
     {
-        string peerUrl = layout.PeerUrlOf(member);
         List<string> arguments =
         [
             source.Archive is null ? "snapshot" : "archive",
             "restore",
             source is { IsFolder: true, Archive: null } ? $"--newest-in={source.Url}" : $"--from={source.Url}",
             .. source.Archive?.Flags() ?? [],
-            $"--data-dir={MemberPod.DataDirectory}",
-            $"--data-marker={MemberPod.MarkerFile}",
-            $"--name={member}",
-            $"--initial-cluster={member}={peerUrl}",
-            $"--initial-cluster-token={layout.Uid}",
-            $"--initial-advertise-peer-urls={peerUrl}",
+            .. MemberFlags(layout, member),
         ];
         if (source.BumpRevision > 0)
         {
@@ -53,6 +47,32 @@ public static class VolumePreparation
         V1Container container = Add(pod, "restore", RestoreArguments(layout, member, source));
         AddSource(pod.Metadata, pod.Spec, container, layout, source);
         PlaceLog(pod);
+    }
+
+    /// <summary>Turns a standby's data into that of the first member. It needs no access to the archive.</summary>
+    public static void Promote(V1Pod pod, ClusterLayout layout, RecoveryRecord recovery)
+    {
+        string[] how = recovery.Seal is { } seal
+            ? [$"--seal={seal}"]
+            : ["--force", $"--bump-revision={SnapshotSource.DefaultBump}", "--mark-compacted"];
+        V1Container step = Add(pod, "restore", ["archive", "promote", .. how, .. MemberFlags(layout, recovery.Member)]);
+        step.Env = [.. step.Env!, .. RootLogin(layout), .. FloorOf(recovery.NewRevision)];
+        PlaceLog(pod);
+    }
+
+    /// <summary>Gives a tool's pod the volumes of a member that is not running. The log claim may stay empty, but is
+    /// mounted so that it binds in the same node or zone as the data claim.</summary>
+    public static void Mount(V1PodSpec pod, ClusterLayout layout, string member)
+    {
+        MountClaim("data", ClusterLayout.VolumeNameOf(member), MemberPod.DataFolder);
+        if (layout.Spec.Storage.Log is not null)
+            MountClaim("log", ClusterLayout.LogVolumeNameOf(member), MemberPod.LogFolder);
+
+        void MountClaim(string name, string claim, string path)
+        {
+            pod.Volumes!.Add(new V1Volume { Name = name, PersistentVolumeClaim = new() { ClaimName = claim } });
+            pod.Containers![0].VolumeMounts!.Add(new V1VolumeMount { Name = name, MountPath = path });
+        }
     }
 
     /// <summary>A restore writes the log beside the database. This moves it to its own volume, if there is one.
@@ -139,6 +159,16 @@ public static class VolumePreparation
             VolumeMounts = [.. node.VolumeMounts!.Where(mount => mount.Name is "data" or "log" or "tmp")],
         };
     }
+
+    private static string[] MemberFlags(ClusterLayout layout, string member) =>
+    [
+        $"--data-dir={MemberPod.DataDirectory}",
+        $"--data-marker={MemberPod.MarkerFile}",
+        $"--name={member}",
+        $"--initial-cluster={member}={layout.PeerUrlOf(member)}",
+        $"--initial-cluster-token={layout.Uid}",
+        $"--initial-advertise-peer-urls={layout.PeerUrlOf(member)}",
+    ];
 
     /// <summary>The users in restored data may not include the operator's, or may have an older password.</summary>
     private static V1EnvVar[] RootLogin(ClusterLayout layout) =>

@@ -10,6 +10,10 @@ internal static class RestoreReader
 {
     public static bool IsOver(V1KvRestore restore) => restore.Status.Phase >= RestorePhase.Done;
 
+    /// <summary>Whether a promotion has passed the point up to which it can be called off.</summary>
+    public static bool IsCommitted(V1KvRestore restore) => restore.Status.ObservedUid == restore.Uid() &&
+        restore is { Spec.From.Standby: not null, Status.Phase: RestorePhase.Switching };
+
     public static bool IsConfirmed(V1KvRestore restore) =>
         restore.Status is { Plan.Id: { } id } && restore.Spec.Confirm == id &&
         restore.Status.ObservedUid == restore.Uid();
@@ -23,7 +27,7 @@ internal static class RestoreReader
     /// changing the recover annotation that created it. A change to a value that was already handled does not, because
     /// such a value comes from an old manifest.</summary>
     public static bool IsAsked(V1KvRestore restore, ClusterLayout layout) =>
-        restore.DeletionTimestamp() is null &&
+        restore.DeletionTimestamp() is null && restore.Spec.CallOff != true &&
         (RequestOf(restore) is not { } own || (layout.RecoveryRequest is { } request && (request.Text == own.Text ||
             (layout.Cluster.Status.RecoverRequest?.RestoreUid == restore.Uid() && WasHandled(request, layout)))));
 
@@ -36,6 +40,7 @@ internal static class RestoreReader
         { Survivor: not null } => RecoverySource.Survivor,
         { Snapshot: not null } => RecoverySource.Snapshot,
         { Archive: not null } => RecoverySource.Archive,
+        { Standby: not null } => RecoverySource.Standby,
         _ => RecoverySource.OldVolumes,
     };
 
@@ -49,7 +54,8 @@ internal static class RestoreReader
     public static ObservedRestore[] Confirmed(IEnumerable<V1KvRestore> restores, ClusterLayout layout) =>
     [
         .. restores.Where(each => each.Status.Basis is not null && !IsOver(each) && IsConfirmed(each))
-            .Where(each => each.Status.ObservedGeneration == each.Generation() && IsAsked(each, layout)).Select(Read),
+            .Where(each => each.Status.ObservedGeneration == each.Generation() && IsAsked(each, layout))
+            .Where(each => each.Spec.From.Standby is null).Concat(restores.Where(IsCommitted)).Select(Read),
     ];
 
     /// <param name="restore">A KvRestore whose status.basis is set.</param>
@@ -62,6 +68,7 @@ internal static class RestoreReader
             Member = basis.Member ?? "",
             Snapshot = restore.Spec.From.Snapshot?.Name ?? "",
             RestoreUid = restore.Uid(),
+            Seal = SealRequest.IdOf(restore),
             NewRevision = basis.NewRevision ?? 0,
         };
         return new ObservedRestore(recovery, StatusRecord.ParseId(basis.ClusterId))
@@ -70,7 +77,7 @@ internal static class RestoreReader
             NeedsQuorumLoss = NeedsQuorumLoss(restore),
             WantsBestSurvivor = restore.Spec.From.Survivor is { Member: null },
             MayGoBack = basis.SafeRevision is not null,
-            ExpiresAt = StatusRecord.ToTime(restore.Status.Plan?.ExpiresAt),
+            ExpiresAt = IsCommitted(restore) ? null : StatusRecord.ToTime(restore.Status.Plan?.ExpiresAt),
         };
     }
 

@@ -86,6 +86,7 @@ public static class StatusRecord
             : line.Snapshot is not null ? RecoverySource.Snapshot
             : RecoverySource.Archive,
         Member = line.Survivor ?? line.Member ?? "",
+        Seal = line.Seal,
         Snapshot = line.Snapshot ?? "",
         RestoreUid = line.RestoreUid ?? "",
         NewRevision = line.NewRevision ?? 0,
@@ -101,6 +102,7 @@ public static class StatusRecord
         Number = recovery.Number,
         Step = recovery.Step.ToString(),
         Source = recovery.Source.ToString(),
+        Seal = recovery.Seal,
         Survivor = recovery.Source == RecoverySource.Survivor ? recovery.Member : null,
         Member = recovery.Source == RecoverySource.Survivor || recovery.Member.Length == 0 ? null : recovery.Member,
         Snapshot = recovery.Snapshot.Length == 0 ? null : recovery.Snapshot,

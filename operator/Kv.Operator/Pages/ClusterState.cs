@@ -14,6 +14,7 @@ public enum ClusterState
     New,
     Paused,
     Hibernated,
+    Standby,
     Healthy,
 }
 
@@ -24,7 +25,7 @@ public static class ClusterStates
     {
         if (cluster.Status?.Conditions is not { Count: > 0 })
             return ClusterState.New;
-        bool isExpected = ConditionOf(cluster, "Available")?.Reason is "Forming" or "Hibernated";
+        bool isExpected = ConditionOf(cluster, "Available")?.Reason is "Forming" or "Hibernated" or "Standby";
         return cluster switch
         {
             { Metadata.DeletionTimestamp: not null } => ClusterState.Working,
@@ -34,6 +35,7 @@ public static class ClusterStates
             _ when Says(cluster, "Degraded", "True") => ClusterState.Degraded,
             _ when Says(cluster, "Paused", "True") => ClusterState.Paused,
             _ when Says(cluster, "Hibernated", "True") => ClusterState.Hibernated,
+            { Status.Phase: "Standby" } => UnmetOf(cluster) is null ? ClusterState.Standby : ClusterState.Degraded,
             _ when Says(cluster, "Ready", "True") => ClusterState.Healthy,
             _ => ClusterState.Working,
         };
@@ -49,6 +51,7 @@ public static class ClusterStates
         ClusterState.New => "Not reconciled yet",
         ClusterState.Paused => "Paused",
         ClusterState.Hibernated => "Hibernated",
+        ClusterState.Standby => "Standby",
         _ => "Healthy",
     };
 
@@ -60,12 +63,15 @@ public static class ClusterStates
     {
         ClusterState.Down => ConditionOf(cluster, "Available"),
         ClusterState.Invalid => ConditionOf(cluster, "SpecValid"),
-        ClusterState.Full or ClusterState.Degraded => ConditionOf(cluster, "Degraded"),
+        ClusterState.Full or ClusterState.Degraded => UnmetOf(cluster) ?? ConditionOf(cluster, "Degraded"),
         _ => null,
     };
 
     public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
         cluster.Status?.Conditions?.FirstOrDefault(condition => condition.Type == type);
+
+    private static V1Condition? UnmetOf(V1KvCluster standby) => standby.Status.Conditions?
+        .FirstOrDefault(condition => condition is { Type: "Following" or "Promotable", Status: "False" });
 
     private static bool Says(V1KvCluster cluster, string type, string status) =>
         ConditionOf(cluster, type)?.Status == status;

@@ -31,6 +31,8 @@ public enum Obstacle
     ResumeUncertain,
     TlsChangeRefused,
     HibernationBlocked,
+    Sealed,
+    Replaced,
 }
 
 /// <summary>How a member's process starts.</summary>

@@ -36,6 +36,17 @@ public sealed record DesiredCluster
     /// <summary>Whether the spec names a source for the initial data.</summary>
     public bool HasBootstrap { get; init; }
 
+    public bool IsStandby { get; init; }
+
+    /// <summary>The deleted cluster whose volumes a standby does not resume; 0 for none.</summary>
+    public ulong SetAside { get; init; }
+
+    /// <summary>The ID of the seal that the cluster has or is getting; null for none.</summary>
+    public string? Seal { get; init; }
+
+    /// <summary>Whether the archive says that a standby has taken over.</summary>
+    public bool IsReplaced { get; init; }
+
     /// <summary>Whether the operator may move members so that fewer share a node.</summary>
     public bool SpreadsOverNodes { get; init; }
 

@@ -168,6 +168,8 @@ public sealed record ObservedVolume(string Member, string Uid, string Version)
     /// <summary>The UID of the KvRestore that fills it; null once a member may have run on it.</summary>
     public string? PreparedFor { get; init; }
 
+    public bool IsStandby { get; init; }
+
     /// <summary>The voters when its cluster was deleted; empty if they were not recorded.</summary>
     public IReadOnlyList<string> Voters { get; init; } = [];
 

@@ -28,5 +28,6 @@ public enum ProgressReason
     Hibernating,
     Hibernated,
     Waking,
+    Standby,
     AllAsWanted,
 }

@@ -9,6 +9,7 @@ public enum RecoverySource
 
     /// <summary>The most recent of the volumes that an earlier recovery has set aside.</summary>
     OldVolumes,
+    Standby,
 }
 
 /// <summary>The steps of a recovery. Each is saved before it starts.</summary>
@@ -48,6 +49,9 @@ public sealed record RecoveryRecord(string Request, int Number)
     /// <summary>The KvSnapshot; empty for any other source.</summary>
     public string Snapshot { get; init; } = "";
 
+    /// <summary>The seal that a standby must match; null unless this is a switchover.</summary>
+    public string? Seal { get; init; }
+
     /// <summary>Empty if an operator without KvRestores began the recovery.</summary>
     public string RestoreUid { get; init; } = "";
 
@@ -76,6 +80,7 @@ public sealed record RecoveryRecord(string Request, int Number)
         RecoverySource.Survivor => $"the survivor {Member}",
         RecoverySource.Snapshot => $"the snapshot {Snapshot}",
         RecoverySource.Archive => "the archive",
+        RecoverySource.Standby => "the standby's data",
         _ => $"the old volume of {Member}",
     };
 }

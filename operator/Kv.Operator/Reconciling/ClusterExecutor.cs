@@ -182,6 +182,8 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             VolumePreparation.Keep(pod, recovery!);
         else if (create.Start == PodStart.Succeed && recovery!.Source == RecoverySource.OldVolumes)
             VolumePreparation.Detach(pod, layout, create.Member, recovery.RestoreUid, recovery.NewRevision);
+        else if (create.Start == PodStart.Succeed && recovery!.Source == RecoverySource.Standby)
+            VolumePreparation.Promote(pod, layout, recovery);
         else if (create.Start == PodStart.Succeed)
             VolumePreparation.PlaceLog(pod);
 
@@ -317,6 +319,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     {
         claim.SetLabel(Names.Retained, null);
         claim.SetAnnotation(Names.Fenced, null);
+        claim.SetAnnotation(Names.Standby, null);
         Mark(layout, claim, clusterId);
     }
 

@@ -13,6 +13,7 @@ namespace Kv.Operator.Reporting;
 public static class Conditions
 {
     public const string Hibernated = nameof(Hibernated);
+    public const string Standby = nameof(Standby);
 
     private const string AllAsWanted = nameof(ProgressReason.AllAsWanted);
 
@@ -36,8 +37,8 @@ public static class Conditions
         Available(writer, context, step);
         string reason = blocked?.Obstacle.ToString() ?? step.Reason.ToString();
 
-        // A sleeping cluster is not ready, but Helm and Flux must not wait for it.
-        if (step is not { Reason: ProgressReason.Hibernated, Action: ClusterAction.Nothing })
+        // A sleeping cluster or a standby is not ready, but Helm and Flux must not wait for it.
+        if (step is not { Reason: ProgressReason.Hibernated or ProgressReason.Standby, Action: ClusterAction.Nothing })
             writer.Set("Ready", isDone, isDone ? AllAsWanted : reason, isDone ? "" : step.Message);
         bool isMoving = !isDone && blocked is null && !context.Desired.IsPaused;
         writer.Set("Progressing", isMoving, reason, step.Message);
@@ -70,7 +71,7 @@ public static class Conditions
 
         // A cluster being recovered from a snapshot was available before, so report an outage rather than Forming.
         string reason = !context.HasFormed && context.Observed.Record.Recovery is null
-            ? "Forming"
+            ? step.IsStandby ? Standby : "Forming"
             : step.Action is ClusterAction.Blocked { Obstacle: Obstacle.DataLost } ? "DataLost"
             : StatusReport.SleepOf(context) is not null ? Hibernated : "QuorumLost";
         writer.Set("Available", false, reason, step.Message);

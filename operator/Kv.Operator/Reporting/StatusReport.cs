@@ -88,6 +88,7 @@ public static class StatusReport
     [
         .. (from volume in observation.Observed.Volumes
             where volume is { IsOurs: true, IsTerminating: false, FencedBy: not null, PreparedFor: null }
+            where !volume.IsStandby || observation.Observed.Record.ClusterId != 0
             from claim in observation.Volumes.Concat(observation.LogClaims)
             where claim.Name() == ClusterLayout.VolumeNameOf(volume.Member) ||
                 claim.Name() == ClusterLayout.LogVolumeNameOf(volume.Member)
@@ -185,6 +186,7 @@ public static class StatusReport
         _ when context.Desired.IsDeleting => "Deleting",
         _ when context.Desired.IsPaused => "Paused",
         (ClusterAction.Blocked { Obstacle: Obstacle.InvalidSpec }, _) => "Invalid",
+        _ when step.IsStandby => nameof(ProgressReason.Standby),
         (_, { HasFormed: false }) => "Forming",
         (not ClusterAction.Blocked { Obstacle: Obstacle.DataLost }, _) when SleepOf(context) is { } sleep => sleep,
         (_, { Quorum.Holds: false }) when !step.IsLockedOut => "Unavailable",
@@ -231,6 +233,8 @@ public sealed record Step(DesiredCluster Desired, ProgressReason Reason, Cluster
     /// <summary>Whether the API server refuses the cluster's deletion; null if the spec does not ask for that.
     /// </summary>
     public bool? IsProtected { get; init; }
+
+    public bool IsStandby => this is { Reason: ProgressReason.Standby, Action: ClusterAction.Nothing };
 
     public string Message => EventText.Of(Action);
 }

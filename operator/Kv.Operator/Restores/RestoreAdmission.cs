@@ -60,6 +60,10 @@ internal static class RestoreAdmission
             return IsCopy;
         }
 
+        if (view.Desired.Seal is not null)
+            return RestoreChecks.IsSealed;
+        if (context.From.Standby is not null)
+            return Promotions.WhyRefused(context);
         if (view is { HasFormed: false, Observed.Record.Recovery: null } && context.From.OldVolumes is null)
             return "The cluster has not formed. To start it from a backup, set spec.bootstrap.fromSnapshot.";
         if (view.Quorum.Holds && RestoreReader.NeedsQuorumLoss(restore))

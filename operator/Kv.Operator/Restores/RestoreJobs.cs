@@ -110,19 +110,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         (job.Spec.ActiveDeadlineSeconds, job.Spec.TtlSecondsAfterFinished) = (DeadlineSeconds, TtlSeconds);
         V1PodSpec pod = job.Spec.Template.Spec!;
         pod.Containers![0].Args = arguments;
-        Mount("data", ClusterLayout.VolumeNameOf(member), MemberPod.DataFolder);
-
-        // A restore writes nothing to the log claim. It is mounted so that it binds in the same node or zone as the
-        // data claim.
-        if (context.Layout.Spec.Storage.Log is not null)
-            Mount("log", ClusterLayout.LogVolumeNameOf(member), MemberPod.LogFolder);
+        VolumePreparation.Mount(pod, context.Layout, member);
         return job;
-
-        void Mount(string name, string claim, string path)
-        {
-            pod.Volumes!.Add(new V1Volume { Name = name, PersistentVolumeClaim = new() { ClaimName = claim } });
-            pod.Containers[0].VolumeMounts!.Add(new V1VolumeMount { Name = name, MountPath = path });
-        }
     }
 }
 

@@ -90,7 +90,7 @@ internal static class RestorePlans
     public static string InstructionOf(KvRestorePlan plan) =>
         $"{plan.Summary} To carry it out, set spec.confirm to {plan.Id} before {plan.ExpiresAt:u}.";
 
-    private static RestoreStep Offer(
+    public static RestoreStep Offer(
         RestoreContext context, string summary, long? revision, KvRestoreBasis? basis = null)
     {
         if (RestoreRevision.RefuseTooLow(context, revision) is { } refusal)

@@ -42,15 +42,19 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
     /// not restart either once they are stopped. A quota rejection is ignored unless a member's pod differs,
     /// because stopping the old members frees enough quota for a pod like theirs.</summary>
     /// <returns>Null if the pod would be accepted.</returns>
-    public async Task<RestoreStep?> TryPodAsync(RestoreContext context, string member, CancellationToken token)
+    public async Task<RestoreStep?> TryPodAsync(RestoreContext context, string member, CancellationToken token) =>
+        await TryPodAsync(context.Layout, context.View, member, token) is { } refused ? Rejected(refused) : null;
+
+    public async Task<KubernetesException?> TryPodAsync(
+        ClusterLayout layout, PlanContext view, string member, CancellationToken token)
     {
-        Rollout rollout = context.View.Rollout;
-        ClusterLayout layout = context.Layout.WithTemplate(rollout.NextFor(member)?.Settings) ?? context.Layout;
+        Rollout rollout = view.Rollout;
+        layout = layout.WithTemplate(rollout.NextFor(member)?.Settings) ?? layout;
         V1Pod trial = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false);
         (trial.Metadata.Name, trial.Metadata.GenerateName) = (null, member + "-");
         try
         {
-            IReadOnlyList<ObservedVolume> volumes = context.View.Observed.Volumes;
+            IReadOnlyList<ObservedVolume> volumes = view.Observed.Volumes;
             trial = await new DefaultMemory(client).AddAsync(trial, layout, volumes, token);
             await client.CreateAsync(
                 trial, new WriteOptions { DryRun = true, FieldManager = Names.FieldManager }, token);
@@ -58,9 +62,9 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         }
         catch (KubernetesException refused) when (refused.IsRefusal)
         {
-            bool differs = context.View.Members.Any(
+            bool differs = view.Members.Any(
                 each => each.Pod is { IsTerminating: false } pod && pod.Template != rollout.HashFor(member));
-            return refused.IsOverQuota && !differs ? null : Rejected(refused);
+            return refused.IsOverQuota && !differs ? null : refused;
         }
     }
 

@@ -114,8 +114,9 @@ public sealed class RestoreReconciler(
             if (step.Phase != restore.Status.Phase)
                 return AtOnce; // The cluster's status may have changed too.
             earlier.Add(restore);
+            TimeSpan pause = restore.Spec.From.Standby is null ? Recheck : Recheck / 2; // The source may be sealed.
             if (step.Phase != RestorePhase.AwaitingConfirmation || RestoreReader.IsConfirmed(restore))
-                again = restore.Status.ObservedGeneration == restore.Generation() ? again ?? Recheck : AtOnce;
+                again = restore.Status.ObservedGeneration == restore.Generation() ? again ?? pause : AtOnce;
         }
 
         return again;
@@ -153,6 +154,8 @@ public sealed class RestoreReconciler(
             return rejected;
         }
 
+        if (context.From.Standby is not null && RestoreReader.IsConfirmed(restore) && !context.View.Desired.IsPaused)
+            return Promotions.Commit(context);
         string awaited = RestoreChecks.Awaited(context.View, observed.Recovery.Source, observed.NeedsQuorumLoss) ??
             "the cluster to begin";
         return new RestoreStep(RestorePhase.AwaitingConfirmation, restore.Spec.Confirm switch
@@ -169,6 +172,13 @@ public sealed class RestoreReconciler(
         (V1KvRestore restore, ClusterRecord record) = (context.Restore, context.View.Observed.Record);
         if (record.Recovery?.RestoreUid == restore.Uid())
             return new RestoreStep(RestorePhase.Switching, context.Layout.Cluster.Status.Message ?? "");
+        if (RestoreReader.IsCommitted(restore) && RestoreReader.Read(restore) is var due &&
+            RestoreChecks.WhyVoid(context.View, due) is null &&
+            RestoreChecks.VolumeOf(context.View, due.Recovery) is not null)
+        {
+            return new RestoreStep(RestorePhase.Switching, restore.Status.Message ?? "");
+        }
+
         if (record.LastRecovery is not { } last || last.RestoreUid != restore.Uid())
         {
             return restore.Status.Phase == RestorePhase.Switching
@@ -192,6 +202,8 @@ public sealed class RestoreReconciler(
     {
         if (context.From.Survivor is not null)
             return RestorePlans.OfSurvivor(context);
+        if (context.From.Standby is not null)
+            return await AdmitPromotionAsync(context, token);
         V1KvSnapshot? snapshot = context.From.Snapshot is { Name: var name }
             ? await client.GetAsync<V1KvSnapshot>(name, context.Layout.Namespace, token)
             : null;
@@ -213,6 +225,20 @@ public sealed class RestoreReconciler(
         };
     }
 
+    private async Task<RestoreStep> AdmitPromotionAsync(RestoreContext context, CancellationToken token)
+    {
+        string member = SiteRules.VolumeOf(context.View)!.Member;
+        await StatusWriter.SaveAsync(client, context.Layout.Cluster, changed => Note(changed.Status), token);
+        return Promotions.Plan(context, member);
+
+        void Note(KvClusterStatus status)
+        {
+            status.NextMember = Math.Max(status.NextMember ?? 0, context.View.Desired.SerialOf(member) + 1);
+            status.Standby!.RestoreUid =
+                context.From.Standby!.Mode == PromotionMode.Drill ? null : context.Restore.Uid();
+        }
+    }
+
     /// <param name="step">Null for a restore that has already ended.</param>
     private async Task SaveAsync(V1KvRestore restore, RestoreStep? step, KvOldVolume[] old, CancellationToken token)
     {
@@ -228,6 +254,11 @@ public sealed class RestoreReconciler(
             (status.ObservedUid, status.StartedAt) = (restore.Uid(), status.StartedAt ?? now);
             status.EndedAt = RestoreReader.IsOver(changed) ? now : null;
             status.OldVolumes = old.Length > 0 ? old : null;
+            if (restore.Status is { Phase: RestorePhase.AwaitingConfirmation, Plan.SealRequest: not null } &&
+                step.Phase > RestorePhase.Done && restore.Status.ObservedUid == restore.Uid())
+            {
+                status.UnsealKey = SealRequest.KeyOf(restore);
+            }
         }
 
         status.Conditions = RestoreConditions.Of(changed, now);

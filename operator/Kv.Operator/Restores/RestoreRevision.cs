@@ -42,7 +42,7 @@ internal static class RestoreRevision
     }
 
     /// <summary>The sentences for the plan.</summary>
-    public static string Describe(KvRestoreBasis basis) =>
+    public static string Describe(KvRestoreBasis basis) => basis.NewRevision is null ? "" :
         $" The restored cluster begins at revision {basis.NewRevision}." + (basis.SafeRevision is { } safe
             ? $" That is below the default of {safe}, so the revision may go back. Clients that have seen a higher " +
                 "one would miss events until you restart them."

@@ -20,6 +20,8 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
             return Say("Unknown", "Suspended", "The schedule is suspended.");
         if (SchedulePlan.IsHibernated(cluster))
             return Say("Unknown", "Suspended", "The schedule is suspended while the cluster is hibernated.");
+        if (ClusterLayout.IsStandbyCluster(cluster))
+            return Say("Unknown", "Suspended", "The schedule is suspended until the standby is promoted.");
         if (keys.Lack(target.Recipients))
             return Say("False", "IdentityMismatch", keys.Mismatch);
         string cause = CauseOf(snapshots);

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
@@ -41,7 +42,7 @@ internal sealed partial record SchedulePlan(
         status.Since ??= now.UtcDateTime;
         status.Current = CurrentOf(status, snapshots, spec.Destination);
         status.LastSuccess = new[] { status.LastSuccess, BackupCondition.NewestOf(snapshots) }.Max();
-        bool isActive = spec.Suspend != true && !IsHibernated(cluster);
+        bool isActive = spec.Suspend != true && !IsHibernated(cluster) && !ClusterLayout.IsStandbyCluster(cluster);
         bool mayStart = isActive && status.Current is null && snapshots.All(SnapshotReport.IsOver);
         Start(cluster, cron, status, mayStart, now);
         DateTimeOffset? retry = null;

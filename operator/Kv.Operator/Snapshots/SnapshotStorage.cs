@@ -60,11 +60,12 @@ public sealed class SnapshotStorage
         FolderKeyOf(destination, @namespace, cluster + ".archive");
 
     /// <summary>The URL at which a Job or the archiver finds the cluster's archive.</summary>
-    public static string ArchiveUrlOf(ClusterLayout layout, SnapshotDestination destination)
+    public static string ArchiveUrlOf(
+        ClusterLayout layout, SnapshotDestination destination, string? @namespace = null, string? cluster = null)
     {
         var access = StoreAccess.Of(destination);
-        return new SnapshotStorage(
-            access, LocationOf(access, ArchiveKeyOf(destination, layout.Namespace, layout.Name))).Url;
+        string key = ArchiveKeyOf(destination, @namespace ?? layout.Namespace, cluster ?? layout.Name);
+        return new SnapshotStorage(access, LocationOf(access, key)).Url;
     }
 
     /// <summary>The location of a path below the folder of this snapshot's cluster.</summary>

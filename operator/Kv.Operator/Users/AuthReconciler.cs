@@ -69,7 +69,7 @@ public sealed class AuthReconciler(
             or KubernetesException { IsRefusal: true })
         {
             status.Message = problem.Message;
-            if (problem is not UserProblemException { Reason: UserStatus.Pending })
+            if (problem is not UserProblemException { Reason: UserStatus.Pending } || layout.IsStandby)
                 pause = Heartbeat / 2;
             await ReportWaitAsync(users, problem.Message, cancellationToken);
         }

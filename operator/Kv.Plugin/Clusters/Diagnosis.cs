@@ -31,6 +31,9 @@ internal static partial class Diagnosis
         ("Degraded", "True", true, ""),
         ("SpecValid", "False", true, ""),
         ("MemberUnreachable", "True", true, "If its node runs, check the NetworkPolicies, DNS and certificates."),
+        ("Following", "False", true, "Follow the message, and read the log of the standby's pod."),
+        ("Promotable", "False", false, "Correct this now, before you need the standby."),
+        ("SourceNotified", "False", false, "Allow writing below replaced/ in that archive, or remove spec.standby."),
         ("AuthorityLost", "True", false, "Give clients their new certificates, and the new CA."),
         ("StorageReady", "False", false, "Check the members' PVCs with kubectl describe pvc."),
         ("BackupReady", "False", false, "Run kubectl kv backups NAME, and correct the cause."),
@@ -115,7 +118,7 @@ internal static partial class Diagnosis
             string reason = condition.Text("reason");
             if (!cluster.Says(type, status) || reason is "Forming" or "Hibernated" or "NoneYet" or "Starting")
                 continue;
-            if (cluster.IsAsleep && reason == "Suspended")
+            if ((cluster.IsAsleep || cluster.Status.Text("phase") == "Standby") && reason is "Suspended" or "Standby")
                 continue;
 
             // Without a quorum, advice about a single member or about the number of members would be misleading.

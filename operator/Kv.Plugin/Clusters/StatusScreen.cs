@@ -95,6 +95,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
         JsonNode? status = cluster.Status;
         if (status.Time("observedAt") is { } observed)
             screen.Fact("Observed", $"{Screen.Age(now - observed)} ago; the operator renews this every 5m");
+        if (status.Time("standby.asOf") is { } asOf && status.At("clusterId") is null)
+            screen.Fact("Replayed", $"revision {status.Text("standby.revision")}, as of {Screen.Age(now - asOf)} ago");
         string release = status.Text("release") is { Length: > 0 } text ? $", release {text}" : "";
         screen.Fact("Version", status.Text("version") is { Length: > 0 } version ? $"etcd {version}{release}" : "-");
         if (status.At("tls") is { } tls)

@@ -9,27 +9,15 @@ namespace Kv.Plugin.Commands;
 /// <c>RestoreReconciler</c> describes the whole protocol.</summary>
 internal static class RestoreInPlace
 {
-    private const string Awaiting = "AwaitingConfirmation";
+    public const string Awaiting = "AwaitingConfirmation";
 
     /// <param name="from">The value of <c>spec.from</c>. The API server drops nulls.</param>
     public static async Task<int> RunAsync(Invocation run, JsonObject from, long? newRevision)
     {
-        var spec = new JsonObject { ["cluster"] = run.Name, ["from"] = from };
-        if (newRevision is not null)
-            spec["newRevision"] = newRevision; // An earlier CRD rejects the field even if it is null.
-        JsonNode created = await run.Kubectl.CreateAsync(new JsonObject
-        {
-            ["apiVersion"] = "kvoperator.io/v1",
-            ["kind"] = "KvRestore",
-            ["metadata"] = JsonPaths.Nest("generateName", $"{run.Name}-"),
-            ["spec"] = spec,
-        });
+        JsonNode created = await BeginAsync(run.Change, from, newRevision);
         string entity = $"{ClusterView.Restores}/{created.Name()}";
-        string plan = await AskAsync(run, entity, newRevision);
-        await run.Kubectl.RunAsync(
-            "patch", entity, "--type=merge", $"--patch={JsonPaths.Nest("spec.confirm", plan).ToJsonString()}");
         string withdrawal = $"kubectl delete kvr {created.Name()} -n {created.Text("metadata.namespace")}";
-        if (from["survivor"] is null)
+        if ((from["survivor"] ?? from["standby"]) is null)
             run.Screen.Line($"Until the restored cluster serves, {withdrawal} withdraws it.");
         JsonNode restore = await run.Change.FollowAsync(entity, HasEnded, "status.message");
         if (restore.Text("status.phase") != "Done")
@@ -41,30 +29,50 @@ internal static class RestoreInPlace
         return 0;
     }
 
-    private static bool HasEnded(JsonNode restore) => restore.At("status.endedAt") is not null;
+    /// <summary>Creates the KvRestore, and confirms its plan if the user agrees.</summary>
+    public static async Task<JsonNode> BeginAsync(ClusterChange change, JsonObject from, long? newRevision)
+    {
+        var spec = new JsonObject { ["cluster"] = change.Name, ["from"] = from };
+        if (newRevision is not null)
+            spec["newRevision"] = newRevision; // An earlier CRD rejects the field even if it is null.
+        JsonNode created = await change.Kubectl.CreateAsync(new JsonObject
+        {
+            ["apiVersion"] = "kvoperator.io/v1",
+            ["kind"] = "KvRestore",
+            ["metadata"] = JsonPaths.Nest("generateName", $"{change.Name}-"),
+            ["spec"] = spec,
+        });
+        string entity = $"{ClusterView.Restores}/{created.Name()}";
+        string plan = await AskAsync(change, entity, newRevision);
+        await change.Kubectl.RunAsync(
+            "patch", entity, "--type=merge", $"--patch={JsonPaths.Nest("spec.confirm", plan).ToJsonString()}");
+        return created;
+    }
+
+    public static bool HasEnded(JsonNode restore) => restore.At("status.endedAt") is not null;
 
     /// <summary>Waits for the plan and asks the user to confirm it. If the user declines or interrupts, or the restore
     /// ends without a plan, the KvRestore is deleted, because it may hold a volume and delay the next restore. If only
     /// the wait times out, the KvRestore is left running.</summary>
     /// <returns>The ID of the plan that the user has confirmed.</returns>
-    private static async Task<string> AskAsync(Invocation run, string entity, long? newRevision)
+    private static async Task<string> AskAsync(ClusterChange change, string entity, long? newRevision)
     {
         JsonNode? restore = null;
         try
         {
-            restore = await run.Change.FollowAsync(
+            restore = await change.FollowAsync(
                 entity, each => HasEnded(each) || each.Text("status.phase") == Awaiting, "status.message");
             if (HasEnded(restore))
                 throw new PluginException(restore.Text("status.message"));
             if (newRevision is not null && (long?)restore.At("status.basis.newRevision") != newRevision)
                 throw new PluginException("the operator ignores --new-revision. Upgrade it and its CRDs first");
-            run.Screen.Line(restore.Text("status.plan.summary"), Tone.Bad);
-            await run.Change.ConfirmAsync();
+            change.Screen.Line(restore.Text("status.plan.summary"), Tone.Bad);
+            await change.ConfirmAsync();
             return restore.Text("status.plan.id");
         }
-        catch (Exception) when (restore is not null || run.Interrupted.IsCancellationRequested)
+        catch (Exception) when (restore is not null || change.Kubectl.Interrupted.IsCancellationRequested)
         {
-            await (run.Kubectl with { Interrupted = default }).RunAsync("delete", entity, "--ignore-not-found");
+            await (change.Kubectl with { Interrupted = default }).RunAsync("delete", entity, "--ignore-not-found");
             throw;
         }
     }

@@ -2,6 +2,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
+using Kv.Interop.Tests.Wire;
 using Kv.Testing;
 using static System.StringComparison;
 using static Kv.Interop.Tests.Snapshots.Stores.BackupTool;
@@ -35,8 +36,12 @@ public sealed class StandbyCommandTests : IDisposable
         foreach (string line in new[] { "put a old", $"put a new --lease={lease}", "role add app" })
             (await CtlAsync(source, line)).MustSucceed();
         (await ArchiveAsync("seal", Seal, $"--endpoints={source.Url}")).MustSucceed();
-        foreach (string line in new[] { "alarm disarm", "del a", "role add late", $"lease keep-alive --once {lease}" })
+        foreach (string line in new[] { "alarm disarm", "del a", "role add late" })
             Assert.Contains("seal", (await CtlAsync(source, line)).Errors, Ordinal);
+        using var client = new ApiClient(source.Url);
+        ApiException unrenewed = await Assert.ThrowsAsync<ApiException>(() => client.CallAsync<LeaseKeepAliveResponse>(
+            "Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = Convert.ToInt64(lease, 16) }));
+        Assert.Contains("sealed", unrenewed.Message, Ordinal);
         await standby.UntilAsync(status => status["seal"] is not null);
         Assert.Contains("kv_standby_revision 3\n", await standby.GetAsync("/metrics"), Ordinal);
         Assert.Equal(0, await standby.StopAsync());

@@ -7,6 +7,7 @@ using Kv.Files;
 using Kv.Node.Tests.Replication;
 using Kv.Raft;
 using Kv.Replication;
+using Kv.Server.Calls;
 using Kv.Store;
 using Kv.Testing;
 using Kvoperator;

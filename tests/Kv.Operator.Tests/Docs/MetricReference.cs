@@ -22,9 +22,9 @@ internal static partial class MetricReference
 
         ## Archiver
 
-        The archiver serves `/metrics` at the address in `--listen`.
+        The archiver and a standby serve `/metrics` at the address in `--listen`.
 
-        {TableOf("node/Kv.Backup")}
+        {TableOf("node/Kv.Backup", "node/Kv.Tools")}
 
         ## Operator
 

@@ -25,6 +25,7 @@ public sealed class StagedAlertTests(MonitoredSandbox site) : IClassFixture<Moni
         ["KvClusterBlocksDrain"] = "kube-state-metrics, which reports the budgets, is not installed",
         ["KvClusterArchiveGap"] = "takes more log than five segments while the destination is down",
         ["KvClusterArchiveUnverified"] = "takes a damaged archive and the hour until the next trial restore",
+        ["KvClusterStandbyNotReady"] = "takes a second site; SwitchoverScenarios produces its conditions",
         ["KvMemberDataUnchecked"] = "takes two days",
         ["KvMemberRepaired"] = "takes a damaged disk",
         ["KvMemberFileDamaged"] = "takes a damaged disk",

@@ -22,6 +22,8 @@ internal static class FailureScenarios
             harness.Members.Silent.Add("demo-0");
             harness.Members.Silent.Add("demo-1");
         })),
+        ("a standby", async () => (await SitePair.StartAsync()).Standby),
+        ("a replaced source", async () => (await (await SitePair.StartAsync()).SwitchAsync()).Source),
         ("one of three silent", () => AfterAsync(3, Long, harness => harness.Members.Silent.Add("demo-1"))),
         ("all volumes gone", () => AfterAsync(2, Long, harness =>
         {

@@ -96,6 +96,9 @@ public sealed class Harness : IDisposable
     /// <summary>If set, each pass also runs the controller of the users.</summary>
     internal SimulatedAuth? Auth { get; set; }
 
+    /// <summary>If set, each pass also runs the controller of standbys and seals.</summary>
+    internal SimulatedSite? Site { get; set; }
+
     public int Deaths { get; private set; }
 
     public V1KvCluster? Cluster => Api.All<V1KvCluster>().SingleOrDefault();
@@ -181,6 +184,8 @@ public sealed class Harness : IDisposable
         try
         {
             TimeSpan? again = await reconciler.ReconcileAsync("default", "demo", CancellationToken.None);
+            if (Site is not null)
+                await Site.PassAsync(reconciler, cached, new Listener(Events));
             await new RestoreReconciler(Api, cached, reconciler, new Listener(Events), new OperatorDefaults(), Clock)
                 .ReconcileAsync("default", "demo", CancellationToken.None);
             if (Archive is not null)
@@ -206,6 +211,7 @@ public sealed class Harness : IDisposable
     /// <summary>Advances the simulation by one tick.</summary>
     public void Tick()
     {
+        Site?.Tick();
         Kubelet.Tick();
         Members.Tick();
         Snapshots.Tick();

@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Archives;
 using Kv.Operator.Objects;
+using Kv.Operator.Sites;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Planning;
 using Kv.Operator.Trust;
@@ -93,7 +94,8 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
             !IsOurs(there) && !IsOurTool(there) && !call.What.StartsWith("create", StringComparison.Ordinal);
         bool isResumed = call is { Before: V1PersistentVolumeClaim old, After: V1PersistentVolumeClaim taken } &&
             IsOurs(taken) && old.GetAnnotation(Names.ClusterUid) is not null &&
-            old.GetAnnotation(Names.Removed) is null && old.GetAnnotation(Names.Fenced) is null;
+            old.GetAnnotation(Names.Removed) is null &&
+            (old.GetAnnotation(Names.Fenced) is null || old.GetAnnotation(Names.Standby) is not null);
         bool isHandedOver = call is { Before: V1Service service, After: not null } &&
             service.GetAnnotation(Names.HandOverTo) == "demo";
         bool wasIssued = call is { Before: V1Secret secret, After: not null } &&
@@ -107,7 +109,7 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
     /// only an owner reference.</summary>
     private bool IsOurTool(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
         entity is V1KvRestore or V1KvUser || entity.GetAnnotation(Names.User) is not null ||
-        ((entity is V1Job || entity.GetLabel(ArchiverPod.Label) is not null) &&
+        ((entity is V1Job || (entity.GetLabel(ArchiverPod.Label) ?? entity.GetLabel(StandbyPod.Label)) is not null) &&
             entity.OwnerReferences() is [{ } owner] && (owner.Uid == ClusterUid || owner.Kind == "KvRestore"));
 
     /// <summary>What a backup tool has restored may be adopted, and such a pod may be stopped. Unmarked claims may be
@@ -142,8 +144,8 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
         _created[key] = _created.GetValueOrDefault(key) + 1;
         if (made is not V1Pod { Spec.Containers: [{ Args: { } args }] })
             return;
-        if (args is ["data", "inspect", ..] or ["archive", "run", ..])
-            return; // It starts no member, and changes nothing on a volume.
+        if (args is ["data", "inspect", ..] or ["archive", "run" or "follow", ..])
+            return; // It starts no member, and changes no member's volume.
         V1KvCluster cluster = api.All<V1KvCluster>().Single();
         DemandSnapshot((V1Pod)made, cluster);
         bool forms = args.Contains("--initial-cluster-state=new");

@@ -18,6 +18,10 @@ internal sealed class SimulatedArchive : IArchiverClient
         world.Change(cluster => cluster.Spec.Archive = new ArchiveSpec { Destination = SnapshotHarness.ToS3() });
     }
 
+    public bool IsReplaced { get; set; }
+
+    public IEnumerable<V1Job> Ran => _jobs.Ran;
+
     /// <summary>Each pass has a new controller, as after a crash.</summary>
     public Task PassAsync() =>
         _jobs.CreateArchiveReconciler(this).ReconcileAsync("default", "demo", CancellationToken.None);
@@ -40,5 +44,6 @@ internal sealed class SimulatedArchive : IArchiverClient
             From = _began,
             Until = _world.Clock.GetUtcNow().UtcDateTime,
             UntilRevision = 41,
+            Replaced = IsReplaced,
         });
 }

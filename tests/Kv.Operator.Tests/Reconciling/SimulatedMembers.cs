@@ -39,6 +39,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
 
     public List<ObservedAlarm> Alarms { get; } = [];
 
+    public SortedSet<string> SealIds { get; } = [];
+
     /// <summary>The sizes of unusually large databases. Defragmentation reduces them.</summary>
     public Dictionary<string, long> StoreBytes { get; } = [];
 
@@ -135,7 +137,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     /// <summary>Acknowledges a client's write if a quorum serves. Every member that runs stores it.</summary>
     public void Write()
     {
-        if (!Serves())
+        if (!Serves() || SealIds.Count > 0)
             return;
         _lastWrite++;
         Revision++;
@@ -343,6 +345,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
     public Task DisarmAsync(MemberEndpoint member, ObservedAlarm alarm, CancellationToken cancellationToken) =>
         Change("disarm", () => Alarms.Remove(alarm));
 
+    public Task SealAsync(MemberEndpoint member, string id, bool isSealed, CancellationToken cancellationToken) =>
+        Change($"{(isSealed ? "seal" : "lift")} {id}", () => _ = isSealed ? SealIds.Add(id) : SealIds.Remove(id));
+
     /// <summary>An original etcd member may be removed only on request, after all new members have joined, and when it
     /// is not the leader.</summary>
     private void DemandFinal(MemberListItem line)
@@ -415,6 +420,7 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             Version = isEtcd ? EtcdVersion : VersionOf(member),
             Release = isEtcd ? "" : ReleaseOf(member),
             CheckedAt = CheckedAt,
+            Seal = isEtcd || ReleaseOf(member) == "10.3.0" ? null : SealIds.Min ?? Seals.None,
             PortUsers = isEtcd || HidesClients ? null : [.. Clients],
         };
         return new MemberReport(answer, serves ? [.. Lines] : null, Alarms.Count > 0) { IsAuthEnabled = NeedsLogin };

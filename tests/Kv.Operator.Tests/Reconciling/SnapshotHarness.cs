@@ -250,6 +250,7 @@ internal sealed class SnapshotHarness : IDisposable
             "latest" or "check" or "list" when HasEarlierImage => "Unrecognized command",
             "copy" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), Kept.ContainsKey(ValueOf(args, "--from"))),
             "verify" => ArchiveResult,
+            "mark-replaced" => "{}",
             "check" => MissingRights,
             "list" => List(ValueOf(args, "--in"), args.Any(IsAfter) ? ValueOf(args, "--after") : ""),
             "latest" => Latest(ValueOf(args, "--in"), ValueOf(args, "--before")),

@@ -53,6 +53,8 @@ public sealed class ScenarioFixture : IAsyncLifetime
 
     internal Kubectl Kubectl { get; private set; } = null!;
 
+    internal string KubeconfigPath => _sandbox?.KubeconfigPath ?? Foreign();
+
     internal string Space { get; init; } = $"kv-scenarios-{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
 
     /// <summary>False if the test installs an operator itself.</summary>

@@ -24,6 +24,7 @@
   expr: >-
     max by (namespace, kvcluster) (kvcluster_ready) == 0
     unless on (namespace, kvcluster) kvcluster_condition{type=~"Paused|Hibernated"} == 1
+    unless on (namespace, kvcluster) kvcluster_condition{type="Following"}
   for: 30m
   labels: { severity: warning }
   annotations:
@@ -126,6 +127,15 @@
     summary: "A trial restore of the archive of cluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has failed."
     description: >-
       The archive may not restore when it is needed. Check the ArchiveVerified condition.
+- alert: KvClusterStandbyNotReady
+  expr: max by (namespace, kvcluster, type) (kvcluster_condition{type=~"Following|Promotable"}) == 0
+  for: 10m
+  labels: { severity: warning }
+  annotations:
+    summary: "The standby {{ $labels.namespace }}/{{ $labels.kvcluster }} is not ready to take over."
+    description: >-
+      It is behind its source, the source is silent, or a promotion would lack something. Check its {{ $labels.type }}
+      condition.
 - alert: KvClusterPausedTooLong
   expr: max by (namespace, kvcluster) (kvcluster_condition{type="Paused"}) == 1
   for: 24h

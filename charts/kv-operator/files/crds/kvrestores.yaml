@@ -49,6 +49,9 @@ spec:
             - cluster
             - from
             properties:
+              callOff:
+                description: Withdraws the restore, as its deletion would. A switchover then shows status.unsealKey.
+                type: boolean
               cluster:
                 description: Name of the KvCluster whose data is replaced, in the same namespace. Cannot be changed later.
                 type: string
@@ -113,6 +116,19 @@ spec:
                         minLength: 1
                         maxLength: 253
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+                  standby:
+                    description: Promotes a standby. Once the KvRestore is Switching, that cannot be withdrawn.
+                    type: object
+                    required:
+                    - mode
+                    properties:
+                      mode:
+                        description: "Switchover waits until the standby matches the source's seal, and loses nothing. Forced takes what the standby has, and raises the revision. Drill is like Forced, but does not mark the source as replaced."
+                        type: string
+                        enum:
+                        - Switchover
+                        - Forced
+                        - Drill
                   survivor:
                     description: Rebuilds a cluster that has lost its quorum from one of its members.
                     type: object
@@ -124,8 +140,8 @@ spec:
                         maxLength: 63
                         pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
                 x-kubernetes-validations:
-                - message: set exactly one of snapshot, archive, survivor and oldVolumes in spec.from
-                  rule: "(has(self.snapshot) ? 1 : 0) + (has(self.archive) ? 1 : 0) + (has(self.survivor) ? 1 : 0) + (has(self.oldVolumes) ? 1 : 0) == 1"
+                - message: set exactly one of snapshot, archive, survivor and oldVolumes in spec.from, or standby
+                  rule: "(has(self.snapshot) ? 1 : 0) + (has(self.archive) ? 1 : 0) + (has(self.survivor) ? 1 : 0) + (has(self.oldVolumes) ? 1 : 0) + (has(self.standby) ? 1 : 0) == 1"
               newRevision:
                 description: The revision with which the restored cluster begins. It must be above that of the restored data. The plan warns if clients may have seen it. By default, it is above all that they have seen. Cannot be changed later.
                 type: integer
@@ -258,6 +274,9 @@ spec:
                     description: Revision of the restored data. All later writes are discarded. Unset if it is not known.
                     type: integer
                     format: int64
+                  sealRequest:
+                    description: "In a switchover, the value for the source's annotation kvoperator.io/seal."
+                    type: string
                   summary:
                     description: The plan in words.
                     type: string
@@ -269,6 +288,9 @@ spec:
                 description: Time when the operator first saw the KvRestore.
                 type: string
                 format: date-time
+              unsealKey:
+                description: "The value for the source's annotation kvoperator.io/unseal, once a switchover can never promote."
+                type: string
         x-kubernetes-validations:
         - message: a KvRestore needs spec.cluster and spec.from
           rule: has(self.spec)

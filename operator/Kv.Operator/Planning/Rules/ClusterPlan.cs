@@ -40,6 +40,9 @@ public static class ClusterPlan
         // Nothing else may change the cluster during a recovery.
         new("recover quorum", ProgressReason.Recovering, RecoveryRules.Recover),
 
+        // Only a recovery gives a standby its first member.
+        new("stand by", ProgressReason.Standby, SiteRules.StandBy),
+
         // Otherwise the next rule would start a second cluster.
         new("rebuild status", ProgressReason.Recalling, FormationRules.RebuildStatus),
 
@@ -208,6 +211,9 @@ public static class ClusterPlan
 
         // The members have the settings with which they last served.
         new("report failed rollout", ProgressReason.Rolling, TemplateRules.ReportFailure),
+
+        // Such a cluster is still maintained, because it may be needed again.
+        new("report seal", ProgressReason.Recovering, SiteRules.Report),
     ];
 
     /// <summary>Waits for others. A problem that is known from elsewhere is reported instead.</summary>

@@ -153,6 +153,7 @@ public static class RecoveryRules
     private static ClusterAction End(PlanContext context, RecoveryRecord recovery) =>
         context.Desired.Request?.Text == recovery.Request
             ? new ClusterAction.DropRequest(recovery.Request, "The recovery is complete.")
+            : recovery.Source == RecoverySource.Standby ? new ClusterAction.EndRecovery("The standby was promoted.")
             : new ClusterAction.EndRecovery(
                 $"Recovered from {recovery.DescribeSource()}. The volumes of the " +
                 $"{(recovery.Source == RecoverySource.Survivor ? "other" : "old")} members are retained.");

@@ -4,6 +4,8 @@ namespace Kv.Operator.Planning.Rules;
 /// checks while it prepares the restore, and the planner runs them again before it stops a member.</summary>
 public static class RestoreChecks
 {
+    public const string IsSealed = "The cluster is sealed, and a restore would let it accept writes again.";
+
     /// <summary>How long a plan can be confirmed.</summary>
     public static readonly TimeSpan PlanLife = TimeSpan.FromMinutes(30);
 
@@ -14,6 +16,8 @@ public static class RestoreChecks
         RecoveryRecord recovery = restore.Recovery;
         if (record.ClusterId != restore.ClusterId || context.NextRecoveryNumber != recovery.Number)
             return "The cluster has been restored or replaced in the meantime.";
+        if (context.Desired.Seal is not null)
+            return IsSealed;
 
         // An expiry far in the future means that the clock was set back.
         if (restore.ExpiresAt - context.Now is { } left && (left <= TimeSpan.Zero || left > 2 * PlanLife))

@@ -2,12 +2,12 @@ using Kv.Primitives;
 using Kv.Store;
 using Kvoperator;
 
-namespace Kv.Replication;
+namespace Kv.Server.Calls;
 
 /// <summary>Supplies the hashes with which a standby checks its replay, for one stream of the log. A compaction's hash
 /// costs nothing. Without compactions the store is hashed now and then, and a sealed store is hashed at once.</summary>
 /// <param name="run">Computes a hash, usually on another thread.</param>
-public sealed class FeedFacts(StoreParts store, TimeProvider time, Func<Func<KeyValueHash>, Task<KeyValueHash>> run)
+internal sealed class FeedFacts(StoreParts store, TimeProvider time, Func<Func<KeyValueHash>, Task<KeyValueHash>> run)
     : IAsyncDisposable
 {
     /// <summary>Makes the period grow with the database, so that the average cost does not.</summary>

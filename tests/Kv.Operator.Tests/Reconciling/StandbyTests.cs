@@ -1,0 +1,156 @@
+using k8s.Models;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Tests.Plugin;
+using Kv.Testing;
+using static System.StringComparison;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+[Quick]
+public sealed class StandbyTests
+{
+    [Fact]
+    public async Task No_change_of_the_spec_promotes_and_a_recreated_standby_keeps_its_volume()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        KvClusterSpec spec = KubernetesJson.Clone(pair.Standby.Cluster!.Spec);
+        string screen = PluginTests.StatusOf(pair.Standby.Cluster, pair.Standby.Clock.GetUtcNow());
+        Assert.DoesNotContain("Fault", screen, Ordinal);
+
+        pair.Standby.Change(cluster => (cluster.Spec.Standby, cluster.Status) = (null, new KvClusterStatus()));
+        await pair.StepAsync(10);
+        Assert.Equal("Standby", pair.Standby.Cluster.Status.Phase);
+        await pair.Standby.DeleteAsync();
+        pair.Standby.Apply(spec);
+        await pair.UntilReadyAsync();
+
+        Assert.Equal("demo-standby", Assert.Single(pair.Standby.Api.All<V1Pod>()).Name());
+        Assert.Equal(1, pair.Standby.Invariants.CreatedOf<V1PersistentVolumeClaim>());
+    }
+
+    [Fact]
+    public async Task A_promoted_cluster_resumes_from_its_old_manifest_and_the_way_back_keeps_the_volumes()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        await pair.SwitchAsync();
+        V1KvCluster promoted = KubernetesJson.Clone(pair.Standby.Cluster!);
+
+        await pair.Standby.DeleteAsync();
+        pair.Source.Clock.Advance(pair.Standby.Clock.GetUtcNow() - pair.Source.Clock.GetUtcNow());
+        pair.Standby.Apply(promoted.Spec);
+        await pair.UntilAsync(pair.Standby.IsInDesiredState);
+        await pair.TurnAroundAsync();
+
+        Assert.Equal(promoted.Status.ClusterId, pair.Source.Cluster!.Status.ClusterId);
+        Assert.Equal("data-demo-0", Assert.Single(pair.Standby.Cluster!.Status.OldVolumes!).Name);
+    }
+
+    [Theory]
+    [InlineData(PromotionMode.Forced, "will be lost", "Replaced")]
+    [InlineData(PromotionMode.Drill, "leaves the source alone", "AllMembersServe")]
+    public async Task A_promotion_without_a_seal_raises_the_revision(PromotionMode mode, string plan, string source)
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        pair.Standby.Site!.Reports = status => status with { State = StandbyState.SourceSilent };
+        await pair.AskAsync(PromotionMode.Switchover);
+        Assert.Equal(RestorePhase.Refused, pair.Restore.Status.Phase);
+
+        await pair.AskAsync(mode);
+        await pair.UntilAsync(pair.Standby.IsInDesiredState);
+        await pair.StepAsync(5);
+
+        Assert.Contains(plan, pair.Restore.Status.Plan!.Summary, Ordinal);
+        Assert.True(pair.Standby.Members.Revision > pair.Source.Members.Revision + 1_000_000);
+        Assert.Equal(source, SitePair.ReasonOf(pair.Source, "Degraded"));
+        await pair.AskAsync(mode);
+        Assert.Equal(RestorePhase.Refused, pair.Restore.Status.Phase);
+    }
+
+    [Fact]
+    public async Task Only_its_key_lifts_a_seal_and_an_old_request_does_not_set_it_again()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        await pair.AskAsync(PromotionMode.Switchover, confirms: false);
+        pair.Seal();
+        await pair.UntilAsync(() => pair.IsSealed);
+
+        pair.Source.Members.Silent.Add("demo-0");
+        pair.Source.Change(cluster => cluster.Status = new KvClusterStatus());
+        await pair.StepAsync(5);
+        pair.Source.Members.Silent.Clear();
+        pair.Annotate(Names.Seal, null);
+        pair.Annotate(Names.Unseal, pair.Source.Members.SealIds.Min);
+        await pair.StepAsync(5);
+        pair.Source.Restores.Ask("back", SimulatedRestores.Daily);
+        await pair.StepAsync(2);
+        Assert.True(pair.IsSealed && !pair.IsPromoted);
+        Assert.Contains("is sealed", pair.Source.Restores["back"].Status.Message, Ordinal);
+
+        pair.CallOff();
+        await pair.StepAsync();
+        pair.Annotate(Names.Unseal, pair.Restore.Status.UnsealKey);
+        await pair.UntilAsync(() => !pair.IsSealed);
+        pair.Annotate(Names.Unseal, null);
+        pair.Seal();
+        await pair.StepAsync(5);
+        Assert.False(pair.IsSealed || pair.IsPromoted);
+    }
+
+    [Fact]
+    public async Task A_committed_switchover_gives_no_key()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        await pair.AskAsync(PromotionMode.Switchover);
+        pair.Seal();
+        await pair.UntilAsync(() => pair.Restore.Status.Phase == RestorePhase.Switching);
+
+        pair.CallOff();
+        await pair.UntilAsync(pair.Standby.IsInDesiredState);
+
+        Assert.Equal((RestorePhase.Done, null), (pair.Restore.Status.Phase, pair.Restore.Status.UnsealKey));
+    }
+
+    [Theory]
+    [InlineData("before 10.4.0")]
+    [InlineData("does not answer")]
+    public async Task A_seal_is_refused_while_a_member_cannot_be_sealed(string cause)
+    {
+        using SitePair pair = await SitePair.StartAsync(replicas: 3);
+        await pair.AskAsync(PromotionMode.Switchover);
+        if (cause == "does not answer")
+            pair.Source.Members.Silent.Add("demo-2");
+        else
+            pair.Source.Api.Change<V1Pod>("demo-2", pod => pod.Spec.Containers[0].Image = "kv-node:10.3.0");
+
+        pair.Seal();
+        await pair.StepAsync(3);
+
+        Assert.Matches($"demo-2 cannot be sealed.*{cause}", pair.Source.Cluster!.Status.Seal!.Message);
+        Assert.False(pair.IsSealed);
+    }
+
+    [Fact]
+    public async Task A_standby_says_what_a_promotion_would_lack()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        (string Reason, Func<StandbyStatus, StandbyStatus?> Report)[] cases =
+        [
+            ("NoData", data => data with { State = StandbyState.HashMismatch }),
+            ("NoSpace", data => data with { DbSize = 1L << 40 }),
+            ("LoginMissing", data => data with { IsAuthEnabled = true }),
+            ("UsersMissing", data => data with { KvUsers = 1 }),
+            ("WithWarnings", data => data with { Authorities = "ABCD" }),
+        ];
+        foreach ((string reason, Func<StandbyStatus, StandbyStatus?> report) in cases)
+        {
+            pair.Standby.Site!.Reports = report;
+            await pair.StepAsync();
+            Assert.Equal(reason, SitePair.ReasonOf(pair.Standby, "Promotable"));
+        }
+
+        pair.Standby.Api.Forbids = entity => entity is V1Pod ? "a policy" : null;
+        await pair.StepAsync();
+        Assert.Equal("NotAllowed", SitePair.ReasonOf(pair.Standby, "Promotable"));
+    }
+}
