@@ -39,7 +39,7 @@ public static class StatusReport
         status.ReadyReplicas = context.Members.Count(
             member => (member.IsHealthy || step.IsLockedOut) && member.Pod?.ReadySince is not null);
         status.Selector = string.Join(',', layout.Selector().Select(label => $"{label.Key}={label.Value}"));
-        status.Image = layout.Images.Settle(context);
+        status.Image = layout.IsStandby ? layout.Images.ForMembers : layout.Images.Settle(context);
         status.Version = OldestOf(status.Members.Select(line => line.Version)) ?? status.Version;
         status.Release = ReleaseOf(status.Members);
         status.DataVersion =
@@ -174,7 +174,10 @@ public static class StatusReport
         if (layout.Spec.Storage.Quota is not null)
             return null;
         ObservedVolume[] volumes =
-            [.. observation.Observed.Volumes.Where(volume => volume is { IsOurs: true, IsRetained: false })];
+        [
+            .. observation.Observed.Volumes
+                .Where(volume => volume.IsOurs && (!volume.IsRetained || (volume.IsStandby && layout.IsStandby))),
+        ];
         bool haveGrown = volumes.All(volume => volume.CapacityBytes >= layout.VolumeBytes);
         return before is null || (haveGrown && volumes.Length > 0)
             ? Math.Max(before ?? 0, layout.DefaultQuotaBytes) // volumes do not shrink

@@ -95,6 +95,22 @@ public sealed class BootstrapChangeTests(ApiServerFixture server) : IClassFixtur
         Assert.Equal("weekly", (await server.Client.GetAsync(path)).Text("spec", "bootstrap", "fromSnapshot", "name"));
     }
 
+    [Fact]
+    public async Task A_standby_has_no_bootstrap_and_stays_one_until_it_is_promoted()
+    {
+        const string Standby = """ "standby": { "destination": { "s3": { "bucket": "backups" } } } """;
+        string path = await server.ClusterAsync($"{{{Standby}}}");
+        Task RemoveAsync() => server.Client.MergeAsync(path, JsonFields.ParseObject("""{"spec":{"standby":null}}"""));
+
+        var both = await Assert.ThrowsAsync<ApiFaultException>(() => CreateAsync($"{Named}, {Standby}"));
+        var removed = await Assert.ThrowsAsync<ApiFaultException>(RemoveAsync);
+
+        Assert.Contains("cannot both be set", both.Message, StringComparison.Ordinal);
+        Assert.Contains("promote it with a KvRestore", removed.Message, StringComparison.Ordinal);
+        await server.Client.MergeAsync($"{path}/status", JsonFields.ParseObject("""{"status":{"clusterId":"c1"}}"""));
+        await RemoveAsync();
+    }
+
     private Task<string> CreateAsync(string bootstrap) =>
         server.ClusterAsync($$"""{ "replicas": 1, "bootstrap": {{bootstrap}} }""");
 }

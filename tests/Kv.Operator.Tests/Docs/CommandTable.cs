@@ -39,9 +39,6 @@ internal static class CommandTable
         ("docs/backup/restore.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/ArchiveTests.cs",
             "A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes")),
-        ("docs/backup/two-sites.md", Verification.Test(
-            "Kv.Operator.Tests/Scenarios/SwitchoverScenarios.cs",
-            "A_switchover_is_called_off_then_made_and_the_way_back_is_forced")),
         ("docs/standalone/standby.md", Verification.Test(
             "Kv.Interop.Tests/Archives/StandbyCommandTests.cs",
             "A_switchover_keeps_revisions_history_leases_and_users")),

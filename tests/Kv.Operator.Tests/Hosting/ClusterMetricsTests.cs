@@ -38,6 +38,30 @@ public sealed class ClusterMetricsTests
     }
 
     [Fact]
+    public void A_standby_shows_its_delay_and_its_state_and_is_no_outage()
+    {
+        using var metrics = new RuntimeMetrics();
+        V1KvCluster cluster = Demo();
+        cluster.Status = new KvClusterStatus
+        {
+            Standby = new() { AsOf = DateTime.UnixEpoch.AddSeconds(2), VerifiedAt = DateTime.UnixEpoch.AddSeconds(1) },
+            Conditions =
+            [
+                new() { Type = "Available", Status = "False", Reason = "Standby" },
+                new() { Type = "Following", Status = "True", Reason = "SourceIdle" },
+            ],
+        };
+        _ = new ClusterMetrics(metrics.Meter, () => [cluster], () => []);
+
+        string text = metrics.Exporter.Write();
+
+        Assert.Matches("kvcluster_standby_as_of_timestamp_seconds{.*} 2\n", text);
+        Assert.Matches("kvcluster_standby_verified_timestamp_seconds{.*} 1\n", text);
+        Assert.Matches("kvcluster_standby_following{.*SourceIdle.*} 1\n", text);
+        Assert.DoesNotContain("kvcluster_unavailable{", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_archive_shows_its_window_its_gap_and_its_trial_restore()
     {
         using var metrics = new RuntimeMetrics();

@@ -32,6 +32,7 @@ internal static class PageSamples
             ["open"] = (Of(Open(Healthy("demo"))), "can read all data"),
             ["full"] = (Of(Full(Healthy("demo"))) with { History = _ => Hour() }, "peak 1,500/s"),
             ["hibernated"] = (Of(Hibernated(Healthy("demo"))), "Hibernated"),
+            ["two-sites"] = (Of(Following(Healthy("demo"))), "Standby"),
             ["fifty"] = (Fifty(), "50 clusters"),
             ["events"] = (Of(Degraded(Healthy("demo"))) with { Events = [Event("demo", 2)] }, "Restarting pod demo-2."),
             ["many"] = (Many(), "No quorum"),
@@ -153,6 +154,15 @@ internal static class PageSamples
         (cluster.Status.Leader, cluster.Status.ReadyReplicas) = (null, 0);
         Set(cluster, "Available", "False", "Hibernated");
         Set(cluster, "Hibernated", "True", "Asleep");
+        return cluster;
+    }
+
+    private static V1KvCluster Following(V1KvCluster cluster)
+    {
+        (cluster.Status.Phase, cluster.Status.Message) = ("Standby", "The cluster is a standby.");
+        (cluster.Status.Leader, cluster.Status.ReadyReplicas, cluster.Status.Members) = (null, 0, []);
+        Set(cluster, "Available", "False", "Standby");
+        Set(cluster, "Following", "True", "Replaying");
         return cluster;
     }
 

@@ -16,8 +16,8 @@ public sealed class EventReasonTests
         DropRequest DropSnapshot EndAdoption EndRecovery EnterPhase EtcdIsAnother EtcdMismatch EtcdUnreachable
         EtcdUnsupported EtcdUntrusted FenceVolume ForeignObject Forget ForgetCluster GrowVolume HibernationBlocked
         InspectVolume InvalidSpec Join LatchCluster LetGo MarkVolume MembersChanged MoveLeader NotAllowed Nothing
-        OpenToClients Promote QuorumAtRisk QuorumLost Recall RecoveryFailed RecoveryRefused Remove RestartPod
-        RestoreFailed ResumeUncertain ResumeVolume RetainVolume RolloutStalled SkipSnapshot StoreFull SwitchTls
+        OpenToClients Promote QuorumAtRisk QuorumLost Recall RecoveryFailed RecoveryRefused Remove Replaced RestartPod
+        RestoreFailed ResumeUncertain ResumeVolume RetainVolume RolloutStalled Sealed SkipSnapshot StoreFull SwitchTls
         TakeCopy TakeInHand TakeLastSnapshot TakeSnapshot TlsChangeRefused UnexpectedMembers UnexpectedVersion
         UnsupportedVersion UpdatePeerUrl UpgradeSnapshotFailed
         UseVolume Wait

@@ -98,6 +98,18 @@ public sealed class StandbyTests
     }
 
     [Fact]
+    public async Task The_first_member_gets_the_image_and_the_quota_to_which_the_standby_was_changed()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+
+        pair.Standby.Change(cluster => (cluster.Spec.Image, cluster.Spec.Storage.Size) = ("other:next", "40Gi"));
+        await pair.StepAsync(6);
+
+        KvClusterStatus status = pair.Standby.Cluster!.Status;
+        Assert.Equal(("other:next", 30L << 30), (status.Image, status.DefaultQuota));
+    }
+
+    [Fact]
     public async Task A_committed_switchover_gives_no_key()
     {
         using SitePair pair = await SitePair.StartAsync();

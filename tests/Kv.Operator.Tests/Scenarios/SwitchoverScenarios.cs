@@ -28,7 +28,8 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
         Assert.Contains("holds no archive", await _plugin.ExpectAsync(1, "", switchover), Ordinal);
         await west.ChangeAsync("""{"standby":{"cluster":"east"}}""");
         await UntilPreparedAsync(west);
-        await CallOffAsync(east, switchover);
+        await SealAsync(east, west);
+        Assert.Contains("east accepts writes", await _plugin.RunAsync([.. switchover, "--call-off"]), Ordinal);
         long last = await PutAsync(east);
 
         await _plugin.RunAsync(switchover);
@@ -44,6 +45,31 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
         await west.UntilAsync("be replaced", now => now.Status.Conditions!.Any(c => c.Reason == "Replaced"));
     }
 
+    [Fact]
+    public async Task An_operator_without_seals_neither_lifts_one_nor_forms_a_cluster_from_a_standby()
+    {
+        Assert.SkipWhen(ScenarioFixture.IsForeign, "It replaces the operator's rights, which other tests share.");
+        _archive.PersistentVolumeClaim = new() { ClaimName = await site.NewClaimAsync("archive") };
+        await using ScenarioCluster north = await CreateAsync("north", standby: null);
+        await using ScenarioCluster south = await CreateAsync("south", new() { Cluster = "north" });
+        await SealAsync(north, south);
+        try
+        {
+            await site.InstallAsync(await ReleaseBuild.PreviousAsync("b47c1ac7"), ReleaseBuild.Current);
+            await north.UntilAsync("wait", now => now.Status.Conditions!.Any(each => each.Reason == "Corrupt"));
+            await south.UntilAsync("wait", now => now.Status.Conditions!.Any(each => each.Reason == "DataLost"));
+            Assert.Empty(south.Pods);
+        }
+        finally
+        {
+            await site.InstallAsync(ReleaseBuild.Current);
+        }
+
+        await north.UntilAsync("be sealed", now => now.Status.Conditions!.Any(each => each.Reason == "Sealed"));
+        await _plugin.RunAsync("switchover", "north", "--to-cluster=south", "--call-off");
+        Assert.Equal(2, await PutAsync(north));
+    }
+
     internal static Task UntilPreparedAsync(ScenarioCluster standby, TimeSpan? within = null) => standby.UntilAsync(
         "follow", now => ScenarioCluster.IsTrue(now, "Following") && ScenarioCluster.IsTrue(now, "Promotable"), within);
 
@@ -52,20 +78,18 @@ public sealed class SwitchoverScenarios(ScenarioFixture site) : IClassFixture<Sc
         ScenarioCluster.WaitTimeout)).Header.Revision;
 
     /// <summary>Seals by hand for a plan that is never confirmed, so that the standby cannot be faster.</summary>
-    private async Task CallOffAsync(ScenarioCluster source, string[] switchover)
+    private async Task SealAsync(ScenarioCluster source, ScenarioCluster standby)
     {
-        const string Manifest = """
-            { "apiVersion": "kvoperator.io/v1", "kind": "KvRestore", "metadata": { "name": "move" },
-              "spec": { "cluster": "west", "from": { "standby": { "mode": "Switchover" } } } }
+        string manifest = $$"""
+            { "apiVersion": "kvoperator.io/v1", "kind": "KvRestore", "metadata": { "name": "{{standby.Name}}" },
+              "spec": { "cluster": "{{standby.Name}}", "from": { "standby": { "mode": "Switchover" } } } }
             """;
-        await site.Kubectl.RunWithAsync(Manifest, "create", "-n", site.Space, "-f", "-");
+        await site.Kubectl.RunWithAsync(manifest, "create", "-n", site.Space, "-f", "-");
         string request = "";
         await site.UntilAsync("a plan", async () => (request = await site.Kubectl.RunAsync(
-            "get", "kvr/move", "-n", site.Space, "-o", "jsonpath={.status.plan.sealRequest}")) != "");
+            "get", $"kvr/{standby.Name}", "-n", site.Space, "-o", "jsonpath={.status.plan.sealRequest}")) != "");
         await source.AnnotateAsync(Names.Seal, request);
         await source.UntilAsync("be sealed", now => now.Status.Seal?.Step == SealStep.Sealed);
-
-        Assert.Contains("east accepts writes", await _plugin.RunAsync([.. switchover, "--call-off"]), Ordinal);
     }
 
     private async Task<ScenarioCluster> CreateAsync(string name, StandbySpec? standby)
