@@ -63,6 +63,7 @@ public sealed class StandbyCommandTests : IDisposable
     }
 
     [Fact]
+    [OutsideGate("StandbyTests replays and reopens sealed stores.")]
     public async Task A_seal_outlasts_restarts_and_a_move_to_etcd_but_is_not_set_on_etcd()
     {
         await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Ours]);
