@@ -21,7 +21,7 @@ internal sealed class SealHandler(AlarmStore alarms, RequestProposer log)
         if (Seals.IdOf(named) is not { } id || call.RequestHeaders.Get(Seals.Header) is null)
             throw Refusal("this alarm belongs to the seal of a switchover; call the switchover off instead");
 
-        IList<AlarmMember> raised = (await ProposeAsync(new AlarmRequest())).Response.Alarms;
+        AlarmMember[] raised = [.. (await ProposeAsync(new AlarmRequest())).Response.Alarms];
         var guard = new AlarmRequest(request) { MemberID = 0 };
         if (request.Action == AlarmAction.Deactivate)
         {
@@ -30,7 +30,7 @@ internal sealed class SealHandler(AlarmStore alarms, RequestProposer log)
             return await ProposeAsync(request);
         }
 
-        if (raised.Count > 0 && !raised.Contains(named))
+        if (raised.Length > 0 && !raised.Contains(named))
             throw Refusal("the cluster has an alarm or another seal");
         await ProposeAsync(request);
         return await ProposeAsync(guard);

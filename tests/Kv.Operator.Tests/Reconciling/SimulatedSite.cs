@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Archives;
 using Kv.Operator.Observing;
