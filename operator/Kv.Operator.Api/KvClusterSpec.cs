@@ -121,9 +121,7 @@ public sealed class KvClusterSpec : ApiModel
     public SchedulingSpec? Scheduling { get; set; }
 
     [ItemsMaximum(16)]
-    [Description(
-        "Zones in which the leader should run. A member elsewhere leads only while none of those can. A change " +
-        "restarts no pod.")]
+    [Description("Zones in which the leader should run. Any member can still be elected. A change restarts no pod.")]
     public IList<string>? PreferredLeaderZones { get; set; }
 
     [Description("Extra labels and annotations for the member pods.")]

@@ -72,7 +72,7 @@ internal sealed class Follower(RaftState state)
             Term = state.Term,
             Context = message.Context,
             Reject = state.Disk != DiskState.Healthy || state.Rank.IsLeaving,
-            Index = state.Rank.Priority,
+            Index = state.IsApplyBehind ? 0 : state.Rank.Priority,
         });
     }
 

@@ -47,10 +47,12 @@ internal sealed class PreferredHandover(RaftState state, Leader leader)
             return NodeId.None;
         _ticks = 0;
         _round++;
+        ulong due = _committedBefore;
+        (_committedBefore, state.IsApplyBehind) = (state.Log.Committed, state.Log.Applied < due);
         if (state.Role != RaftRole.Leader)
             return NodeId.None;
 
-        (Progress? highest, Progress? heir) = Survey();
+        (Progress? highest, Progress? heir) = Survey(due);
         AssignTurns(heir?.Priority ?? 0);
         state.Rank.Heir = heir is { Priority: > 0 } ? heir.Id : NodeId.None;
         ulong own = state.Rank.Priority;
@@ -76,13 +78,13 @@ internal sealed class PreferredHandover(RaftState state, Leader leader)
     }
 
     // Returns the follower with the highest priority, and the one among the steady. Equals take turns.
-    private (Progress? Highest, Progress? Heir) Survey()
+    private (Progress? Highest, Progress? Heir) Survey(ulong due)
     {
         (Progress? highest, Progress? heir) = (null, null);
         foreach (Progress member in state.Tracker.Members)
         {
             bool isSound = member is { HasAnswered: true, HasSlowDisk: false, State: ProgressState.Replicate }
-                && member.Match >= _committedBefore;
+                && member.Match >= due;
             member.SoundRounds = isSound ? Math.Min(member.SoundRounds + 1, SteadyRounds) : 0;
             member.HasAnswered = false;
             if (!IsOtherVoter(member))
@@ -96,7 +98,6 @@ internal sealed class PreferredHandover(RaftState state, Leader leader)
             }
         }
 
-        _committedBefore = state.Log.Committed;
         return (highest, heir);
     }
 

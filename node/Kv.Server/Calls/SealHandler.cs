@@ -19,7 +19,11 @@ internal sealed class SealHandler(AlarmStore alarms, RequestProposer log)
 
         // Scripts run "alarm disarm" after each defragmentation. That must not make two sites accept writes.
         if (Seals.IdOf(named) is not { } id || call.RequestHeaders.Get(Seals.Header) is null)
-            throw Refusal("this alarm belongs to the seal of a switchover; call the switchover off instead");
+        {
+            throw Refusal(
+                $"this alarm belongs to the seal {alarms.Seal} of a switchover; call the switchover off instead. On a "
+                + "restored copy, run 'kv-node archive seal --lift'");
+        }
 
         AlarmMember[] raised = [.. (await ProposeAsync(new AlarmRequest())).Response.Alarms];
         var guard = new AlarmRequest(request) { MemberID = 0 };
@@ -33,7 +37,11 @@ internal sealed class SealHandler(AlarmStore alarms, RequestProposer log)
         if (raised.Length > 0 && !raised.Contains(named))
             throw Refusal("the cluster has an alarm or another seal");
         await ProposeAsync(request);
-        return await ProposeAsync(guard);
+        Applied<AlarmResponse> guarded = await ProposeAsync(guard);
+        if (alarms.Seal is not null)
+            return guarded;
+        await ProposeAsync(new AlarmRequest(guard) { Action = AlarmAction.Deactivate });
+        throw Refusal("the seal was lifted meanwhile");
 
         Task<Applied<AlarmResponse>> ProposeAsync(AlarmRequest each) =>
             log.ProposeAsync<AlarmResponse>(new InternalRaftRequest { Alarm = each }, caller);

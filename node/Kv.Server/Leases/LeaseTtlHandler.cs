@@ -51,7 +51,7 @@ internal sealed class LeaseTtlHandler(
     public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(long id, ServerCallContext call)
     {
         var request = new LeaseTimeToLiveRequest { ID = id };
-        if (IsPrimary)
+        if (IsPrimary || log.IsSealed)
             return TimeToLiveHere(request);
         return await leader.AskAsync(
             () => Task.FromResult<LeaseTimeToLiveResponse?>(IsPrimary ? TimeToLiveHere(request) : null),
@@ -132,7 +132,7 @@ internal sealed class LeaseTtlHandler(
         var response = new LeaseTimeToLiveResponse { ID = request.ID, TTL = -1 };
         if (!expiryTracker.TryGetLifetime(request.ID, out LeaseLifetime life))
             return response;
-        response.TTL = life.RemainingTtl;
+        response.TTL = log.IsSealed ? life.GrantedTtl : life.RemainingTtl; // no member keeps the time then
         response.GrantedTTL = life.GrantedTtl;
         return response;
     }

@@ -22,8 +22,7 @@ internal static class StatusHeaders
     private const string Quotas = "kv-quotas";
 
     private static readonly string[] Names =
-        [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas, Preferred];
-        [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas, Seals.Header];
+        [Release, Clients, Writes, LastEntry, Checked, Repaired, Damaged, Hashes, Quotas, Seals.Header, Preferred];
 
     public static Metadata Request(Metadata? others) =>
         [.. others ?? [], .. Names.Select(name => new Metadata.Entry(name, "?"))];

@@ -23,6 +23,9 @@ internal sealed record SealRequest(string ClusterId, string Id, long ExpiresAt)
         null or "" => null,
         var text when text.StartsWith(Force, StringComparison.Ordinal) && Seals.IsId(text[Force.Length..]) =>
             text[Force.Length..],
+
+        // A standby can still be promoted by force after its switchover was called off.
+        _ when cluster.Status.Archive?.Replaced == true => null,
         var key => ShortHash.Of(key),
     };
 

@@ -194,6 +194,7 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
 
     /// <summary>Whether it knows that it is in a preferred zone; null if its release has no priorities.</summary>
     public bool? IsPreferred { get; init; }
+
     /// <summary>The ID of its seal, or "none"; null if its release knows no seals.</summary>
     public string? Seal { get; init; }
 

@@ -87,6 +87,8 @@ internal sealed class SealKeeper(IKubernetesClient client, IMemberClient calls, 
     {
         if (request.ClusterId != cluster.Status.ClusterId)
             return "The standby follows another cluster.";
+        if (view.Desired.IsReplaced)
+            return "Another standby has already replaced this cluster.";
         if (request.ExpiresAt < view.Now.ToUnixTimeSeconds())
             return "The request has expired.";
         if (cluster.Status.Recovery is not null || view.Desired.IsHibernated)

@@ -62,6 +62,14 @@ public sealed class SiteReconciler(
         if (!view.HasFormed && cluster.Status.Recovery is null)
             return await StandByAsync(layout, view, token);
         await _keeper.StopAsync(layout, token);
+
+        // A forced promotion may wait for more space.
+        if (!view.HasFormed && SiteRules.VolumeOf(view) is { } volume && await client.GetAsync<V1PersistentVolumeClaim>(
+            ClusterLayout.VolumeNameOf(volume.Member), @namespace, token) is { } claim)
+        {
+            await _keeper.GrowAsync(layout, claim, token);
+        }
+
         return cluster.Status is { Standby: not null, Recovery: null } ? await NotifyAsync(layout, token) : null;
     }
 

@@ -150,6 +150,9 @@ internal sealed class SiteCommands(ClusterChange source, ClusterChange standby)
 
     private async Task LiftAsync(string key, string seal)
     {
+        JsonNode to = await standby.Kubectl.GetAsync($"{ClusterView.Resource}/{standby.Name}");
+        if (to.Text("status.clusterId") != "" || to.At("status.recovery") is not null)
+            throw new PluginException("the standby has been promoted since, so the source stays sealed. Hibernate it");
         await source.AnnotateAsync("unseal", key);
         await source.FollowAsync(each => each.Status.Text("seal.step") is "Lifted" or "Refused" &&
             each.Status.Items("seal.calledOff").Any(id => id.Text() == seal));

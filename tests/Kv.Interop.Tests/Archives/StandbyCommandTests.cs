@@ -38,6 +38,7 @@ public sealed class StandbyCommandTests : IDisposable
         (await ArchiveAsync("seal", Seal, $"--endpoints={source.Url}")).MustSucceed();
         foreach (string line in new[] { "alarm disarm", "del a", "role add late" })
             Assert.Contains("seal", (await CtlAsync(source, line)).Errors, Ordinal);
+        Assert.Contains("remaining(600s)", (await CtlAsync(source, $"lease timetolive {lease}")).Output, Ordinal);
         using var client = new ApiClient(source.Url);
         ApiException unrenewed = await Assert.ThrowsAsync<ApiException>(() => client.CallAsync<LeaseKeepAliveResponse>(
             "Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = Convert.ToInt64(lease, 16) }));

@@ -30,7 +30,7 @@ public sealed class StandbyTests
     }
 
     [Fact]
-    public async Task A_promoted_cluster_resumes_from_its_old_manifest_and_the_way_back_keeps_the_volumes()
+    public async Task A_promoted_cluster_resumes_only_on_request_and_the_way_back_keeps_the_volumes()
     {
         using SitePair pair = await SitePair.StartAsync();
         await pair.SwitchAsync();
@@ -39,6 +39,8 @@ public sealed class StandbyTests
         await pair.Standby.DeleteAsync();
         pair.Source.Clock.Advance(pair.Standby.Clock.GetUtcNow() - pair.Source.Clock.GetUtcNow());
         pair.Standby.Apply(promoted.Spec);
+        await pair.UntilAsync(() => SitePair.ReasonOf(pair.Standby, "Ready") == "ResumeUncertain");
+        pair.Standby.Change(cluster => cluster.Spec.Storage.ResumeFrom = promoted.Status.ClusterId);
         await pair.UntilAsync(pair.Standby.IsInDesiredState);
         await pair.TurnAroundAsync();
 
@@ -95,6 +97,46 @@ public sealed class StandbyTests
         pair.Seal();
         await pair.StepAsync(5);
         Assert.False(pair.IsSealed || pair.IsPromoted);
+    }
+
+    [Fact]
+    public async Task A_sealed_source_keeps_its_image_and_after_a_forced_promotion_also_its_seal()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        await pair.AskAsync(PromotionMode.Switchover, confirms: false);
+        pair.Seal();
+        await pair.UntilAsync(() => pair.IsSealed);
+        pair.CallOff();
+        await pair.StepAsync();
+        string key = pair.Restore.Status.UnsealKey!;
+        await pair.AskAsync(PromotionMode.Forced);
+        await pair.UntilAsync(() => SitePair.ReasonOf(pair.Source, "Degraded") == "Replaced");
+
+        pair.Annotate(Names.Unseal, key);
+        pair.Source.Change(cluster => cluster.Spec.Image = "kv-node:10.3.0");
+        await pair.StepAsync(20);
+
+        Assert.True(pair.IsSealed);
+        V1Pod member = pair.Source.Api.All<V1Pod>().Single(pod => pod.Name() == "demo-0");
+        Assert.NotEqual("kv-node:10.3.0", member.Spec.Containers[0].Image);
+    }
+
+    [Fact]
+    public async Task A_promotion_that_cannot_start_takes_more_space_and_ends_with_its_volume()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        pair.Standby.Members.Silent.Add("demo-0");
+        await pair.AskAsync(PromotionMode.Forced);
+        await pair.UntilAsync(() => pair.Standby.Cluster!.Status.Recovery?.Step == "Seeding");
+
+        pair.Standby.Change(cluster => cluster.Spec.Storage.Size = "40Gi");
+        await pair.StepAsync(3);
+        V1PersistentVolumeClaim claim = Assert.Single(pair.Standby.Api.All<V1PersistentVolumeClaim>());
+        Assert.Equal("40Gi", $"{claim.Spec.Resources.Requests["storage"]}");
+        pair.Standby.Api.MarkDeleted<V1PersistentVolumeClaim>(claim.Name());
+
+        await pair.UntilAsync(() => pair.Restore.Status.Phase == RestorePhase.Failed);
+        await pair.UntilAsync(() => pair.Standby.Api.All<V1Pod>().Any(pod => pod.Name() == "demo-standby"));
     }
 
     [Fact]

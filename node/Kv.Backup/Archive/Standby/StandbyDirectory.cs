@@ -113,6 +113,8 @@ public sealed class StandbyDirectory(IDisk disk, string dataDirectory) : IDispos
                 $"the standby does not match the seal {seal}; let it follow until it reports that seal");
         }
 
+        // The same flags must not give the ID of an earlier cluster, which the archive may mark as replaced.
+        options = options with { Token = $"{options.Token}/{record.Timeline.ClusterId}" };
         var staged = new StagedRestore(disk, options, new SnapshotDecoding(null, () => null), freeBytesAt);
         if (!record.IsPromoted)
         {

@@ -14,6 +14,7 @@ public sealed class ArchiveUpkeep(
     private int _trimCount;
     private long _looks;
     private volatile bool _isReplaced;
+    private string? _markedId;
 
     /// <summary>Whether a standby has taken over from the cluster; null until that is known. Thread-safe.</summary>
     public bool? IsReplaced => Volatile.Read(ref _looks) > 0 ? _isReplaced : null;
@@ -41,7 +42,7 @@ public sealed class ArchiveUpkeep(
             // A replaced cluster is still archived, because it may have writes that the standby lacks. But it deletes
             // nothing: the moments before the promotion are only here.
             if (_looks % ArchiverOptions.IdleIntervals == 0)
-                await LookForMarkAsync(progress.Timeline, cancellationToken);
+                await LookForMarkAsync(_markedId ?? progress.Timeline.ClusterId, cancellationToken);
             _looks++;
             if (_isReplaced)
                 return;
@@ -61,12 +62,12 @@ public sealed class ArchiveUpkeep(
         }
     }
 
-    private async Task LookForMarkAsync(TimelineRecord timeline, CancellationToken token)
+    private async Task LookForMarkAsync(string clusterId, CancellationToken token)
     {
-        bool isMarked = await folder.Store.FindAsync(folder.ReplacedKey(timeline.ClusterId), token) is not null;
+        bool isMarked = await folder.Store.FindAsync(folder.ReplacedKey(clusterId), token) is not null;
         if (isMarked && !_isReplaced)
             options.Log("a standby has replaced this cluster; keep clients away from it");
-        _isReplaced = isMarked;
+        (_isReplaced, _markedId) = (isMarked, isMarked ? clusterId : null);
     }
 
     // Checks now and then that the newest base still exists. If the folder was emptied or unmounted, writing segments
@@ -91,11 +92,19 @@ public sealed class ArchiveUpkeep(
         {
             TimelineRecord timeline = progress.Timeline;
             ArchiveContents contents = await ArchiveContents.ReadAsync(folder, cancellationToken);
-            if (contents.RelatedTo(timeline.ClusterId, options.Owner) is [.., var last]
-                && last.Number > timeline.Number)
+            IReadOnlyList<Timeline> line = contents.RelatedTo(timeline.ClusterId, options.Owner);
+            if (line is [.., var last] && last.Number > timeline.Number)
             {
                 archiver.Reopen(); // Another archiver has begun it.
                 return;
+            }
+
+            // A restore has given the cluster another ID than the one that a standby may have marked.
+            foreach (string earlier in line.Select(each => each.Record!.ClusterId).Except([timeline.ClusterId]))
+            {
+                await LookForMarkAsync(earlier, cancellationToken);
+                if (_isReplaced)
+                    return;
             }
 
             await _retention.RunAsync(

@@ -142,8 +142,9 @@ public static class ClusterPlan
         // The report must come before the first member is upgraded.
         new("skip upgrade snapshot", ProgressReason.Rolling, UpgradeRules.SkipSnapshot),
 
-        // All other members are now healthy and stable.
-        new("rolling update", ProgressReason.Rolling, RollingUpdateRules.Roll),
+        // All other members are now healthy and stable. An earlier release would let a person disarm a seal.
+        new("rolling update", ProgressReason.Rolling, context =>
+            context.Desired.Seal is null ? RollingUpdateRules.Roll(context) : null),
 
         // No other change is in progress.
         new("scale", ProgressReason.Scaling, ScaleRules.Scale),

@@ -17,19 +17,21 @@ public static class SiteRules
 
         ObservedVolume[] left =
             [.. volumes.Where(volume => volume is { IsLeftOver: true, IsStale: false, MarkedFor: not 0 })];
-        if (Array.Find(left, volume => volume.MarkedFor != context.Desired.SetAside) is { } other)
-        {
-            return ResumeRules.Resume(context) ?? new ClusterAction.Blocked(
-                Obstacle.ResumeUncertain,
-                "A deleted cluster of this name left volumes. To keep them and start the standby, set " +
-                $"spec.standby.setAside to \"{other.MarkedFor:x}\".");
-        }
-
-        if (left is [var old, ..])
+        if (Array.Find(left, volume => volume.MarkedFor == context.Desired.SetAside) is { } old)
         {
             int number = volumes.Where(each => each.IsOurs && each.MarkedFor == old.MarkedFor)
                 .Max(each => each.FencedBy) ?? context.NextRecoveryNumber;
             return new ClusterAction.FenceVolume(old.Member, old.Uid, number, "It is kept beside the standby.");
+        }
+
+        // They may be those of a source that was replaced, which must not accept writes again by mistake.
+        if (left is [var other, ..])
+        {
+            return (context.Desired.ResumeFrom != 0 ? ResumeRules.Resume(context) : null) ?? new ClusterAction.Blocked(
+                Obstacle.ResumeUncertain,
+                "A deleted cluster of this name left volumes. To keep them and start the standby, set " +
+                $"spec.standby.setAside to \"{other.MarkedFor:x}\". To serve their data again, set " +
+                "spec.storage.resumeFrom to that ID instead.");
         }
 
         return VolumeOf(context) is null &&

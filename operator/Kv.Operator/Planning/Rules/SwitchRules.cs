@@ -68,6 +68,14 @@ internal static class SwitchRules
         if (RestoreChecks.VolumeOf(context, recovery) is null)
         {
             string gone = $"The volume of {recovery.Member}, which has the restored data, is gone.";
+            if (context is { HasFormed: false, Desired.IsStandby: true })
+            {
+                return context.Observed.Pods.FirstOrDefault(pod => pod is { IsOurs: true, IsTerminating: false })
+                    is { } left
+                    ? RecoveryRules.DeletePod(left, gone)
+                    : new ClusterAction.EndRecovery($"{gone} The standby starts over.");
+            }
+
             return context.HasFormed
                 ? End(gone)
                 : new ClusterAction.Blocked(Obstacle.RestoreFailed, $"{gone} Create another KvRestore.");
