@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using Grpc.Core;
 using Kv.Benchmarks.Kubernetes;
 using Kv.Benchmarks.Loads;
 using Kv.Benchmarks.Measurements;
@@ -51,6 +52,8 @@ public sealed class CommandLine
     private readonly Option<bool> _serializable = new("--serializable") { Description = "Reads that ask no leader." };
     private readonly Option<int> _readPercent = Number("--read-percent", 80, "Share of reads in a mixed load.");
     private readonly Option<int> _watchers = Number("--watchers", 100, "Watchers, or leases kept alive.");
+    private readonly Option<string> _certificate = new("--cert") { Description = "The client's certificate." };
+    private readonly Option<string> _key = new("--key") { Description = "Its key, if that is in another file." };
 
     private readonly Option<bool> _untilInputEnds = new("--until-input-ends")
     {
@@ -67,6 +70,7 @@ public sealed class CommandLine
         Add(root, "watch", "Puts, seen by many watchers.", (options, at) => new WatchLoad(options, at).RunAsync());
         Add(root, "gap", "Puts; tells the longest pause.", (options, at) => new GapLoad(options, at).RunAsync());
         Add(root, "lease-keepalive", "Keeps leases alive.", (options, at) => new LeaseLoad(options, at).RunAsync());
+        Add(root, "lease-once", "One stream per renewal.", (options, at) => new LeaseLoad(options, at).RunOnceAsync());
         Add(root, "lease-expiry", "Puts while leases expire.", (options, at) => new ExpiryLoad(options, at).RunAsync());
         Add(root, "unread", "Puts; watchers never read.", (options, at) => new UnreadLoad(options, at).RunAsync());
         root.Add(new TrialCommand().Build());
@@ -79,6 +83,7 @@ public sealed class CommandLine
     [
         _endpoints, _connections, _clients, _keyBytes, _valueBytes, _keys, _sequential, _total, _duration, _warmup,
         _rate, _seed, _process, _span, _serializable, _readPercent, _watchers, _untilInputEnds, _ownPrefixes,
+        _certificate, _key,
     ];
 
     private void Add(
@@ -155,6 +160,9 @@ public sealed class CommandLine
         Serializable = parsed.GetValue(_serializable),
         ReadPercent = parsed.GetValue(_readPercent),
         Watchers = parsed.GetValue(_watchers),
+        Identity = parsed.GetValue(_certificate) is { } own
+            ? new KeyCertificatePair(File.ReadAllText(own), File.ReadAllText(parsed.GetValue(_key) ?? own))
+            : null,
         Interruption = parsed.GetValue(_untilInputEnds)
             ? Task.Factory.StartNew(Console.In.ReadToEnd, TaskCreationOptions.LongRunning)
             : null,

@@ -10,6 +10,7 @@
 #                                         h2load to each member, 34 connections x 10 streams each
 #             failover                    the leader is killed with -9 under load (20 times with PAIRS=20): the longest
 #                                         time without an acknowledged put
+#             frozen                      the same with SIGSTOP, so that no connection is refused
 #             catchup                     a member that was away for CATCHUP_MIB (1024) of writes is started again and
 #                                         sent a snapshot: time until it has caught up, and the leader's memory growth
 # Settings:   those of measure.sh
@@ -17,7 +18,7 @@ set -euo pipefail
 
 members=3
 scenarios=("$@")
-[ ${#scenarios[@]} -gt 0 ] || scenarios=(put range serializable spread_put spread_range spread_serializable failover catchup)
+[ ${#scenarios[@]} -gt 0 ] || scenarios=(put range serializable spread_put spread_range spread_serializable failover frozen catchup)
 source "$(dirname "$0")/measure.sh"
 CATCHUP_MIB=${CATCHUP_MIB:-1024}
 
@@ -62,19 +63,28 @@ run_spread_range() { spread_reads "$data/range.frame"; }
 
 run_spread_serializable() { spread_reads "$data/serializable.frame"; }
 
-run_failover() {
+run_failover() { measure_pause KILL; }
+
+run_frozen() { measure_pause STOP; }
+
+measure_pause() { # signal
     local number killed=$leader pid load
     # shellcheck disable=SC2046
-    load=("${bench[@]}" gap --clients 20 --connections 20 --duration 6
+    load=("${bench[@]}" gap --clients 20 --connections 20 --duration 8
         --endpoints $(for number in "${!pids[@]}"; do
             [ "$number" = "$killed" ] || url_of "$number"
         done))
     timeout 60 "${load[@]}" > "$data/out" &
     pid=$!
-    # Kill the leader mid-run, with a few seconds of load before and after.
-    sleep 2
-    stop_member "$killed" KILL
+    # Stop the leader mid-run, with a few seconds of load before and after.
+    for number in $(seq 300); do
+        [ "$(revision)" -lt 100 ] || break
+        sleep 0.1
+    done
+    sleep 1
+    kill "-$1" "${pids[$killed]}"
     wait "$pid"
+    stop_member "$killed" KILL
     note pause_us "$(told max_us)"
     [ "$(told items_per_second)" -gt 0 ] || { echo "nothing was written" >&2; exit 1; }
 }

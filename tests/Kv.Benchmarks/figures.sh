@@ -2,8 +2,9 @@
 # Measures every figure of docs/reference/performance.md, with TLS, and prints that page's table. The runs' details go to the
 # standard error. Run nothing else meanwhile.
 #
-#   KV_ETCD=/path/to/etcd tests/Kv.Benchmarks/figures.sh
+#   KV_ETCD=/path/to/etcd tests/Kv.Benchmarks/figures.sh [PART...]
 #
+# Parts:    cluster, ordinary, cold, large, background, same, carried (all)
 # Settings: PAIRS (3), and those of measure.sh and nodes-carried.sh
 set -euo pipefail
 
@@ -14,14 +15,21 @@ prepare
 export KV_NODE=${node[0]} KV_BENCH=${bench[-1]}
 
 here=$(dirname "$0")
-{
-    WARMUP=15000 REQUESTS=60000 "$here/compare-cluster.sh" put range failover
-    "$here/compare-limits.sh" ranges values
-    "$here/compare-background.sh" snapshot logins
-    "$here/nodes-carried.sh" idle same pods9
-} | tee "$data/all" >&2
+part_cluster() { WARMUP=15000 REQUESTS=60000 "$here/compare-cluster.sh" put range failover frozen; }
+part_ordinary() { "$here/compare-ordinary.sh" writes keys renewals watchers reconnect rest; }
+part_cold() { "$here/compare-ordinary.sh" cold; }
+part_large() { "$here/compare-limits.sh" ranges values; }
+part_background() { "$here/compare-background.sh" snapshot logins; }
+part_same() { "$here/nodes-carried.sh" idle same disk; }
+part_carried() { "$here/nodes-carried.sh" pods9; }
+
+parts=("$@")
+chosen=$#
+[ $# -gt 0 ] || parts=(cluster ordinary cold large background same carried)
+for part in "${parts[@]}"; do "part_$part" | tee -a "$data/all" >&2 || missing=1; done
 
 row() { # scenario, metric, divisor, label
+    [ "$chosen" = 0 ] || grep -q "^| $1 |" "$data/all" || return 0
     awk -F ' *\\| *' -v scenario="$1" -v metric="$2" -v by="$3" -v label="$4" '
         function shown(value) { return sprintf(value < 1 ? "%.2f" : value < 10 ? "%.1f" : "%.0f", value) }
         $2 == scenario && $3 == metric && $4 > 0 && $5 > 0 {
@@ -33,14 +41,30 @@ row() { # scenario, metric, divisor, label
 
 echo "| Measure | kv-node | $(etcd_name) | Ratio |"
 echo "|---|---|---|---|"
-row pods9 nodes 1 "Kubernetes nodes carried"
+row pods9 nodes 1 "Kubernetes nodes carried, on an aged store"
+row pods9 compaction_write_p99_ms 1 "p99 of writes during a compaction at the size that each carries, ms"
 row same members_millicores 1000 "Cores at ${SAME:-1000} nodes"
 row same heap_mb 1 "Largest heap at that size, MB"
 row same write_p99_ms 1 "p99 of writes at that size, ms"
 row same list_write_p99_ms 1 "The same during a full list, ms"
-row put per_second 1 "Small puts a second"
-row range per_second 1 "Small linearizable ranges a second"
+row same compaction_write_p99_ms 1 "The same during a compaction, ms"
+row disk disk_kb_per_second 1000 "Disk writes of a member at that size, MB/s"
+row disk disk_iops 1 "The same in I/Os a second"
+row disk compaction_disk_iops 1 "The same during a compaction"
+row writes cpu_us 1000 "CPU for a write at 170 small writes a second, ms"
+row put per_second 1 "Small puts of one key a second"
+row range per_second 1 "Small linearizable ranges of one key a second"
+row keys put_cpu_us 1 "CPU for a small put among 100,000 keys, µs"
+row keys range_cpu_us 1 "CPU for a small range among them, µs"
+row renewals many_cpu_us 1 "CPU for a lease renewal on its own stream, with 150 callers, µs"
+row renewals lone_cpu_us 1 "The same with one caller on a follower, µs"
+row watchers cpu_us 1 "CPU per event for 500 watchers, µs"
+row reconnect cpu_us 1000 "CPU for a new connection with a certificate, ms"
+row reconnect storm_put_max_us 1000 "The slowest put during 300 reconnects, ms"
+row cold get_bytes 1024 "Disk reads for a cold get of 10 KB, KiB"
 row failover pause_us 1000 "Pause of writes when the leader is killed, ms"
+row frozen pause_us 1000 "The same when it freezes, ms"
+row rest millicores 1 "CPU of an idle member, millicores"
 row idle heap_kib 1024 "Anonymous memory when idle, MiB"
 row idle resident_kib 1024 "Resident memory when idle, MiB"
 row ranges cpu_us 1000 "CPU for a range of 10,000 keys of 1 KiB, ms"

@@ -24,6 +24,7 @@ results=$data/results
 pids=()              # indexed by member number, starting at 1
 extra=()             # extra server flags
 headers=()           # extra h2load options
+identity=()          # the options of kv-bench for a client certificate
 cgroup=              # if set, member N runs in the cgroup $cgroup-N
 leader=1
 initial=
@@ -168,7 +169,7 @@ noted_after() { awk -v seen="$1" 'NR > seen { printf " %s=%s", $3, $4 }' "$resul
 
 kv_bench() {
     timeout $((STEP_SECONDS + 10)) "${bench[@]}" "$@" --endpoints "$(url_of "$leader")" --pid "${pids[$leader]}" \
-        > "$data/out" || { echo "kv-bench $*:" >&2; cat "$data/out" >&2; exit 1; }
+        ${identity[@]+"${identity[@]}"} > "$data/out" || { echo "kv-bench $*:" >&2; cat "$data/out" >&2; exit 1; }
 }
 told() { awk -v name="$1" '$1 == name { print $2 }' "$data/out"; }
 

@@ -1,17 +1,19 @@
 #!/usr/bin/env bash
 # Finds the largest Kubernetes cluster whose load three members carry, with TLS and fsync, for kv-node and for etcd.
 #
-#   tests/Kv.Benchmarks/nodes-carried.sh [pods9] [same] [idle] [heartbeats] [pods30]
+#   tests/Kv.Benchmarks/nodes-carried.sh [pods9] [same] [disk] [idle] [heartbeats] [pods30]
 #
 # A search moves up or down in steps of 15%, until one size is carried and the next is not. Each trial gets fresh
 # members, and takes one to two minutes. Each search starts where the last one of the same program ended.
 # "same" runs one trial of SAME (1000) nodes with 9 pods each, to compare CPU and memory. "idle" compares idle members.
-# Settings: FIRST (the size of the first trial; a second number is for etcd), TRIAL (more options of
+# "disk" is that trial again, and counts what the device of DATA writes for each member.
+# Settings: AGE (6 compaction periods that a store has behind it; 0 for one without free pages),
+#           FIRST (the size of the first trial; a second number is for etcd), TRIAL (more options of
 #           "kv-bench kubernetes", such as --no-stream), STORES (a directory that keeps the stores for later runs),
 #           and those of measure.sh
 set -euo pipefail
 
-: "${SAME:=1000}" "${PAIRS:=3}"
+: "${SAME:=1000}" "${PAIRS:=3}" "${AGE:=6}"
 scenarios=("$@")
 [ $# -gt 0 ] || scenarios=(pods9 same idle)
 members=3
@@ -19,6 +21,7 @@ TLS=1
 source "$(dirname "$0")/measure.sh"
 
 STORES=${STORES:-$data}
+probe=(--disk "$data")
 declare -A found # by scenario and side
 
 member_flags() {
@@ -46,13 +49,13 @@ write_store() { # file, options of kv-bench
 # Fresh members have no log of the fill to delete, and none of its garbage. A restore gives all members the same
 # database. So the large one is restored once, and then replaces that of a small restore. The last three are kept.
 start_with_store() { # pods per node, nodes
-    local number store=$STORES/store-$side-$1-$2
+    local number store=$STORES/store-$side-$1-$2-$AGE
     stop_servers
     rm -rf "$data"/m[0-9]*
     [ -f "$data/small.db" ] || write_store "$data/small.db" --nodes 1
     if [ ! -f "$store" ]; then
         ls -t "$STORES/store-$side"-* 2> /dev/null | tail -n +3 | xargs -r rm || true
-        write_store "$data/large.db" --pods-per-node "$1" --nodes "$2"
+        write_store "$data/large.db" --pods-per-node "$1" --nodes "$2" --age "$AGE"
         restore "$data/large.db" 1
         mv "$data/m1/member/snap/db" "$store"
         rm -r "$data/m1" "$data/large.db"
@@ -70,7 +73,7 @@ trial() { # pods per node, nodes
     local number endpoints=("$(url_of "$leader")")
     for number in "${!pids[@]}"; do [ "$number" = "$leader" ] || endpoints+=("$(url_of "$number")"); done
     # shellcheck disable=SC2086
-    timeout 3600 "${bench[@]}" kubernetes --endpoints "${endpoints[@]}" --pids "${pids[@]}" --disk "$data" \
+    timeout 3600 "${bench[@]}" kubernetes --endpoints "${endpoints[@]}" --pids "${pids[@]}" "${probe[@]}" \
         --cacert "$data/ca.crt" --cert "$data/member.crt" --key "$data/member.key" \
         --pods-per-node "$1" --nodes "$2" ${TRIAL:-} > "$data/out" || exit 1
     echo "$side, $2 nodes, after $SECONDS s: $(tr -s ' ' < "$data/out" | paste -s -d ,)" >&2
@@ -83,19 +86,20 @@ fair_trial() { # pods per node, nodes
 }
 
 search() { # pods per node, first sizes
-    local nodes=${FIRST:-$2} carried=0 failed=0
+    local nodes=${FIRST:-$2} carried=0 failed=0 compacting=0
     if [ "$side" = ours ]; then nodes=${nodes% *}; else nodes=${nodes#* }; fi
     nodes=${found[$scenario$side]:-$nodes}
     while [ $((carried * failed)) = 0 ] && [ "$nodes" -ge 100 ] && [ "$nodes" -le 2000000 ]; do
         fair_trial "$1" "$nodes"
         if [ "$(told verdict)" = carried ]; then
-            carried=$nodes nodes=$(((nodes * 115 + 50) / 100))
+            carried=$nodes nodes=$(((nodes * 115 + 50) / 100)) compacting=$(told compaction_write_p99_ms)
         else
             failed=$nodes nodes=$(((nodes * 100 + 57) / 115))
         fi
     done
     [ "$carried" = 0 ] || found[$scenario$side]=$carried
     note nodes "$carried"
+    note compaction_write_p99_ms "$compacting"
 }
 
 run_heartbeats() { search 0 "60000 20000"; }
@@ -107,7 +111,15 @@ run_same() {
     fair_trial 9 "$SAME"
     [ "$(told verdict)" = carried ] || echo "$side does not carry $SAME nodes. Lower SAME." >&2
     [ -n "$(told heap_mb)" ] || return 0 # a call failed
-    for name in write_p99_ms list_write_p99_ms members_millicores heap_mb; do note "$name" "$(told "$name")"; done
+    for name in {,list_,compaction_}write_p99_ms members_millicores heap_mb; do note "$name" "$(told "$name")"; done
+}
+
+# Without --disk, whose own writes the device would count.
+run_disk() {
+    local name probe=(--device "/sys/dev/block/$(stat -c %Hd:%Ld "$data")/stat")
+    trial 9 "$SAME"
+    [ -n "$(told disk_iops)" ] || return 0 # a call failed
+    for name in {,compaction_}disk_{kb_per_second,iops}; do note "$name" "$(told "$name")"; done
 }
 
 run_idle() {

@@ -53,21 +53,24 @@ public sealed class ControlPlane(Profile profile, int nodes, StoreClient store)
     public IEnumerable<ObjectType> Cached => [Heartbeats, Nodes, Pods, .. Quiet];
 
     /// <summary>Creates the objects, and then writes the history of five minutes.</summary>
-    public async Task FillAsync(CancellationToken token)
+    /// <param name="age">The periods of writes and compactions before that, which leave free and half-empty pages.
+    /// </param>
+    public async Task FillAsync(int age, CancellationToken token)
     {
         Task<long> Grant(int keys) => LeaseAsync(keys, Profile.EventSeconds);
         await Heartbeats.FillAsync(nodes, grant: null, token);
         await Nodes.FillAsync(profile.HasPods ? nodes : 0, grant: null, token);
         await Pods.FillAsync(nodes * profile.PodsPerNode, grant: null, token);
         await Events.FillAsync((int)(nodes * profile.EventsPerSecond * Profile.EventSeconds), Grant, token);
+        for (int period = 0; period < age; period++)
+        {
+            long start = await PutAsync(token);
+            await Parallel.ForEachAsync(MixWritesAsync(seed: period), token, WriteAsync);
+            await CompactAsync(start, token);
+        }
+
         await _kv.PutAsync(new PutRequest { Key = FilledKey }, cancellationToken: token);
-
-        int History(double perSecond) => (int)(nodes * perSecond * Profile.CompactionPeriod.TotalSeconds);
-        await Nodes.RewriteAsync(History(profile.StatusesPerSecond), grant: null, token);
-        await Pods.RewriteAsync(History(profile.PodWritesPerSecond), grant: null, token);
-        await Events.RewriteAsync(History(profile.EventsPerSecond), Grant, token);
-        await Heartbeats.RewriteAsync(History(Profile.HeartbeatsPerSecond), grant: null, token);
-
+        await Parallel.ForEachAsync(MixWritesAsync(seed: age), token, WriteAsync);
         await _kv.PutAsync(new PutRequest { Key = FilledKey, Value = Size }, cancellationToken: token);
     }
 
@@ -107,6 +110,28 @@ public sealed class ControlPlane(Profile profile, int nodes, StoreClient store)
         lock (_lock)
             _lease = default;
     }
+
+    // The writes of one compaction period. A transaction must not have a key twice, so it has at most one put per node.
+    private async IAsyncEnumerable<TxnRequest> MixWritesAsync(int seed)
+    {
+        IEnumerable<ObjectType> Writes(ObjectType type, double perSecond) =>
+            Enumerable.Repeat(type, (int)(nodes * perSecond * Profile.CompactionPeriod.TotalSeconds));
+        ObjectType[] writes =
+        [
+            .. Writes(Heartbeats, Profile.HeartbeatsPerSecond), .. Writes(Nodes, profile.StatusesPerSecond),
+            .. Writes(Pods, profile.PodWritesPerSecond), .. Writes(Events, profile.EventsPerSecond),
+        ];
+        new Random(seed).Shuffle(writes);
+        foreach (ObjectType[] group in writes.Chunk(Math.Min(nodes, ObjectType.PutsPerFill)))
+        {
+            int events = group.Count(type => type == Events);
+            long lease = events > 0 ? await LeaseAsync(events, Profile.EventSeconds) : 0;
+            yield return new() { Success = { group.Select(type => type.NextRewrite(type == Events ? lease : 0)) } };
+        }
+    }
+
+    private async ValueTask WriteAsync(TxnRequest puts, CancellationToken token) =>
+        await _kv.TxnAsync(puts, cancellationToken: token);
 
     private async Task<RangeResponse> CountAsync(string start, string end, CancellationToken token) =>
         await _kv.RangeAsync(

@@ -13,13 +13,15 @@ public sealed class ObjectType
     /// <summary>The prefix of all keys that the benchmark writes.</summary>
     public const string Root = "/kv-bench/";
 
-    private const int PutsPerFill = 128;
+    public const int PutsPerFill = 128;
+
     private const int ConflictsMax = 20;
 
     private readonly string _name;
     private readonly byte[] _value;
     private readonly StoreClient _store;
     private long[] _revisions = [];
+    private int _rewritten;
 
     public ObjectType(string name, int valueBytes, StoreClient store)
     {
@@ -38,22 +40,11 @@ public sealed class ObjectType
 
     /// <summary>Creates the objects, many in each transaction.</summary>
     /// <param name="grant">Gives the lease for the next few objects.</param>
-    public Task FillAsync(int count, Func<int, Task<long>>? grant, CancellationToken cancellationToken)
+    public async Task FillAsync(int count, Func<int, Task<long>>? grant, CancellationToken cancellationToken)
     {
         _revisions = new long[count];
-        return RewriteAsync(count, grant, cancellationToken);
-    }
-
-    /// <summary>Writes the objects in turn, many in each transaction, which leaves history.</summary>
-    /// <inheritdoc cref="FillAsync"/>
-    public async Task RewriteAsync(int writes, Func<int, Task<long>>? grant, CancellationToken cancellationToken)
-    {
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };
-        for (; writes > 0; writes -= _revisions.Length)
-        {
-            IEnumerable<int[]> groups = Enumerable.Range(0, Math.Min(writes, _revisions.Length)).Chunk(PutsPerFill);
-            await Parallel.ForEachAsync(groups, parallel, PutAsync);
-        }
+        await Parallel.ForEachAsync(Enumerable.Range(0, count).Chunk(PutsPerFill), parallel, PutAsync);
 
         async ValueTask PutAsync(int[] group, CancellationToken token)
         {
@@ -63,6 +54,9 @@ public sealed class ObjectType
             _revisions.AsSpan(group[0], group.Length).Fill(done.Header.Revision);
         }
     }
+
+    /// <summary>A put of the next object in turn, which leaves history. Not thread-safe.</summary>
+    public RequestOp NextRewrite(long lease) => Put(KeyOf(_rewritten++ % _revisions.Length), _value, lease);
 
     /// <summary>Reads the revisions of the objects that <see cref="FillAsync"/> created.</summary>
     public async Task LoadRevisionsAsync(CancellationToken cancellationToken)

@@ -111,7 +111,10 @@ public sealed class Trial
 
     private void Begin(Phase phase)
     {
-        _usage[phase] = TrialResult.Usage.Read(_options.Processes);
+        _usage[phase] = TrialResult.Usage.Read(_options.Processes) with
+        {
+            Disk = _options.DeviceFile is { } file ? DeviceWrites.Read(file, _options.Processes.Count) : null,
+        };
         _cycle.Begin(phase, Stopwatch.GetTimestamp());
     }
 

@@ -31,6 +31,8 @@ public sealed class TrialCommand
     private readonly Option<int> _pods = Number("--pods-per-node", 9, "0 means heartbeats only.", 0, 250);
     private readonly Option<int> _nodes = Number("--nodes", 1000, "The size of the cluster.", 1, NodesMax);
     private readonly Option<int> _seconds = Number("--seconds", 20, "The length of the quiet phase.", 1, 240);
+    private readonly Option<int> _age = Number("--age", 0, "The compactions that a new store gets first.", 0, 100);
+    private readonly Option<FileInfo> _device = File("--device", "The stat file of the members' disk in /sys.");
 
     private readonly Option<bool> _noStream = new("--no-stream")
     {
@@ -52,7 +54,7 @@ public sealed class TrialCommand
         var command = new Command("kubernetes", "Prints whether the store carries the load of a Kubernetes cluster.")
         {
             _endpoints, _authority, _certificate, _key, _pods, _nodes, _noStream, _seconds, _fillOnly,
-            _processes, _disk,
+            _processes, _disk, _age, _device,
         };
         command.Validators.Add(given =>
         {
@@ -78,7 +80,8 @@ public sealed class TrialCommand
             TimeSpan.FromSeconds(parsed.GetValue(_seconds)),
             TriesStream: !parsed.GetValue(_noStream),
             parsed.GetValue(_processes) ?? [],
-            parsed.GetValue(_disk)?.FullName);
+            parsed.GetValue(_disk)?.FullName,
+            parsed.GetValue(_device)?.FullName);
         try
         {
             if (!await plane.IsOneClusterAsync().WaitAsync(cancellationToken))
@@ -89,7 +92,7 @@ public sealed class TrialCommand
 
             if (await plane.IsStoreEmptyAsync(cancellationToken))
             {
-                await plane.FillAsync(cancellationToken);
+                await plane.FillAsync(parsed.GetValue(_age), cancellationToken);
                 if (parsed.GetValue(_fillOnly))
                     return 0;
             }

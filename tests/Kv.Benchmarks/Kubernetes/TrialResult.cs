@@ -60,7 +60,21 @@ public sealed record TrialResult(Cycle Cycle, CycleLatencies Writes, CycleLatenc
         ("members_millicores", Millicores(each => each.MembersCpu)),
         ("generator_millicores", Millicores(each => each.OwnCpu)),
         ("heap_mb", HeapBytes / 1e6),
+        .. DiskFigures("disk_kb_per_second", disk => disk.Bytes / 1000),
+        .. DiskFigures("disk_iops", disk => disk.Requests),
     ];
+
+    private (string Name, object Value)[] DiskFigures(string name, Func<DeviceWrites, double> counter)
+    {
+        if (UsageAtStart[Phase.Over].Disk is null)
+            return [];
+        double In(Phase phase) => counter(UsageAtStart[phase + 1].Disk!) - counter(UsageAtStart[phase].Disk!);
+        return
+        [
+            (name, Cycle.Measured.Sum(each => In(each) * Cycle.Weight(each)) / Profile.CompactionPeriod.TotalSeconds),
+            ($"compaction_{name}", In(Phase.Compaction) / Cycle.Length(Phase.Compaction).TotalSeconds),
+        ];
+    }
 
     private double Millicores(Func<Usage, TimeSpan> cpu) => 1000 * Cycle.Measured.Sum(phase =>
         (cpu(UsageAtStart[phase + 1]) - cpu(UsageAtStart[phase])) * Cycle.Weight(phase) / Profile.CompactionPeriod);
@@ -68,6 +82,8 @@ public sealed record TrialResult(Cycle Cycle, CycleLatencies Writes, CycleLatenc
     /// <param name="HeapBytes">The anonymous memory of the largest member.</param>
     public sealed record Usage(TimeSpan MembersCpu, TimeSpan OwnCpu, long HeapBytes)
     {
+        public DeviceWrites? Disk { get; init; }
+
         public static Usage Read(IEnumerable<int> processes)
         {
             ServerUsage[] members = [.. processes.Select(ServerUsage.TryRead).OfType<ServerUsage>()];

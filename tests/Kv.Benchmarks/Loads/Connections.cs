@@ -34,6 +34,8 @@ public sealed class Connections : IDisposable
     private static ClientChannel Open(LoadOptions options, int index)
     {
         string endpoint = options.Endpoints[index % options.Endpoints.Count];
-        return new ClientChannel(endpoint, new GrpcChannelOptions { MaxReceiveMessageSize = null });
+        GrpcChannelOptions channel = options.Identity is { } own ? ChannelTls.CreateOptions(null, own) : new();
+        channel.MaxReceiveMessageSize = null;
+        return new ClientChannel(endpoint, channel);
     }
 }

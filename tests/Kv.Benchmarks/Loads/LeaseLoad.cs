@@ -21,7 +21,7 @@ public sealed class LeaseLoad(LoadOptions options, Connections connections)
             .. Enumerable.Range(0, options.Clients)
                 .Select(client => connections.Of(client).AsyncDuplexStreamingCall(KeepAlive, null, default)),
         ];
-        long[] leases = await Task.WhenAll(Enumerable.Range(0, Math.Max(1, options.Watchers)).Select(GrantAsync));
+        long[] leases = await GrantAllAsync();
         try
         {
             return await new LoadRun(options).RunAsync(
@@ -35,6 +35,21 @@ public sealed class LeaseLoad(LoadOptions options, Connections connections)
         }
     }
 
+    /// <summary>Opens and cancels a stream for each renewal, as KeepAliveOnce of etcd's client does.</summary>
+    public async Task<RunResult> RunOnceAsync()
+    {
+        long[] leases = await GrantAllAsync();
+        return await new LoadRun(options).RunAsync("lease-once", async (client, random) =>
+        {
+            using AsyncDuplexStreamingCall<byte[], byte[]> stream =
+                connections.Of(client).AsyncDuplexStreamingCall(KeepAlive, null, default);
+            await KeepAliveAsync(stream, leases[random.Next(leases.Length)]);
+        });
+    }
+
+    private Task<long[]> GrantAllAsync() =>
+        Task.WhenAll(Enumerable.Range(0, Math.Max(1, options.Watchers)).Select(GrantAsync));
+
     private async Task<long> GrantAsync(int client)
     {
         byte[] request = new LeaseGrantRequest { TTL = TtlSeconds }.ToByteArray();
@@ -47,5 +62,7 @@ public sealed class LeaseLoad(LoadOptions options, Connections connections)
         await stream.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = lease }.ToByteArray());
         if (!await stream.ResponseStream.MoveNext(CancellationToken.None))
             throw new RpcException(new Status(StatusCode.Unavailable, "The stream of keepalives ended."));
+        if (LeaseKeepAliveResponse.Parser.ParseFrom(stream.ResponseStream.Current).TTL <= 0)
+            throw new RpcException(new Status(StatusCode.NotFound, "The lease was not renewed."));
     }
 }

@@ -1,3 +1,5 @@
+using Grpc.Core;
+
 namespace Kv.Benchmarks.Loads;
 
 /// <summary>Workload options. A run ends when it reaches Total requests or Duration, whichever comes first.</summary>
@@ -46,6 +48,8 @@ public sealed record LoadOptions
 
     /// <summary>The number of watchers, or of leases in the lease workload.</summary>
     public int Watchers { get; init; }
+
+    public KeyCertificatePair? Identity { get; init; }
 
     /// <summary>If set, the run ends early when this task completes.</summary>
     public Task? Interruption { get; init; }
