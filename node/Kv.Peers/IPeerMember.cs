@@ -63,6 +63,9 @@ public interface IPeerMember
     /// </summary>
     ValueTask<PeerResult<long>> KeepAliveAsync(long lease, CancellationToken cancellationToken);
 
+    /// <summary>Renews the leases that need no wait for the store. Returns their TTLs, and 0 for the others.</summary>
+    ValueTask<long[]> KeepAllAliveAsync(long[] leases);
+
     /// <summary>Handles a TTL query forwarded by a follower. It fails like <see cref="KeepAliveAsync"/>, and also with
     /// 500 if this member loses leadership during the call. The result has no keys.</summary>
     ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(

@@ -1,5 +1,6 @@
 using Kv.Grpc;
 using Kv.Peers.Outbound;
+using Kv.Peers.Wire;
 using Kv.Primitives;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -17,6 +18,7 @@ namespace Kv.Peers.Inbound;
 /// POST /members/promote/ID          promote a learner
 /// GET  /members/hashkv              the hash of the store
 /// POST /leases, /leases/internal    renew a lease, query its TTL
+/// POST /leases/batch                renew several leases; etcd lacks it
 /// GET  /downgrade/enabled, /version
 /// </code>
 /// <see cref="PeerRepairHandler"/> has four more, which etcd lacks.</summary>
@@ -96,6 +98,7 @@ internal sealed class PeerHttpHandler
             PeerRepairHandler.BarrierPath when _repairs is not null => await _repairs.CommitBarrierAsync(call),
             PeerRepairHandler.DatabasePath when _repairs is not null => await _repairs.SendDatabaseAsync(call),
             "/leases" => await _leases.KeepAliveAsync(call),
+            LeaseBatch.Path => await _leases.KeepAllAliveAsync(call),
             "/leases/internal" => await _leases.TimeToLiveAsync(call),
             "/downgrade/enabled" => await _members.IsDowngradeEnabledAsync(call),
             "/version" => _members.Version(call),

@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Google.Protobuf;
 using Kv.Grpc;
+using Kv.Peers.Wire;
 using Kv.Primitives;
 using Kv.Store.Leases;
 using Kv.Wire;
@@ -24,6 +25,16 @@ internal sealed class PeerLeaseHandler(IPeerMember member)
         return answer.IsRefused
             ? PlainResponse.Refuse(answer.Status, answer.Error)
             : Of(new LeaseKeepAliveResponse { ID = request.ID, TTL = answer.Value });
+    }
+
+    public async ValueTask<PlainResponse> KeepAllAliveAsync(PlainHttpCall call)
+    {
+        if (!HttpMethods.IsPost(call.Method))
+            return PeerHttpHandler.OnlyPost();
+        if (await call.ReadBodyAsync(BodyBytesMax) is not { } body || LeaseBatch.Decode(body) is not { } leases)
+            return PlainResponse.Refuse(StatusCodes.Status400BadRequest, "invalid batch").With("Connection", "close");
+        long[] ttls = await member.KeepAllAliveAsync(leases);
+        return new PlainResponse(StatusCodes.Status200OK, "application/octet-stream", LeaseBatch.Encode(ttls));
     }
 
     /// <summary>Returns null if it has sent the response, or aborted the connection. etcd asks for the keys too, which

@@ -9,6 +9,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Peers.Wire;
 using Kv.Primitives;
 using Kv.Raft;
 using Kv.Store;
@@ -151,6 +152,16 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
         (byte[]? body, PeerResult<long> refusal) = await PostAsync<long>(
             leader, "/leases", new LeaseKeepAliveRequest { ID = lease }, cancellationToken);
         return body is null ? refusal : PeerResult.Of(Parse(body, LeaseKeepAliveResponse.Parser).TTL);
+    }
+
+    /// <summary>Sends a <see cref="LeaseBatch"/>, and returns the TTLs. It throws for an error response too.</summary>
+    public async Task<long[]> KeepAllAliveAsync(Uri leader, long[] leases, CancellationToken cancellationToken)
+    {
+        using HttpRequestMessage request = Create(HttpMethod.Post, leader, LeaseBatch.Path);
+        request.Content = new ByteArrayContent(LeaseBatch.Encode(leases));
+        using HttpResponseMessage response = await SendAsync(request, cancellationToken);
+        long[]? ttls = LeaseBatch.Decode(await ReadAsync(response, cancellationToken));
+        return ttls?.Length == leases.Length ? ttls : throw new HttpRequestException("cannot parse the peer's TTLs");
     }
 
     public async Task<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(

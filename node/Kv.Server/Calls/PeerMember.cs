@@ -129,6 +129,8 @@ internal sealed class PeerMember(
     public ValueTask<PeerResult<long>> KeepAliveAsync(long lease, CancellationToken cancellationToken) =>
         Services.Leases.RenewForPeerAsync(lease);
 
+    public ValueTask<long[]> KeepAllAliveAsync(long[] leases) => Services.Leases.RenewAllForPeerAsync(leases);
+
     public ValueTask<PeerResult<LeaseTimeToLiveResponse>> TimeToLiveAsync(
         LeaseTimeToLiveRequest request, CancellationToken cancellationToken) =>
         Services.Leases.TimeToLiveForPeerAsync(request);

@@ -28,6 +28,24 @@ internal sealed class LeaderForwarder(
 
     public PeerClient Peers => peers;
 
+    public bool IsLeaderElsewhere => !view.IsLeader && view.Leader != NodeId.None;
+
+    /// <summary>Tries each URL of the leader once. Returns null if none responds within the limit, or before the leader
+    /// changes. The caller must limit the number of these requests.</summary>
+    public async Task<T?> TryOnceAsync<T>(Func<Uri, CancellationToken, Task<T>> there, TimeSpan limit)
+        where T : class
+    {
+        using var expiry = new CancellationTokenSource(limit, time);
+        try
+        {
+            return await TryEachUrlAsync<T>(async (url, token) => await there(url, token), expiry.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Runs <paramref name="here"/> if this member is the leader, otherwise <paramref name="there"/> with a
     /// URL of the leader. Retries until the result is not null. Throws with etcd's status on timeout.</summary>
     public Task<T> AskAsync<T>(
@@ -114,7 +132,11 @@ internal sealed class LeaderForwarder(
         using var given = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task<T?> asked = ask(given.Token);
         while (!asked.IsCompleted && view.Leader == leader)
-            await Task.WhenAny(asked, Task.Delay(Pause, time, CancellationToken.None));
+        {
+            Task waiting = asked.WaitAsync(Pause, time, CancellationToken.None);
+            await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         if (!asked.IsCompleted)
             await given.CancelAsync();
         return await asked;

@@ -11,7 +11,6 @@ namespace Kv.Server.Leases;
 /// The leader confirms its leadership before it renews a lease. Otherwise a deposed leader and the new one could each
 /// keep the same lock alive for a different client.</summary>
 internal sealed class LeaseTtlHandler(
-
     LeaseExpiryTracker expiryTracker,
     RequestProposer log,
     LeadershipVerifier leadership,
@@ -27,6 +26,13 @@ internal sealed class LeaseTtlHandler(
     private const string LeaseNotFound = "lease not found";
     private const string Behind = "waiting for node to catch up its applied index has timed out";
 
+    // A small part of the shortest TTL, because a renewal starts again on its own afterwards.
+    private static readonly TimeSpan BatchTimeout = TimeSpan.FromMilliseconds(400);
+
+    private readonly RenewalBatcher _batcher = new(
+        ids => leader.TryOnceAsync((url, token) => leader.Peers.KeepAllAliveAsync(url, ids, token), BatchTimeout),
+        TimeProvider.System);
+
     // Compares terms because the lease clock may not have noticed yet that this member lost or regained leadership.
     private bool IsPrimary => leadership.Term is not 0 and var term && term == expiryTracker.Term;
 
@@ -36,6 +42,8 @@ internal sealed class LeaseTtlHandler(
     {
         if (expiryTracker.Renew(id, leadership.ProvenTerm, out long ttl) == LeaseRenewal.Renewed)
             return ttl;
+        if (leader.IsLeaderElsewhere && await _batcher.TryRenewAsync(id) is > 0 and var batched)
+            return batched;
 
         Renewal renewal = await leader.AskAsync(
             async () => ToRenewal(await RenewHereAsync(id)),
@@ -46,6 +54,14 @@ internal sealed class LeaseTtlHandler(
 
     /// <summary>Handles a renewal forwarded by a peer. Fails unless this member is the leader.</summary>
     public ValueTask<PeerResult<long>> RenewForPeerAsync(long id) => RenewHereAsync(id);
+
+    /// <inheritdoc cref="IPeerMember.KeepAllAliveAsync"/>
+    public async ValueTask<long[]> RenewAllForPeerAsync(long[] ids)
+    {
+        ulong term = await leadership.ProveAsync();
+        return Array.ConvertAll(
+            ids, id => expiryTracker.Renew(id, term, out long ttl) == LeaseRenewal.Renewed ? ttl : 0);
+    }
 
     /// <summary>Returns a lease's remaining TTL, without its keys. The TTL is -1 if the lease does not exist.</summary>
     public async Task<LeaseTimeToLiveResponse> TimeToLiveAsync(long id, ServerCallContext call)

@@ -22,6 +22,28 @@ public sealed class PeerClientTests
     }
 
     [Fact]
+    public async Task A_batch_of_renewals_gets_a_ttl_for_each_lease()
+    {
+        await using PeerNode leader = await PeerNode.StartAsync(1);
+        using var client = new PeerClient(PeerNode.WaitTimeout, tls: null);
+        long[] leases = [7, 0, long.MinValue, 7];
+
+        Assert.Equal(leases, await client.KeepAllAliveAsync(new Uri(leader.Url), leases, default));
+    }
+
+    [Theory]
+    [InlineData("404 Not Found", "12345678")]
+    [InlineData("200 OK", "1234567")]
+    [InlineData("200 OK", "1234567812345678")]
+    public async Task Any_other_response_to_a_batch_is_a_failed_request(string status, string body)
+    {
+        await using var peer = RawPeer.Answering($"HTTP/1.1 {status}\r\nContent-Length: {body.Length}\r\n\r\n{body}");
+        using var client = new PeerClient(PeerNode.WaitTimeout, tls: null);
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => client.KeepAllAliveAsync(new Uri(peer.Url), [7], default));
+    }
+
+    [Fact]
     public async Task A_truncated_response_is_a_failed_request()
     {
         await using var peer = RawPeer.Answering(CutOff);

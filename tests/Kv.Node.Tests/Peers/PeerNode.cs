@@ -217,6 +217,9 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     ValueTask<PeerResult<long>> IPeerMember.KeepAliveAsync(long lease, CancellationToken cancellationToken) =>
         ValueTask.FromResult(KeepAlive(lease));
 
+    ValueTask<long[]> IPeerMember.KeepAllAliveAsync(long[] leases) =>
+        ValueTask.FromResult(Array.ConvertAll(leases, lease => KeepAlive(lease).Value));
+
     ValueTask<PeerResult<LeaseTimeToLiveResponse>> IPeerMember.TimeToLiveAsync(
         LeaseTimeToLiveRequest request, CancellationToken cancellationToken)
     {

@@ -19,6 +19,7 @@ public sealed class SecondProcessTests
         [
             "GET /raft/stream/msgapp/2", "GET /raft/stream/message/2", "POST /raft", "POST /raft/snapshot",
             "POST /leases", "POST /leases/internal", "POST /members/promote/3", "GET /members/hashkv",
+            "POST /leases/batch",
         ],
         ["", "0123"]);
 
