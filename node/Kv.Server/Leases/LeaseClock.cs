@@ -33,7 +33,8 @@ internal sealed class LeaseClock(TimeProvider time) : TimeProvider
         using CancellationTokenRegistration stopping = cancellationToken.Register(timer.Dispose);
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
-            await Task.Yield(); // to the end of the pool's queue, which timers skip
+            if (ThreadPool.PendingWorkItemCount > 0)
+                await Task.Yield(); // to the end of the pool's queue, which timers skip
             OnProbe();
         }
     }
