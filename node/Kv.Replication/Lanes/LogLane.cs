@@ -9,7 +9,7 @@ namespace Kv.Replication;
 public sealed class LogLane : ILog, IDisposable
 {
     private readonly Lock _lock = new();
-    private readonly AutoResetEvent _wake = new(false);
+    private readonly ThreadSignal _wake = new();
     private readonly RaftBatchWriter _writer;
     private readonly Inbox _inbox;
     private readonly Action<string, Exception> _onFault;
@@ -17,7 +17,6 @@ public sealed class LogLane : ILog, IDisposable
     private readonly Thread _thread;
     private List<RaftBatch> _waiting = [];
     private List<Action<LogWriter>> _tasks = [];
-    private bool _isSleeping;
     private bool _isStopping;
 
     public LogLane(
@@ -37,19 +36,15 @@ public sealed class LogLane : ILog, IDisposable
     public void Persist(RaftBatch batch)
     {
         lock (_lock)
-        {
             _waiting.Add(batch);
-            Wake();
-        }
+        _wake.Set();
     }
 
     public void Post(Action<LogWriter> task)
     {
         lock (_lock)
-        {
             _tasks.Add(task);
-            Wake();
-        }
+        _wake.Set();
     }
 
     /// <summary>Writes all queued batches, then closes the WAL cleanly.</summary>
@@ -57,21 +52,10 @@ public sealed class LogLane : ILog, IDisposable
     {
         FollowUps.RequireMayBlock();
         lock (_lock)
-        {
             _isStopping = true;
-            Wake();
-        }
-
+        _wake.Set();
         _thread.Join();
-        _wake.Dispose();
         _writer.Log.Dispose();
-    }
-
-    private void Wake()
-    {
-        if (_isSleeping)
-            _wake.Set();
-        _isSleeping = false;
     }
 
     [SuppressMessage(
@@ -115,10 +99,9 @@ public sealed class LogLane : ILog, IDisposable
 
                 if (_isStopping)
                     return false;
-                _isSleeping = true;
             }
 
-            _ = _wake.WaitOne();
+            _wake.Wait();
         }
     }
 

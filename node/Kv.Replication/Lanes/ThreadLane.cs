@@ -10,18 +10,26 @@ namespace Kv.Replication;
 public sealed class ThreadLane : ILane, IDisposable
 {
     private readonly Lock _lock = new();
-    private readonly AutoResetEvent _wake = new(false);
+    private readonly ThreadSignal _wake = new();
     private readonly Queue<Action> _waiting = new();
     private readonly Action<string, Exception> _onFault;
     private readonly Thread _thread;
-    private bool _isSleeping; // this field and the next are guarded by _lock
-    private bool _isStopping;
+    private bool _isStopping; // guarded by _lock
 
     public ThreadLane(string name, Action<string, Exception> onFault)
     {
         _onFault = onFault;
         _thread = new Thread(Run) { Name = name, IsBackground = true };
         _thread.Start();
+    }
+
+    public bool IsKeepingUp
+    {
+        get
+        {
+            lock (_lock)
+                return _waiting.Count == 0;
+        }
     }
 
     public void Post(Action work)
@@ -31,8 +39,9 @@ public sealed class ThreadLane : ILane, IDisposable
             if (_isStopping)
                 return;
             _waiting.Enqueue(work);
-            Wake();
         }
+
+        _wake.Set();
     }
 
     /// <summary>Runs the queued work, then stops the thread. Work posted later is dropped; multi-step jobs resume at
@@ -45,20 +54,12 @@ public sealed class ThreadLane : ILane, IDisposable
             if (_isStopping)
                 return;
             _isStopping = true;
-            Wake();
         }
 
+        _wake.Set();
         if (Thread.CurrentThread == _thread)
             return; // the thread exits after the current work
         _thread.Join();
-        _wake.Dispose();
-    }
-
-    private void Wake()
-    {
-        if (_isSleeping)
-            _wake.Set();
-        _isSleeping = false;
     }
 
     [SuppressMessage(
@@ -87,10 +88,9 @@ public sealed class ThreadLane : ILane, IDisposable
                     return true;
                 if (_isStopping)
                     return false;
-                _isSleeping = true;
             }
 
-            _ = _wake.WaitOne();
+            _wake.Wait();
         }
     }
 }

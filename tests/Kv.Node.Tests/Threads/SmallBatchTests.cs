@@ -1,0 +1,54 @@
+using Kv.Replication;
+using Kv.Testing;
+
+namespace Kv.Node.Tests.Threads;
+
+/// <summary>Tests which completions run on the apply thread.</summary>
+[Collection(nameof(FollowUpTests))]
+public sealed class SmallBatchTests
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Only_a_short_continuation_runs_on_the_lane(bool isShort)
+    {
+        using var lane = new ThreadLane("apply", static (_, _) => { });
+        var proposal = new Proposal();
+        Task<string?> thread = ThreadAfterAsync();
+        proposal.HasShortContinuation = isShort;
+        var answered = new Completions();
+        answered.Add(proposal);
+
+        lane.Post(answered.FinishHere);
+
+        Assert.Equal(isShort, await thread.WaitAsync(Eventually.Deadline) == "apply");
+
+        async Task<string?> ThreadAfterAsync()
+        {
+            await proposal.Begin(default).ConfigureAwait(false);
+            return Thread.CurrentThread.Name;
+        }
+    }
+
+    [Fact]
+    public void A_signal_ends_one_wait_whether_it_comes_before_or_during_it()
+    {
+        (ThreadSignal ping, ThreadSignal pong) = (new(), new());
+        int answered = 0;
+        using var lane = new ThreadLane("test", static (_, _) => { });
+        for (int round = 1; round <= 200; round++)
+        {
+            lane.Post(() =>
+            {
+                ping.Wait();
+                Interlocked.Increment(ref answered);
+                pong.Set();
+            });
+            ping.Set();
+            pong.Wait(Eventually.Deadline);
+            Assert.Equal(round, Volatile.Read(ref answered));
+        }
+
+        pong.Wait(TimeSpan.FromMilliseconds(1));
+    }
+}
