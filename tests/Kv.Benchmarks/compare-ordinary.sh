@@ -153,7 +153,7 @@ run_cold() {
     cgroup=/sys/fs/cgroup/memory$(awk -F: '$2 == "memory" { print $3 }' /proc/self/cgroup)/kv-compare-$$
     mkdir "$cgroup-1"
 
-    # etcd needs more memory for its start than afterwards.
+    # Only kv-node has a target for its start. For the gets, both start with room and then lose it.
     if [ "$side" = ours ]; then
         start_cold $((size / 3))
         note_each start_passes "$(read_bytes)" "$size"

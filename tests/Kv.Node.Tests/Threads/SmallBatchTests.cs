@@ -1,5 +1,4 @@
 using Kv.Replication;
-using Kv.Testing;
 
 namespace Kv.Node.Tests.Threads;
 
