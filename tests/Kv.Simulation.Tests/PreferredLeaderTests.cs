@@ -5,7 +5,7 @@ using Kv.Store;
 
 namespace Kv.Simulation.Tests;
 
-/// <summary>A priority decides who leads, and never whether somebody does.</summary>
+/// <summary>A priority decides who leads, and never whether there is a leader.</summary>
 public sealed class PreferredLeaderTests
 {
     [Fact]

@@ -1,14 +1,5 @@
 namespace Kv.Raft;
 
-/// <summary>In which part of the random election timeout a follower campaigns. Its leader sends it with each heartbeat.
-/// No timeout gets longer than it can be without priorities.</summary>
-internal enum CampaignTurn
-{
-    Any,
-    Early,
-    Late,
-}
-
 /// <summary>Moves the leadership to the steady voter with the highest priority. Followers report their priority in
 /// heartbeat responses, and etcd's count as zero. Votes do not depend on it, so any member can still win.</summary>
 internal sealed class PreferredHandover(RaftState state, Leader leader)
@@ -16,7 +7,7 @@ internal sealed class PreferredHandover(RaftState state, Leader leader)
     // All times are in rounds, which last half an election timeout.
     private const int SteadyRounds = 10;
 
-    // Whoever asked for a transfer had a reason, such as a restart of the preferred member.
+    // A requested transfer has a reason, such as a restart of the preferred member.
     private const int HoldRounds = 120;
 
     // The pause doubles with each attempt, also across terms: a member may take the leadership and lose it again.

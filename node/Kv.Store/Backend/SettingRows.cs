@@ -3,8 +3,8 @@ using Kv.Files.Pages;
 namespace Kv.Store;
 
 /// <summary>Writes the rows outside the "key" bucket, and remembers them. The member works from what it loaded at its
-/// start, so damage to such a row ends when the row is replaced, deleted or restored. Of the leases, only the checksum
-/// is remembered, because there can be millions.</summary>
+/// start, so damage to such a row ends when the row is replaced, deleted or restored. Leases have only their checksum
+/// remembered, because there can be millions.</summary>
 internal sealed class SettingRows
 {
     private readonly Dictionary<StoreBucket, Dictionary<byte[], byte[]>> _rows = [];

@@ -251,8 +251,8 @@ public sealed class DatabaseRepairTests
     {
         using var world = new World(seed: 1, missed: 0);
         DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
-        world.Disk.BeforeRead = (path, offset, _) =>
-            _ = path == Files.PageFile && offset >= firstBadOffset ? throw new IOException("failed", 5) : 0;
+        world.Disk.BeforeRead = (path, offset, bytes) =>
+            _ = path == Files.PageFile && offset + bytes > firstBadOffset ? throw new IOException("failed", 5) : 0;
         Exception fault = Assert.ThrowsAny<IOException>(() => PageFile.Open(world.Disk, Files.PageFile, new()));
         var damage = DatabaseDamage.AtStart(Files.DamageIn(fault)!, Files);
         using DatabaseRepair repair = DatabaseRepair.Begin(world.Disk, Files, damage, SteppedMember.LogOptions)!;

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Planning;
 using Kv.Operator.Tests.Plugin;
 using Kv.Testing;
 using static System.StringComparison;
@@ -125,7 +126,7 @@ public sealed class StandbyTests
     public async Task A_promotion_that_cannot_start_takes_more_space_and_ends_with_its_volume()
     {
         using SitePair pair = await SitePair.StartAsync();
-        pair.Standby.Members.Silent.Add("demo-0");
+        pair.Standby.Kubelet.Troubles["demo-0"] = PodProblem.Unschedulable;
         await pair.AskAsync(PromotionMode.Forced);
         await pair.UntilAsync(() => pair.Standby.Cluster!.Status.Recovery?.Step == "Seeding");
 

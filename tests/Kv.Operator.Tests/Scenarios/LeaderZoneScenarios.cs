@@ -10,7 +10,7 @@ public sealed class LeaderZoneScenarios(ScenarioFixture site) : IClassFixture<Sc
     [Fact]
     public async Task The_leader_moves_to_a_preferred_zone_without_a_restart_and_a_typo_is_named()
     {
-        await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "lead", spec => spec.Replicas = 3);
+        await using ScenarioCluster cluster = await ScenarioCluster.CreateAsync(site, "lead", it => it.Replicas = 3);
         KvClusterStatus status = (await cluster.UntilReadyAsync()).Status;
         string[] pods = [.. cluster.Pods.Select(pod => pod.Uid()).Order()];
         var follower = status.Members!.First(member => member.Name != status.Leader);

@@ -1544,6 +1544,12 @@ spec:
                     maxProperties: 32
                     additionalProperties:
                       type: string
+              preferredLeaderZones:
+                description: Zones in which the leader should run. Any member can still be elected. A change restarts no pod.
+                type: array
+                maxItems: 16
+                items:
+                  type: string
               prefixQuotas:
                 description: Limits on the size of key prefixes, such as one for each tenant. Changing them restarts no member.
                 type: array
