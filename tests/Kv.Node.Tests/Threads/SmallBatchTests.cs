@@ -25,7 +25,9 @@ public sealed class SmallBatchTests
         async Task<string?> ThreadAfterAsync()
         {
             await proposal.Begin(default).ConfigureAwait(false);
-            return Thread.CurrentThread.Name;
+            string? name = Thread.CurrentThread.Name;
+            await Task.Yield(); // or the next tests would run inside this completion's scope of follow-ups
+            return name;
         }
     }
 
