@@ -47,43 +47,6 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
         return true;
     }
 
-    /// <inheritdoc cref="IResumableStream.Resume"/>
-    public void Resume(Http2Stream stream)
-    {
-        if (FollowUps.IsCollecting)
-        {
-            Run(stream);
-            FollowUps.Add(connection);
-            return;
-        }
-
-        Queue(stream);
-        connection.Wake();
-    }
-
-    /// <summary>Starts a write that has arrived alone, on the pool thread that has read it. That takes less time than
-    /// waking another thread. Any other call stays in the queue, because the socket is not read meanwhile.</summary>
-    public void StartLoneWrite()
-    {
-        if (_begun.Count != 1 || FollowUps.IsRunning || !Thread.CurrentThread.IsThreadPoolThread
-            || !_begun.TryDequeue(out Http2Stream? stream))
-        {
-            return;
-        }
-
-        if (stream is not { HostContext: null or { WaitedFor: null }, Target: { } path }
-            || !application.IsRawWrite(path))
-        {
-            Queue(stream);
-            return;
-        }
-
-        using FollowUps.Scope followUps = FollowUps.Collect();
-        Run(stream, isOnReader: true);
-        if (connection.HasSignals)
-            FollowUps.Add(connection);
-    }
-
     public void End(Http2Stream stream, GrpcCall call, Task answering)
     {
         Exception? fault = answering.Exception?.InnerException;
@@ -105,10 +68,9 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a call: whatever answering throws ends this request and no other.")]
-    private bool Run(Http2Stream stream, bool isOnReader = false)
+    private bool Run(Http2Stream stream)
     {
         GrpcCall call = stream.HostContext ?? application.CreateContext(stream);
-        call.IsOnReader = isOnReader;
         Task answering;
         try
         {

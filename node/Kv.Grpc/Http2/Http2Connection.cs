@@ -45,6 +45,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     private readonly ConnectionLoad _load = new();
     private readonly SessionMemory _memory;
     private readonly Http2Session _session;
+    private readonly CallRunner _calls;
     private readonly ConcurrentQueue<Http2Stream> _signalled = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Action _onInput;
@@ -83,7 +84,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         TcpState.LimitUnsent(Slot.Socket);
         _memory = new SessionMemory(Slot);
         _session = new Http2Session(this, _memory, options);
-        Calls = new CallRunner(this, application);
+        _calls = new CallRunner(this, application);
         Slot.OnEvicted = Wake;
         Slot.OnChecked = () =>
         {
@@ -93,10 +94,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     }
 
     public ConnectionSlot Slot { get; }
-
-    public CallRunner Calls { get; }
-
-    public bool HasSignals => !_signalled.IsEmpty;
 
     public IFeatureCollection Features { get; }
 
@@ -169,6 +166,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
             _signalled.Enqueue(stream);
     }
 
+    /// <summary>Queues a call again after it has waited. The caller must then call <see cref="Wake"/>. Thread-safe.
+    /// </summary>
+    public void Queue(Http2Stream stream) => _calls.Queue(stream);
+
     /// <summary>Schedules the connection's work on the thread pool. All work that arrives before it runs is handled in
     /// one batch.</summary>
     public void Wake()
@@ -182,7 +183,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     {
         if (callBytes != 0)
             Slot.Memory.Streams.Add(-callBytes);
-        Calls.End(stream, call, answering);
+        _calls.End(stream, call, answering);
         FollowUps.Add(this);
     }
 
@@ -192,7 +193,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         Work();
     }
 
-    void IFollowUp.RunHere() => RunBorrowed(isReader: false);
+    void IFollowUp.RunHere() => RunWithoutCalls();
 
     void IFollowUp.HandOver() => Wake();
 
@@ -213,10 +214,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     private void OnInput()
     {
         _isInputHere = true;
-        if (Calls.HasCallsToRun || FollowUps.IsPoolBusy)
+        if (_calls.HasCallsToRun || FollowUps.IsPoolBusy)
             Wake();
         else
-            RunBorrowed(isReader: true);
+            RunWithoutCalls();
     }
 
     private void OnFlushed()
@@ -226,12 +227,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     }
 
     // For threads that have other duties. A handler may be slow.
-    private void RunBorrowed(bool isReader)
+    private void RunWithoutCalls()
     {
         RunIoLoop(isBorrowed: true);
-        if (isReader)
-            Calls.StartLoneWrite();
-        if (Calls.HasCallsToRun)
+        if (_calls.HasCallsToRun)
             Wake();
     }
 
@@ -242,9 +241,9 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         bool hasTimeLeft;
         do
         {
-            hasTimeLeft = Calls.Run(until);
+            hasTimeLeft = _calls.Run(until);
             RunIoLoop(isBorrowed: false);
-            if (!Calls.HasCallsToRun)
+            if (!_calls.HasCallsToRun)
                 return;
         }
         while (hasTimeLeft);
@@ -291,7 +290,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
                 Read();
             }
 
-            if (_isInputHere && !Calls.IsBehind)
+            if (_isInputHere && !_calls.IsBehind)
                 TakeInput();
 
             while (!_isOver && _signalled.TryDequeue(out Http2Stream? stream))
@@ -393,7 +392,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         foreach (Http2Stream stream in _session.Begun)
         {
             stream.ExposeToApplication();
-            Calls.Queue(stream);
+            _calls.Queue(stream);
         }
 
         _session.Begun.Clear();

@@ -32,9 +32,6 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         return call;
     }
 
-    /// <summary>Whether a method's handler only checks a write and proposes it.</summary>
-    public bool IsRawWrite(string path) => methods.Find(path) is RawUnaryEntry { Method.HasBackpressure: true };
-
     public Task ProcessRequestAsync(GrpcCall context)
     {
         IHttpRequestFeature request = context.Transport.Request;

@@ -9,7 +9,7 @@ namespace Kv.Replication;
 public sealed class LogLane : ILog, IDisposable
 {
     private readonly Lock _lock = new();
-    private readonly ThreadSignal _wake = new();
+    private readonly AutoResetEvent _wake = new(false);
     private readonly RaftBatchWriter _writer;
     private readonly Inbox _inbox;
     private readonly Action<string, Exception> _onFault;
@@ -17,6 +17,7 @@ public sealed class LogLane : ILog, IDisposable
     private readonly Thread _thread;
     private List<RaftBatch> _waiting = [];
     private List<Action<LogWriter>> _tasks = [];
+    private bool _isSleeping;
     private bool _isStopping;
 
     public LogLane(
@@ -36,15 +37,19 @@ public sealed class LogLane : ILog, IDisposable
     public void Persist(RaftBatch batch)
     {
         lock (_lock)
+        {
             _waiting.Add(batch);
-        _wake.Set();
+            Wake();
+        }
     }
 
     public void Post(Action<LogWriter> task)
     {
         lock (_lock)
+        {
             _tasks.Add(task);
-        _wake.Set();
+            Wake();
+        }
     }
 
     /// <summary>Writes all queued batches, then closes the WAL cleanly.</summary>
@@ -52,10 +57,21 @@ public sealed class LogLane : ILog, IDisposable
     {
         FollowUps.RequireMayBlock();
         lock (_lock)
+        {
             _isStopping = true;
-        _wake.Set();
+            Wake();
+        }
+
         _thread.Join();
+        _wake.Dispose();
         _writer.Log.Dispose();
+    }
+
+    private void Wake()
+    {
+        if (_isSleeping)
+            _wake.Set();
+        _isSleeping = false;
     }
 
     [SuppressMessage(
@@ -99,9 +115,10 @@ public sealed class LogLane : ILog, IDisposable
 
                 if (_isStopping)
                     return false;
+                _isSleeping = true;
             }
 
-            _wake.Wait();
+            _ = _wake.WaitOne();
         }
     }
 

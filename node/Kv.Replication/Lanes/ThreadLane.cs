@@ -10,26 +10,18 @@ namespace Kv.Replication;
 public sealed class ThreadLane : ILane, IDisposable
 {
     private readonly Lock _lock = new();
-    private readonly ThreadSignal _wake = new();
+    private readonly AutoResetEvent _wake = new(false);
     private readonly Queue<Action> _waiting = new();
     private readonly Action<string, Exception> _onFault;
     private readonly Thread _thread;
-    private bool _isStopping; // guarded by _lock
+    private bool _isSleeping; // this field and the next are guarded by _lock
+    private bool _isStopping;
 
     public ThreadLane(string name, Action<string, Exception> onFault)
     {
         _onFault = onFault;
         _thread = new Thread(Run) { Name = name, IsBackground = true };
         _thread.Start();
-    }
-
-    public bool IsKeepingUp
-    {
-        get
-        {
-            lock (_lock)
-                return _waiting.Count == 0;
-        }
     }
 
     public void Post(Action work)
@@ -39,9 +31,8 @@ public sealed class ThreadLane : ILane, IDisposable
             if (_isStopping)
                 return;
             _waiting.Enqueue(work);
+            Wake();
         }
-
-        _wake.Set();
     }
 
     /// <summary>Runs the queued work, then stops the thread. Work posted later is dropped; multi-step jobs resume at
@@ -54,12 +45,20 @@ public sealed class ThreadLane : ILane, IDisposable
             if (_isStopping)
                 return;
             _isStopping = true;
+            Wake();
         }
 
-        _wake.Set();
         if (Thread.CurrentThread == _thread)
             return; // the thread exits after the current work
         _thread.Join();
+        _wake.Dispose();
+    }
+
+    private void Wake()
+    {
+        if (_isSleeping)
+            _wake.Set();
+        _isSleeping = false;
     }
 
     [SuppressMessage(
@@ -88,9 +87,10 @@ public sealed class ThreadLane : ILane, IDisposable
                     return true;
                 if (_isStopping)
                     return false;
+                _isSleeping = true;
             }
 
-            _wake.Wait();
+            _ = _wake.WaitOne();
         }
     }
 }

@@ -15,7 +15,7 @@ public sealed class Inbox(int requestsMax) : IFollowUp, IDisposable
     private const int Initial = 256;
 
     private readonly Lock _lock = new();
-    private readonly ThreadSignal _wake = new();
+    private readonly AutoResetEvent _wake = new(false); // a semaphore would spin first
     private ReplicaEvent[] _filling = new ReplicaEvent[Initial];
     private ReplicaEvent[] _taken = new ReplicaEvent[Initial];
     private int _count;
@@ -81,7 +81,7 @@ public sealed class Inbox(int requestsMax) : IFollowUp, IDisposable
         lock (_lock)
             sleeps = _isSleeping = _count == 0;
         if (sleeps)
-            _wake.Wait(timeout);
+            _ = _wake.WaitOne((int)Math.Ceiling(timeout.TotalMilliseconds));
 
         while (true)
         {
@@ -93,12 +93,12 @@ public sealed class Inbox(int requestsMax) : IFollowUp, IDisposable
                     return TakeAll();
             }
 
-            _wake.Wait();
+            _ = _wake.WaitOne();
         }
     }
 
-    /// <summary>Drops the remaining events, after all producers and the consumer have stopped.</summary>
-    public void Dispose() => Array.Clear(_filling);
+    /// <summary>Must be called only after all producers and the consumer have stopped.</summary>
+    public void Dispose() => _wake.Dispose();
 
     void IFollowUp.HandOver() => Wake();
 

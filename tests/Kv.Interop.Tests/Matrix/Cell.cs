@@ -84,7 +84,7 @@ internal sealed record Cell(Target Target, Fault Fault, Role Role, Moment Moment
     /// nothing is lost, so kv-node waits for a person, even where etcd goes on and is right.</summary>
     public bool NeedsPerson => Role is Role.Sole or Role.All && Fault <= Fault.Older
         && (Target.Name is "snap-dir" or "log-dir" or "log-last" or "log-block" or "log-end-block" or "log-end-entry"
-            || (Moment == Moment.Stopped && Target.Name is "db-index" or "db-auth" or "db-member"));
+            || (Moment == Moment.Stopped && Target.Name is "db-index" or "db-member"));
 
     private bool Exists => (Role != Role.Decider || Moment == Moment.Stopped)
         && (Target.Name != "snap" || Origin != Origin.New || FailsWrites)
