@@ -88,8 +88,11 @@ internal sealed class RepairDriver : Process
                 AskForBarrier(barrier, _sources[barrier.Source].Process);
                 After(World.Between(StepMost, 10 * StepMost), Step);
                 break;
-            case RepairStep.Wait { IsOverdue: true } when _host.IsRotten && AwaitsRetiredMember():
-                _host.VouchForLog();
+            case RepairStep.Wait { IsOverdue: true } when _host.IsRotten && AwaitedRetiredHosts().Any():
+                if (AwaitedRetiredHosts().Any(TryInstallFrom))
+                    _host.Kill();
+                else
+                    _host.VouchForLog();
                 break;
             case RepairStep.Refuse refuse:
                 throw new SimulationFailedException($"member {_host.Id} cannot repair itself: {refuse.Obstacle}");
@@ -100,8 +103,20 @@ internal sealed class RepairDriver : Process
     }
 
     // A removed leader can end before the others know of its removal. They then count on its vote, or on this one.
-    private bool AwaitsRetiredMember() => _checks.Cluster!.Running.Any(process =>
-        process.Member.Store.Members.Members.Any(member => _checks.Cluster.Hosts.All(host => host.Id != member.Id)));
+    private IEnumerable<Host> AwaitedRetiredHosts() => _checks.Cluster!.Running
+        .SelectMany(static process => process.Member.Store.Members.Members)
+        .Select(member => _checks.Cluster.Find(member.Id)!).Where(static host => host.IsRetired).Distinct();
+
+    // The manual's last step, "data install": no running member has the entries before this WAL.
+    private bool TryInstallFrom(Host retired)
+    {
+        if (_host.Marks.ReadDamage() is not { IsLogTrusted: true } || !retired.Disk.FileExists(Host.Files.PageFile))
+            return false;
+        using IFile file = retired.Disk.Open(Host.Files.PageFile, FileAccessMode.Read);
+        byte[] bytes = new byte[file.Length];
+        file.Read(0, bytes);
+        return TryReplace(bytes);
+    }
 
     // An answer that comes after the next step is lost.
     private void AskForBarrier(RepairStep.Barrier barrier, MemberProcess? peer)
@@ -118,10 +133,11 @@ internal sealed class RepairDriver : Process
         Action Answer(ulong index) => () => barrier.Index = index;
     }
 
-    private bool TryFetch(Host source)
+    private bool TryFetch(Host source) => source.Process is { } peer && _checks.Reaches(_host, peer)
+        && ReadDatabase(peer) is { } bytes && TryReplace(bytes);
+
+    private bool TryReplace(byte[] bytes)
     {
-        if (source.Process is not { } peer || !_checks.Reaches(_host, peer) || ReadDatabase(peer) is not { } bytes)
-            return false;
         string copy = Path.Combine(Host.Files.Snapshots, "tmp-fetched");
         using (IFile file = _host.Disk.Open(copy, FileAccessMode.Create))
         {
