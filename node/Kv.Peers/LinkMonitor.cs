@@ -5,7 +5,7 @@ namespace Kv.Peers;
 /// <summary>A peer connection that needs periodic heartbeats or timeout checks.</summary>
 internal interface IMonitoredLink
 {
-    /// <summary>Called once per <see cref="LinkMonitor.Period"/> on a pool thread. Calls never overlap.</summary>
+    /// <summary>Called once per <see cref="LinkMonitor.Period"/>. Calls never overlap, and must not block.</summary>
     void OnTick();
 }
 

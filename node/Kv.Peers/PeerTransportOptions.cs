@@ -79,4 +79,7 @@ public sealed record PeerTransportOptions
     public IPeerObserver Observer { get; init; } = new NoPeerObserver();
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Runs the periodic checks of connections, which do not block.</summary>
+    public TimeProvider Timers { get => field ?? Time; init; }
 }

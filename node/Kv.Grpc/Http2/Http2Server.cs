@@ -19,7 +19,8 @@ internal sealed class Http2Server(CallApplication application, GrpcServerOptions
 
     public void Serve(MultiplexedPort port)
     {
-        _looking ??= options.Time.CreateTimer(_ => CheckIdleConnections(), null, IdleCheckInterval, IdleCheckInterval);
+        _looking ??= options.Timers.CreateTimer(
+            _ => CheckIdleConnections(), null, IdleCheckInterval, IdleCheckInterval);
         TimeSpan interval = options.ResponseStallTimeout / StallCheck.ChecksPerTimeout;
         _checkingStalls ??= options.Time.CreateTimer(_ => CheckStalls(), null, interval, interval);
         _accepting.Add(AcceptAsync(port));

@@ -33,6 +33,9 @@ public sealed record GrpcServerOptions
     /// of a stop. After that period, the last flush is limited in real time, so that disposal always ends.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    /// <summary>Runs the periodic check of idle connections, which does not block.</summary>
+    public TimeProvider Timers { get => field ?? Time; init; }
+
     /// <summary>The flow-control window of a connection: how many bytes the client may send before the server reads
     /// any.</summary>
     public int ConnectionWindowBytes { get; init; } = 4 * 1024 * 1024;

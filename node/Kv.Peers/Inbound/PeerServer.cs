@@ -29,6 +29,7 @@ public sealed class PeerServer : IAsyncDisposable
         {
             PlainHttp = site.AnswerAsync,
             Time = transport.Options.Time,
+            Timers = transport.Options.Timers,
             Faulted = (place, fault) =>
             {
                 PeerLog.Faulted(log, place, fault);

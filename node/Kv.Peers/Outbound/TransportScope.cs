@@ -22,7 +22,7 @@ internal sealed class TransportScope(IPeerMember member, PeerTransportOptions op
 
     public InboundMessageFilter Intake { get; } = new(member, options.Observer);
 
-    public LinkMonitor Watch { get; } = new(options.ReadTimeout, options.Time);
+    public LinkMonitor Watch { get; } = new(options.ReadTimeout, options.Timers);
 
     /// <summary>Called when a peer responds that this member was removed from the cluster.</summary>
     public void OnRemoved(NodeId peer)

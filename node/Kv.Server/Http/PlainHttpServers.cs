@@ -2,6 +2,7 @@ using Kv.Grpc;
 using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
+using Kv.Server.Maintenance;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Http;
@@ -25,7 +26,7 @@ internal sealed class PlainHttpServers(ILogger log) : IAsyncDisposable
     {
         if (urls.Count == 0)
             return;
-        var server = new GrpcServer(new GrpcServerOptions { PlainHttp = answer, Budget = budget });
+        var server = new GrpcServer(new() { PlainHttp = answer, Budget = budget, Timers = TimerLane.Shared });
         _servers.Add(server);
         await server.StartAsync(
             ListenEndPoints.Of(urls, tls).Select(port => port with { Ready = ready, Quota = quota }),

@@ -4,8 +4,8 @@ namespace Kv.Server.Maintenance;
 
 /// <summary>The system's clock, whose periodic timers fire together on one thread. Each of the runtime's timers wakes
 /// its timer thread and two pool threads, which would be most of an idle member's CPU time.
-/// <para>A loop on a <see cref="PeriodicTimer"/> continues on this thread, so it delays the others while it runs. Its
-/// first period may be up to a step shorter. Timers whose period is no multiple of the step are the runtime's.</para>
+/// <para>A loop on a <see cref="PeriodicTimer"/> continues on this thread, so it delays the others while it runs. A
+/// single period may be off by up to a step. Timers with a period below the step are the runtime's.</para>
 /// </summary>
 internal sealed class TimerLane : TimeProvider
 {
@@ -37,9 +37,9 @@ internal sealed class TimerLane : TimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        if (dueTime != period || period < Step || period.Ticks % Step.Ticks != 0)
+        if (dueTime != period || period < Step)
             return base.CreateTimer(callback, state, dueTime, period);
-        var timer = new LaneTimer(this, () => callback(state), period.Ticks / Step.Ticks);
+        var timer = new LaneTimer(this, () => callback(state), period);
         lock (_lock)
             _timers = [.. _timers, timer];
         return timer;
@@ -51,14 +51,17 @@ internal sealed class TimerLane : TimeProvider
             timer.OnStep();
     }
 
-    private sealed class LaneTimer(TimerLane lane, Action fire, long periodSteps) : ITimer
+    private sealed class LaneTimer(TimerLane lane, Action fire, TimeSpan period) : ITimer
     {
-        private long _steps;
+        private TimeSpan _passed;
 
         public void OnStep()
         {
-            if (++_steps % periodSteps == 0)
-                fire();
+            _passed += Step;
+            if (_passed < period)
+                return;
+            _passed -= period;
+            fire();
         }
 
         public bool Change(TimeSpan dueTime, TimeSpan period) =>

@@ -372,6 +372,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             Admission = method => _damage!.RefusesCalls ? DamageHandler.Refusal : services.Learner.Admit(method),
             Hold = services.Arrival.Hold,
             Budget = services.Budget,
+            Timers = TimerLane.Shared,
             HasPriority = ApiMethods.HasPriority,
             Backpressure = services.Backpressure,
             Faulted = new CallFaultHandler(log, OnDamage).OnFaulted,

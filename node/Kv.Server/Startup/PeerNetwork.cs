@@ -8,6 +8,7 @@ using Kv.Replication;
 using Kv.Server.Calls;
 using Kv.Server.Configuration;
 using Kv.Server.Leaders;
+using Kv.Server.Maintenance;
 using Kv.Server.Membership;
 using Kv.Server.Observers;
 using Kv.Server.Opening;
@@ -65,6 +66,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
             WriteTimeout = configuration.Timing.PeerWrite,
             Observer = new PeerObserver(new NodeId(member.MemberId), diagnostics.Metrics.Peers),
             OnDamage = onDamage,
+            Timers = TimerLane.Shared,
         };
         Transport = new PeerTransport(_self, options, diagnostics.Log);
         var received = new ReceivedPageFiles(

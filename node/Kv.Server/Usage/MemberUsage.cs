@@ -60,9 +60,10 @@ internal sealed class MemberUsage
 
     public async Task RunAsync(CancellationToken stop)
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), _time);
+        int step = File.IsUserFile ? 1 : SecondsBetweenSweeps;
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(step), _time);
         await using CancellationTokenRegistration stopping = stop.Register(timer.Dispose);
-        for (long second = 1; await timer.WaitForNextTickAsync(CancellationToken.None); second++)
+        for (long second = step; await timer.WaitForNextTickAsync(CancellationToken.None); second += step)
         {
             File.Refresh();
             if (second % SecondsBetweenSweeps == 0)

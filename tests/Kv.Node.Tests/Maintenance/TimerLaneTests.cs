@@ -8,7 +8,7 @@ public sealed class TimerLaneTests
     public async Task Periodic_loops_run_on_the_thread_of_their_lane()
     {
         var lane = new TimerLane();
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(300), lane);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(250), lane);
         List<int> threads = [];
         Task loop = await Task.Factory.StartNew(
             LoopAsync, CancellationToken.None, TaskCreationOptions.None, TaskScheduler.Default);
@@ -16,7 +16,7 @@ public sealed class TimerLaneTests
         for (int step = 0; step < 8; step++)
             lane.Tick();
 
-        Assert.Equal(Enumerable.Repeat(Environment.CurrentManagedThreadId, 2), threads);
+        Assert.Equal(Enumerable.Repeat(Environment.CurrentManagedThreadId, 3), threads);
         timer.Dispose();
         await loop;
 
@@ -28,7 +28,7 @@ public sealed class TimerLaneTests
     }
 
     [Fact]
-    public async Task A_period_that_is_no_multiple_of_the_step_needs_no_ticks()
+    public async Task A_period_below_the_step_needs_no_ticks()
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(1), new TimerLane());
 
