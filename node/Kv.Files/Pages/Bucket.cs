@@ -50,7 +50,7 @@ public readonly struct Bucket
                 return false;
             }
 
-            hint = new BucketSeekHint(leaf, index, parent, child);
+            hint = new BucketSeekHint(leaf, index, parent, child) { Jumps = ReadAhead.OnJump(State, leaf, hint.Jumps) };
         }
 
         value = hint.Value;

@@ -22,6 +22,9 @@ public ref struct BucketSeekHint
         _index = index;
     }
 
+    /// <summary>Counts the lookups that needed a search; see <see cref="ReadAhead.OnJump"/>.</summary>
+    internal int Jumps { get; init; }
+
     internal readonly ReadOnlySpan<byte> Value => _leaf.LeafValue(_index);
 
     internal bool TryStepTo(scoped ReadOnlySpan<byte> key, CommittedState state)

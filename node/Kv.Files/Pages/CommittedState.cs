@@ -36,6 +36,8 @@ internal sealed unsafe class CommittedState
 
     public IFileView View => _view.File;
 
+    public bool FitsInCache => Meta.Length <= _view.CacheBytes;
+
     /// <summary>The page runs that no later state references. Only the writer accesses this list.</summary>
     public List<FreedRun> PendingFree { get; } = [];
 

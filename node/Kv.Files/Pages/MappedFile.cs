@@ -13,7 +13,7 @@ internal sealed class MappedFile : IDisposable
         _file = file;
         _growBytes = options.GrowBytes;
         Length = file.Length;
-        View = new MappedView(file.Map(Math.Max(options.ReservedBytes, Length)));
+        View = new MappedView(file.Map(Math.Max(options.ReservedBytes, Length)), options.CacheBytes ?? 0);
     }
 
     public string Path => _file.Path;
@@ -83,7 +83,7 @@ internal sealed class MappedFile : IDisposable
             return;
 
         long step = Math.Min(View.ReservedBytes, PageFileOptions.ReserveBytesMax);
-        var larger = new MappedView(_file.Map(Math.Max(length, View.ReservedBytes + step)));
+        var larger = new MappedView(_file.Map(Math.Max(length, View.ReservedBytes + step)), View.CacheBytes);
         View.Release();
         View = larger;
         if (_isRandom)

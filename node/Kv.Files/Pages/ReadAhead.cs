@@ -13,6 +13,8 @@ internal unsafe struct ReadAhead
     private const int WindowPagesMax = 1024;
     private const int LeavesMax = 256;
     private const int LargeValueBytes = 32 * 1024;
+    private const int JumpsBetweenLooks = 64;
+    private const long AroundPages = 64;
 
     private long _passedPages;
 
@@ -27,6 +29,13 @@ internal unsafe struct ReadAhead
             LoadValue(state.View, value);
     }
 
+    /// <summary>A long range of scattered rows will need much of the file. If the file fits in memory, this loads a
+    /// leaf's neighbors with it.</summary>
+    /// <returns>The count to pass with the next jump.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int OnJump(CommittedState state, in Page leaf, int jumps) =>
+        jumps < JumpsBetweenLooks ? jumps + 1 : TryLoadAround(state, (long)leaf.Id.Value) ? jumps : 0;
+
     /// <summary>Call it when the scan steps forward to a child of a branch.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void OnChild(CommittedState state, in Page branch, int index, in Page child)
@@ -36,6 +45,14 @@ internal unsafe struct ReadAhead
         _passedPages += child.PageCount;
         if (_passedPages > _windowEnd && _passedPages >= FirstPages)
             OpenWindow(state, branch, index, child.PageCount);
+    }
+
+    private static bool TryLoadAround(CommittedState state, long page)
+    {
+        if (!state.FitsInCache || !state.View.IsCold())
+            return false;
+        Load(state, page - (page % AroundPages), AroundPages);
+        return true;
     }
 
     private static void LoadValue(IFileView view, ReadOnlySpan<byte> value)

@@ -63,6 +63,20 @@ public sealed class ReadAheadTests
         Assert.InRange(cold.Loaded.Count - cold.Faults, pages, pages + 1);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(long.MaxValue)]
+    public void Scattered_lookups_load_their_neighbors_only_if_the_file_fits_in_memory(long cacheBytes)
+    {
+        using var cold = new ColdFile(Rows, valueBytes: 1000, cacheBytes);
+        var hint = default(BucketSeekHint);
+
+        for (int row = 0; row < Rows; row++)
+            Assert.True(cold.Bucket.TryGet(Key(row * 997 % Rows), ref hint, out _));
+
+        Assert.True(cacheBytes == 0 ? cold.Faults == cold.Loaded.Count : cold.Faults < cold.UsedPages / 8);
+    }
+
     private static byte[] Key(int row) => BitConverter.GetBytes(BinaryPrimitives.ReverseEndianness(row));
 
     private static void Put(PageFile file, IEnumerable<int> rows, int valueBytes)
@@ -80,14 +94,14 @@ public sealed class ReadAheadTests
         private readonly SimulatedDisk _disk = new(new Random(1));
         private readonly PageFile _file;
 
-        public ColdFile(int rows, int valueBytes)
+        public ColdFile(int rows, int valueBytes, long cacheBytes = 0)
         {
             _file = PageFile.Open(_disk, TestFiles.Path, new() { ReservedBytes = 1 << 26, GrowBytes = 1 << 16 });
             var random = new Random(1);
             Put(_file, Enumerable.Range(0, rows), valueBytes);
             for (int round = 0; round < 10; round++)
                 Put(_file, Enumerable.Range(0, rows / 20).Select(_ => random.Next(rows)), valueBytes);
-            var state = new CommittedState(_file.Path, _file.Current.Meta, new MappedView(this));
+            var state = new CommittedState(_file.Path, _file.Current.Meta, new MappedView(this, cacheBytes));
             Read = _file.BeginRead(state.With(page => Faults += Loaded.Add((long)page.Value) ? 1 : 0));
             Assert.True(Read.TryOpenBucket("b"u8, out Bucket bucket));
             Bucket = bucket;
