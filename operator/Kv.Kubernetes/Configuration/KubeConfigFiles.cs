@@ -1,5 +1,6 @@
 using k8s.KubeConfigModels;
 using YamlDotNet.Core;
+using YamlDotNet.Core.Events;
 using YamlDotNet.Serialization;
 
 namespace Kv.Kubernetes.Configuration;
@@ -51,7 +52,9 @@ internal static class KubeConfigFiles
         try
         {
             using var text = File.OpenText(path);
-            var file = reader.Deserialize<K8SConfiguration?>(new MergingParser(new Parser(text))) ?? new();
+            var parser = new MergingParser(new Parser(text));
+            parser.Consume<StreamStart>(); // Only the first document is read then, as kubectl does.
+            var file = reader.Deserialize<K8SConfiguration?>(parser) ?? new();
             ResolvePaths(file, Path.GetDirectoryName(Path.GetFullPath(path))!);
             return file;
         }

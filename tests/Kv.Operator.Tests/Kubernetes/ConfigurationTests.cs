@@ -51,6 +51,10 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
+    public async Task Only_the_first_document_is_read() =>
+        Assert.Equal("Bearer first", await HeaderAsync(Read(Simple("{token: first}") + "\n---\n")));
+
+    [Fact]
     public async Task A_missing_token_file_is_reported()
     {
         var config = Read(Simple("{tokenFile: gone}"));
