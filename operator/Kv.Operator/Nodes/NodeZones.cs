@@ -11,8 +11,10 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
     internal const string ZoneLabel = "topology.kubernetes.io/zone";
     private const int NodesMax = 10_000;
 
-    /// <summary>Entries expire because a Node recreated under the same name may be in another zone.</summary>
-    private static readonly TimeSpan KeptFor = TimeSpan.FromHours(1);
+    /// <summary>Entries expire because a Node can be labelled later, or recreated in another zone.</summary>
+    private static readonly TimeSpan KeptFor = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan RefusalKeptFor = TimeSpan.FromHours(1);
 
     private readonly ConcurrentDictionary<string, Known> _known = new();
 
@@ -25,28 +27,29 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
             return reported;
         if (string.IsNullOrEmpty(pod.Spec.NodeName))
             return "";
-        if (_known.TryGetValue(pod.Spec.NodeName, out Known? known) && clock.GetElapsedTime(known.At) < KeptFor)
+        if (_known.TryGetValue(pod.Spec.NodeName, out Known? known) && clock.GetElapsedTime(known.At) < known.For)
             return known.Zone;
 
-        string zone = await AskAsync(pod.Spec.NodeName, cancellationToken);
+        known = await AskAsync(pod.Spec.NodeName, known, cancellationToken);
         if (_known.Count >= NodesMax)
             _known.Clear();
-        _known[pod.Spec.NodeName] = new Known(zone, clock.GetTimestamp());
-        return zone;
+        _known[pod.Spec.NodeName] = known;
+        return known.Zone;
     }
 
-    private async Task<string> AskAsync(string node, CancellationToken cancellationToken)
+    // A Node that is gone or cannot be read has not moved.
+    private async Task<Known> AskAsync(string node, Known? before, CancellationToken cancellationToken)
     {
         try
         {
             V1Node? found = await client.GetAsync<V1Node>(node, cancellationToken: cancellationToken);
-            return found?.GetLabel(ZoneLabel) ?? "";
+            return new((found is null ? before?.Zone : found.GetLabel(ZoneLabel)) ?? "", clock.GetTimestamp(), KeptFor);
         }
-        catch (KubernetesException refused) when (refused.IsForbidden)
+        catch (KubernetesException failure) when (failure.IsForbidden || before is not null)
         {
-            return "";
+            return new(before?.Zone ?? "", clock.GetTimestamp(), failure.IsForbidden ? RefusalKeptFor : KeptFor);
         }
     }
 
-    private sealed record Known(string Zone, long At);
+    private sealed record Known(string Zone, long At, TimeSpan For);
 }

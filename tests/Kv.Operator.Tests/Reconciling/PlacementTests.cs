@@ -61,13 +61,13 @@ public sealed class PlacementTests
         Assert.All(harness.Cluster!.Status.Members!, line => Assert.Null(line.Zone));
     }
 
-    /// <summary>A node's zone is cached for an hour.</summary>
     [Fact]
-    public async Task Node_lookups_are_cached_between_reconciles()
+    public async Task The_zone_of_a_node_is_cached_for_a_minute()
     {
         using var harness = new Harness(replicas: 1);
         AddNode(harness, "n1", "a");
         await harness.SettleAsync();
+        await harness.PassAsync();
         int asked = 0;
         harness.CallFaultInjector.Strike = call =>
         {
@@ -76,9 +76,9 @@ public sealed class PlacementTests
         };
 
         for (int pass = 0; pass < 50; pass++)
-            await harness.StepAsync();
+            await harness.PassAsync();
         Assert.Equal(0, asked);
-        harness.Clock.Advance(TimeSpan.FromHours(1));
+        harness.Clock.Advance(TimeSpan.FromMinutes(1));
         await harness.StepAsync();
 
         Assert.Equal(1, asked);
