@@ -47,6 +47,22 @@ public sealed class PreferredLeaderTests
     }
 
     [Fact]
+    public void A_member_leads_only_once_it_has_applied_the_log()
+    {
+        using var quiet = new QuietCluster();
+        (MemberProcess leader, MemberProcess preferred) = (quiet.Leader, quiet.Followers[0]);
+        (preferred.View.Rank.IsPreferred, preferred.ApplyDelay) = (true, TimeSpan.FromSeconds(1));
+        List<Succession> said = [];
+        leader.View.Rank.Changed = (succession, _) => said.Add(succession);
+
+        quiet.WriteFor(20, leader);
+        Assert.DoesNotContain(Succession.HandingOver, said);
+
+        preferred.ApplyDelay = TimeSpan.Zero;
+        quiet.Require(() => preferred.View.IsLeader, seconds: 15);
+    }
+
+    [Fact]
     public void A_member_that_fails_whenever_it_leads_gets_the_leadership_ever_more_rarely()
     {
         using var quiet = new QuietCluster();

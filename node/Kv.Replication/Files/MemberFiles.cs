@@ -30,6 +30,9 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
 
     public string Member => Path.Combine(Root, "member");
 
+    /// <summary>Where a standby keeps the data that its promotion moves to <see cref="Root"/>.</summary>
+    public string Standby => UserFile.ToNamedDirectory(Root) + ".standby";
+
     public string PrefixQuotas => Path.Combine(Member, "prefix-quotas");
 
     public string Holds => Path.Combine(Member, "log-holds");

@@ -35,7 +35,12 @@ internal sealed class SealHandler(AlarmStore alarms, RequestProposer log)
         }
 
         if (raised.Length > 0 && !raised.Contains(named))
-            throw Refusal("the cluster has an alarm or another seal");
+        {
+            throw Refusal(alarms.Seal is { } other
+                ? $"the cluster already has the seal {other}"
+                : $"the cluster has the alarm {alarms.NameOf(raised[0])}");
+        }
+
         await ProposeAsync(request);
         Applied<AlarmResponse> guarded = await ProposeAsync(guard);
         if (alarms.Seal is not null)

@@ -27,7 +27,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
             {
                 using StatusPort? port = ArchiveRunCommand.Listen(parsed.GetValue(listen) ?? "");
                 using var directory = new StandbyDirectory(disk, UserFile.Clean(parsed.GetRequiredValue(data)));
-                await directory.LockAsync(token);
+                await directory.LockAsync(job.Error, token);
                 if (directory.HasMember && directory.Read() is not { IsPromoted: true })
                     throw new CommandFailedException($"data-dir \"{parsed.GetValue(data)}\" not empty");
                 using var follower = new StandbyFollower(
@@ -98,7 +98,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
             using var directory = new StandbyDirectory(disk, options.DataDirectory);
             if (directory.HasMember && member.HasMarkerFlag(parsed))
                 return $"{options.DataDirectory} already exists: nothing to promote";
-            await directory.LockAsync(token);
+            await directory.LockAsync(job.Error, token);
             return SnapshotJson.Of(
                 await directory.PromoteAsync(options, parsed.GetValue(seal), DiskSpaceCheck.FreeBytesAt));
         });
@@ -119,7 +119,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
             if (!Seals.IsId(id))
                 throw new CommandFailedException($"--seal must be eight lower-case hexadecimal digits, not '{id}'");
             long revision = await ClusterSeal.SetAsync(cluster.Read(parsed), id, !parsed.GetValue(lift), token);
-            return $"the cluster {(parsed.GetValue(lift) ? "lacks" : "has")} the seal {id} at revision {revision}";
+            return $"the cluster has {(parsed.GetValue(lift) ? "no seal" : $"the seal {id}")} at revision {revision}";
         });
     }
 

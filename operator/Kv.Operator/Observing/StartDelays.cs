@@ -59,7 +59,8 @@ public sealed class StartDelays
         return container switch
         {
             null when string.IsNullOrEmpty(pod.Spec.NodeName) => "it has not been scheduled",
-            null => $"the node {pod.Spec.NodeName} has not reported its status",
+            null => $"the node {pod.Spec.NodeName} has not reported its status. If the node is down, run " +
+                $"kubectl delete pod {pod.Name()} -n {pod.Namespace()} --force",
             { State.Waiting: { } waiting } =>
                 $"its container {container.Name} is waiting: {Shorten($"{waiting.Reason} {waiting.Message}")}",
             _ => $"its container {container.Name} has not finished starting",

@@ -11,14 +11,19 @@ internal static class Promotions
 {
     public const string Following = nameof(Following);
     public const string Promotable = nameof(Promotable);
+    public const string LoginMissing = nameof(LoginMissing);
 
     public static string? WhyRefused(RestoreContext context)
     {
         V1KvCluster cluster = context.Layout.Cluster;
         if (context.View is not { HasFormed: false, Observed.Record.Recovery: null } || !context.Layout.IsStandby)
-            return "The cluster is not a standby, or has been promoted already.";
+            return "The cluster is not a standby, or its promotion has begun already.";
         if (cluster.Status.Standby is not { Revision: not null } standby || SiteRules.VolumeOf(context.View) is null)
             return $"The standby has no data yet. {MessageOf(context, Following)}";
+
+        // Only the promotion itself can add the operator's login to the data. All else can be corrected afterwards.
+        if (StatusWriter.ConditionOf(cluster, Promotable) is { Reason: LoginMissing } lack)
+            return $"The operator could not manage the promoted cluster. {lack.Message}";
         if (context.From.Standby!.Mode != PromotionMode.Switchover)
             return context.From.Standby.Mode is null ? "spec.from.standby.mode is not set." : null;
         if (Array.Find([Following, Promotable], type => !Holds(context, type)) is { } unmet)
@@ -48,7 +53,8 @@ internal static class Promotions
         }
 
         string risk = context.From.Standby!.Mode == PromotionMode.Drill
-            ? "This is a drill, which leaves the source alone. Keep the source's clients away from this cluster."
+            ? "This is a drill, which leaves the source alone. This cluster stops following it for good, so use a " +
+                "second standby. Keep the source's clients away from it."
             : "Later writes that it has not replayed will be lost, even acknowledged ones, and their locks can be " +
                 "granted again. Nothing stops the source, so keep clients away from it. " +
                 (Holds(context, Following) ? "It may still be running: prefer a switchover." : "");

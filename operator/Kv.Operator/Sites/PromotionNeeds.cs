@@ -15,6 +15,8 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
         ClusterLayout layout, PlanContext view, string member, StandbyStatus data, CancellationToken token)
     {
         List<(string Reason, string Text)> lacks = [];
+        if (await FindLoginFaultAsync(layout, data, token) is { } fault)
+            lacks.Add((Promotions.LoginMissing, fault));
         if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
             lacks.Add(("NoData", "The standby has no sound data."));
         if (layout.Cluster.Status.Phase != nameof(ProgressReason.Standby))
@@ -23,14 +25,14 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             lacks.Add(("NotAllowed", "spec.hibernated would stop the promoted cluster."));
         if (await new RestorePreparation(client, clock).TryPodAsync(layout, view, member, token) is { } refused)
             lacks.Add(("NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}."));
+        else if (await new MemberTrial(client).RunAsync(layout, member, token) is { } untried)
+            lacks.Add(("MemberUntried", untried));
         if (data.LacksRoom || data.DbSize >= layout.QuotaBytes)
             lacks.Add(("NoSpace", "The data leaves no room. Raise spec.storage.size or spec.storage.quota."));
-        if (await FindLoginFaultAsync(layout, data, token) is { } fault)
-            lacks.Add(("LoginMissing", fault));
         if (data.KvUsers > 0 && data.KvUsers > (await client.ListAsync<V1KvUser>(
             layout.Namespace, cancellationToken: token)).Count(user => user.Spec.Cluster == layout.Name))
         {
-            lacks.Add(("UsersMissing", $"Apply the source's {data.KvUsers} KvUsers here, or they lose their access."));
+            lacks.Add(("UsersMissing", $"Apply the source's KvUsers ({data.KvUsers}) here, or they lose access."));
         }
 
         string notes = (await HasSameAuthorityAsync(layout, data, token) ? "" : " Clients need other TLS settings " +

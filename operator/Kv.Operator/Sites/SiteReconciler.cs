@@ -105,7 +105,8 @@ public sealed class SiteReconciler(
         }
 
         StandbyStatus? report = pod.Address is { Length: > 0 } at ? await standbys.AskStandbyAsync(at, token) : null;
-        Finding following = pod.Problem is var (reason, message) ? ("False", reason, message) : Assess(report);
+        Finding following =
+            pod.Problem is var (reason, message) ? ("False", reason, message) : Assess(layout, report);
         Finding promotable = report is null
             ? ("Unknown", "Starting", "It is not known what a promotion would lack.")
             : await new PromotionNeeds(client, clock).CheckAsync(layout, view, volume!.Member, report, token);
@@ -115,7 +116,7 @@ public sealed class SiteReconciler(
         return following.Reason == nameof(StandbyState.Starting) ? 2 * Soon : null;
     }
 
-    private static Finding Assess(StandbyStatus? report) => (
+    private static Finding Assess(ClusterLayout layout, StandbyStatus? report) => (
         report?.IsFollowing == true ? "True" : "False",
         $"{report?.State ?? StandbyState.Starting}",
         report?.State switch
@@ -127,6 +128,8 @@ public sealed class SiteReconciler(
             StandbyState.SourceIdle => "The source reports that it has no new writes.",
             StandbyState.SourceSealed => $"The standby matches the source's seal {report.Seal}.",
             StandbyState.SourceSilent => $"The source has archived nothing since {report.AsOf:u}.",
+            StandbyState.WrongKey => $"Add the archive's private key to the Secret {StandbyPod.IdentityOf(layout)}, " +
+                $"as '{RestoreSource.IdentityKey}'. The standby reports: {report.Problem?.TrimEnd('.')}.",
             _ => $"The standby keeps its data, and reports: {report.Problem?.TrimEnd('.')}.",
         });
 

@@ -76,10 +76,13 @@ internal sealed class StandbyKeeper(IKubernetesClient client)
 
     public async Task StopAsync(ClusterLayout layout, CancellationToken token)
     {
-        if (await client.GetAsync<V1Pod>(StandbyPod.NameOf(layout), layout.Namespace, token) is { } pod &&
-            pod.IsOwnedBy(layout.Cluster) && pod.DeletionTimestamp() is null)
+        foreach (string name in new[] { StandbyPod.NameOf(layout), MemberTrial.NameOf(layout) })
         {
-            await client.DeleteAsync(pod, token);
+            if (await client.GetAsync<V1Pod>(name, layout.Namespace, token) is { } pod &&
+                pod.IsOwnedBy(layout.Cluster) && pod.DeletionTimestamp() is null)
+            {
+                await client.DeleteAsync(pod, token);
+            }
         }
     }
 

@@ -15,11 +15,14 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
 
     public TimeSpan Timeout { get; init; }
 
+    /// <summary>Tells the cluster from one of the same name at another site.</summary>
+    public string Title => Name + Kubectl.Place;
+
     public Task<ClusterView> ReadAsync() => ClusterView.ReadAsync(Kubectl, Name);
 
     public async Task<ClusterView> ReadUnpausedAsync() =>
         await ReadAsync() is var cluster && cluster.Spec.IsTrue("paused")
-        ? throw new PluginException($"{Name} is paused, so the operator would not act. Set spec.paused to false first")
+        ? throw new PluginException($"{Title} is paused, so the operator would not act. Set spec.paused to false")
         : cluster;
 
     public Task ConfirmAsync() => IsConfirmed ? Task.CompletedTask : Screen.ConfirmAsync(Name, Kubectl.Interrupted);
@@ -58,7 +61,7 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
         }
 
         throw new PluginException(
-            $"{entity} is not done after {Screen.Age(Timeout)}. To see what the operator does, run " +
-            $"kubectl kv status {Name}{(Kubectl.Namespace is { } space ? $" -n {space}" : "")}");
+            $"{entity} is not done after {Screen.Age(Timeout)}{(shown is null ? "" : $" ({shown.TrimEnd('.')})")}. " +
+            $"To see what the operator does, run kubectl kv status {Title}");
     }
 }

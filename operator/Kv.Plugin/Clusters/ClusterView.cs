@@ -41,6 +41,12 @@ internal sealed class ClusterView(JsonNode json)
         (Says("Available") && Status.Number("readyReplicas") >= Spec.Number("replicas") &&
             (Says("SpecValid", "False") || Status.At("failedRollout") is not null));
 
+    public bool IsStandby => Status.Text("phase") == "Standby";
+
+    /// <summary>Whether it is sealed, replaced or a standby. It then does not become ready by itself.</summary>
+    public bool IsOutOfService => IsStandby || Status.Items("conditions").Any(
+        each => each.Text("type") is "Ready" or "Degraded" && each.Text("reason") is "Sealed" or "Replaced");
+
     public bool IsAsleep => Status.Text("hibernation.step") == "Asleep";
 
     public bool UsesTls => Status.Text("tls.client.mode") is { Length: > 0 } mode

@@ -118,7 +118,7 @@ internal static partial class Diagnosis
             string reason = condition.Text("reason");
             if (!cluster.Says(type, status) || reason is "Forming" or "Hibernated" or "NoneYet" or "Starting")
                 continue;
-            if ((cluster.IsAsleep || cluster.Status.Text("phase") == "Standby") && reason is "Suspended" or "Standby")
+            if ((cluster.IsAsleep || cluster.IsStandby) && reason is "Suspended" or "Standby")
                 continue;
 
             // Without a quorum, advice about a single member or about the number of members would be misleading.

@@ -30,9 +30,13 @@ internal static class RoutineCommands
     private static JsonNode? DestinationOf(ClusterView cluster) =>
         cluster.Spec.At("snapshots.destination") ?? cluster.Spec.At("upgrade.destination");
 
+    private static ClusterView WithMembers(ClusterView cluster) => cluster.IsStandby
+        ? throw new PluginException($"{cluster.Name} is a standby, and has no members until it is promoted")
+        : cluster;
+
     private static async Task<int> SnapshotAsync(Invocation run)
     {
-        ClusterView cluster = await run.Change.ReadAsync();
+        ClusterView cluster = WithMembers(await run.Change.ReadAsync());
         if (cluster.IsAsleep)
             throw new PluginException(cluster.HibernationNotice);
         JsonNode destination = DestinationOf(cluster) ?? throw new PluginException(
@@ -61,7 +65,7 @@ internal static class RoutineCommands
     private static async Task<int> MoveLeaderAsync(Invocation run)
     {
         string member = run.Of(Leader)!;
-        ClusterView cluster = await run.Change.ReadUnpausedAsync();
+        ClusterView cluster = WithMembers(await run.Change.ReadUnpausedAsync());
         string[] healthy = [.. cluster.Members.Where(each => each.IsTrue("healthy")).Select(each => each.Text("name"))];
         if (!healthy.Contains(member))
             throw new PluginException($"{member} is not one of the healthy voters [{string.Join(", ", healthy)}]");
@@ -75,7 +79,8 @@ internal static class RoutineCommands
 
     private static async Task<int> RestartAsync(Invocation run)
     {
-        await run.Change.ReadUnpausedAsync();
+        if (await run.Change.ReadUnpausedAsync() is { IsOutOfService: true } idle)
+            throw new PluginException(idle.Status.Text("message"));
         await run.Change.PatchAsync(JsonPaths.Nest(
             "spec.podMetadata.annotations",
             new JsonObject { ["kubectl.kubernetes.io/restartedAt"] = Screen.Moment(DateTimeOffset.UtcNow) }));
@@ -91,7 +96,7 @@ internal static class RoutineCommands
 
     private static async Task<int> HibernateAsync(Invocation run)
     {
-        ClusterView cluster = await run.Change.ReadUnpausedAsync();
+        ClusterView cluster = WithMembers(await run.Change.ReadUnpausedAsync());
         bool takesSnapshot = DestinationOf(cluster) is not null && !run.Of(NoSnapshot);
         run.Screen.Line(
             $"All members of {cluster.Namespace}/{run.Name} will stop, and clients get no answers until you wake it. " +
@@ -114,8 +119,11 @@ internal static class RoutineCommands
         if ((await run.Change.ReadUnpausedAsync()).Annotation(SkipsSnapshot).Length > 0)
             await run.Change.AnnotateAsync(SkipsSnapshot, null);
         await run.Change.PatchAsync(JsonPaths.Nest("spec.hibernated", null));
-        await run.Change.FollowAsync(each => each.IsObserved && each.IsUp);
-        run.Screen.Line($"{run.Name} is ready.", Tone.Good);
+        ClusterView woken = await run.Change.FollowAsync(each => each.IsObserved && (each.IsUp || each.IsOutOfService));
+        if (woken.IsUp)
+            run.Screen.Line($"{run.Name} is ready.", Tone.Good);
+        else
+            run.Screen.Line(woken.Status.Text("message"), Tone.Warning);
         return 0;
     }
 }

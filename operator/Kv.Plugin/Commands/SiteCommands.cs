@@ -66,10 +66,14 @@ internal sealed class SiteCommands(ClusterChange source, ClusterChange standby)
         ClusterView from = await source.ReadUnpausedAsync();
         JsonNode? restore = await FindAsync(from);
         if (restore is null && callsOff)
-            throw new PluginException($"the standby has no KvRestore of a switchover from {source.Name}");
+            throw new PluginException($"no switchover is under way, and {source.Title} has no seal");
         string entity = restore is null ? await CreateAsync(from) : $"{ClusterView.Restores}/{restore.Name()}";
         string? failure = callsOff ? null : await TrySwitchAsync(entity, TimeSpan.FromSeconds(seconds));
-        if (callsOff || failure is not null)
+        if (callsOff && restore.Text("status.phase") is "Switching" or "Done")
+        {
+            standby.Screen.Line("It is too late to call the switchover off. Mend what the standby reports.", Tone.Bad);
+        }
+        else if (callsOff || failure is not null)
         {
             standby.Screen.Line($"{failure} Calling the switchover off.".TrimStart(), Tone.Bad);
             await PatchAsync(entity, "spec.callOff", true);
@@ -107,20 +111,27 @@ internal sealed class SiteCommands(ClusterChange source, ClusterChange standby)
         string seal = from.Status.Text("seal.id");
         return from.Status.Text("seal.step") is "Sealing" or "Sealed"
             ? Array.Find(all, each => RequestOf(each)[1] == seal) ?? throw new PluginException(
-                $"{source.Name} has the seal {seal}, but this standby has no KvRestore for it")
+                $"{source.Title} has the seal {seal}, but {standby.Title} has no KvRestore for it. Check that this " +
+                "is the right standby. Only if no standby was or will be promoted with that seal, lift it with " +
+                $"kubectl annotate --overwrite kvc/{source.Title} kvoperator.io/unseal=force-{seal}")
             : Array.Find(all, each => !IsDecided(each) && each.Text("spec.confirm") == each.Text("status.plan.id"));
     }
 
     private async Task<string> CreateAsync(ClusterView from)
     {
         ClusterView to = await standby.ReadUnpausedAsync();
-        if (to.Status.Text("standby.sourceId") is var id && (id == "" || id != from.Status.Text("clusterId")))
+        if (from.Status.Text("clusterId") == "")
+            throw new PluginException($"{from.Arguments} does not serve. Name the source first, and then the standby");
+        if (to.Status.Text("standby.sourceId") == "" && to.Says("Following", "False"))
+            throw new PluginException($"{to.Arguments} does not follow. {to.Condition("Following").Text("message")}");
+        if (to.Status.Text("standby.sourceId") != from.Status.Text("clusterId"))
         {
             throw new PluginException(
                 $"{to.Arguments} is not a standby with data of the cluster {from.Status.Text("clusterId")}. Check " +
                 "--to-context, --to-namespace and --to-cluster");
         }
 
+        source.Screen.Line($"From {source.Title} to {standby.Title}", Tone.Strong);
         return $"{ClusterView.Restores}/{(await RestoreInPlace.BeginAsync(standby, From("Switchover"), null)).Name()}";
     }
 

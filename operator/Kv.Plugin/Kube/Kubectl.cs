@@ -17,6 +17,11 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
 
     private static int _callCount;
 
+    /// <summary>The context and namespace that the user has given, as flags with a leading space.</summary>
+    public string Place =>
+        $" {Flags.LastOrDefault(each => each.StartsWith("--context", StringComparison.Ordinal))}".TrimEnd() +
+        (Namespace is null ? "" : $" -n {Namespace}");
+
     public Process Start(params string[] arguments)
     {
         string[] space = Namespace is null ? [] : [$"--namespace={Namespace}"];

@@ -46,6 +46,8 @@ public sealed class StandbyCommandTests : IDisposable
         await standby.UntilAsync(status => status["seal"] is not null);
         Assert.Contains("kv_standby_revision 3\n", await standby.GetAsync("/metrics"), Ordinal);
         Assert.Equal(0, await standby.StopAsync());
+        await using (NodeProcess early = await NodeProcess.StartToFailAsync(NodeProgram.Ours, next))
+            Assert.Contains("archive promote", early.Output, Ordinal);
 
         string[] promote =
         [
@@ -78,7 +80,8 @@ public sealed class StandbyCommandTests : IDisposable
         MustFail(await ArchiveAsync(seal), "it is etcd");
         await cluster.KillAsync("m1");
         await cluster.RestartAsync("m1", NodeProgram.Ours);
-        (await ArchiveAsync("seal", "--seal=ffffffff", seal[2], "--lift")).MustSucceed();
+        MustFail(await ArchiveAsync("seal", "--seal=ffffffff", seal[2]), "already has the seal 0123abcd");
+        MustFail(await ArchiveAsync("seal", "--seal=ffffffff", seal[2], "--lift"), "its seal is 0123abcd");
         Assert.Contains("sealed", (await cluster.RefuseAsync("m1", "KV/Put", put)).Message, Ordinal);
 
         (await ArchiveAsync([.. seal, "--lift"])).MustSucceed();

@@ -164,6 +164,23 @@ public sealed class StandbyTests
         Assert.Null((await world.OpenAsync()).Contents.Stray);
     }
 
+    [Fact]
+    public async Task A_restored_source_finds_the_mark_for_its_earlier_ID()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        await world.CatchUpAsync();
+        string mark = world.Folder.ReplacedKey($"{world.Cluster.ClusterId:x}");
+        await world.RestoreInPlaceAsync(new RestoreTarget());
+        await world.CatchUpAsync();
+        await world.KillAsync();
+        world.Store[mark] = [1];
+
+        for (int round = 0; round < 8; round++)
+            await world.CatchUpAsync();
+
+        Assert.True(world.IsReplaced);
+    }
+
     private static async Task<SteppedStandby> StartAsync(ArchiveWorld world)
     {
         var standby = new SteppedStandby(world);

@@ -119,7 +119,7 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
     {
         _directory?.Dispose();
         _directory = new StandbyDirectory(Disk, Data);
-        await _directory.LockAsync(TestContext.Current.CancellationToken);
+        await _directory.LockAsync(TextWriter.Null, TestContext.Current.CancellationToken);
         return _directory;
     }
 

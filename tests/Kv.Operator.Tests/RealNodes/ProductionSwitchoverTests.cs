@@ -51,7 +51,9 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         await using (Route(east))
             objects = await RunAsync("create first", "create second", ListObjects);
         await west.UntilAsync("catch up", now => now.Status.Standby?.Revision >= filled, Patience);
-        await SwitchoverScenarios.UntilPreparedAsync(west);
+        Assert.Contains((await west.GetAsync()).Status.Conditions!, each => each.Reason == "MemberUntried");
+        await RunAsync("here create secret generic late");
+        await SwitchoverScenarios.UntilPreparedAsync(west, Patience);
 
         using var stop = new CancellationTokenSource(Patience);
         Task<TimeSpan> writing = WriteAsync(east, west, stop.Token);
@@ -146,6 +148,9 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         if (isStandby)
         {
             spec.Standby = new StandbySpec { Destination = bucket, Cluster = "east" };
+            spec.Pod = KubernetesYaml.Deserialize<PodSpec>(
+                "{ volumes: [{ name: late, secret: { secretName: late } }], " +
+                "volumeMounts: [{ name: late, mountPath: /late }] }");
             await RunAsync("""
                 here get secret east-ca -o json | jq '.metadata |= { name: "west-ca", annotations,
                     labels: (.labels | map_values(sub("east"; "west"))) }' | here create -f -

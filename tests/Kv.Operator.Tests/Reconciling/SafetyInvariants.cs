@@ -109,7 +109,8 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
     /// only an owner reference.</summary>
     private bool IsOurTool(k8s.IKubernetesObject<V1ObjectMeta> entity) =>
         entity is V1KvRestore or V1KvUser || entity.GetAnnotation(Names.User) is not null ||
-        ((entity is V1Job || (entity.GetLabel(ArchiverPod.Label) ?? entity.GetLabel(StandbyPod.Label)) is not null) &&
+        ((entity is V1Job || entity.GetLabel(MemberTrial.Label) is not null ||
+                (entity.GetLabel(ArchiverPod.Label) ?? entity.GetLabel(StandbyPod.Label)) is not null) &&
             entity.OwnerReferences() is [{ } owner] && (owner.Uid == ClusterUid || owner.Kind == "KvRestore"));
 
     /// <summary>What a backup tool has restored may be adopted, and such a pod may be stopped. Unmarked claims may be

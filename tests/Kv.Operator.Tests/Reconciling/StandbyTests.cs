@@ -186,6 +186,41 @@ public sealed class StandbyTests
     }
 
     [Fact]
+    public async Task No_promotion_begins_that_would_lock_the_operator_out()
+    {
+        using SitePair pair = await SitePair.StartAsync();
+        pair.Standby.Site!.Reports = data => data with { IsAuthEnabled = true, LacksRoom = true };
+        await pair.StepAsync();
+
+        await pair.AskAsync(PromotionMode.Forced);
+
+        Assert.Equal(RestorePhase.Refused, pair.Restore.Status.Phase);
+        Assert.Contains("spec.auth.enabled", pair.Restore.Status.Message, Ordinal);
+    }
+
+    [Fact]
+    public async Task A_switchover_waits_until_a_kubelet_has_what_the_spec_adds_to_members()
+    {
+        const string Trial = "demo-standby-trial";
+        using SitePair pair = await SitePair.StartAsync();
+        pair.Standby.Change(cluster => cluster.Spec.Pod =
+            KubernetesYaml.Deserialize<PodSpec>("containers: [{ name: side, image: typo }]"));
+        await pair.StepAsync(3);
+        pair.Standby.Api.Change<V1Pod>(Trial, pod => pod.Status.ContainerStatuses =
+            [new() { ContainerID = "1" }, new() { State = new() { Waiting = new() { Message = "no image typo" } } }]);
+        await pair.StepAsync();
+
+        await pair.AskAsync(PromotionMode.Switchover);
+        Assert.Equal(RestorePhase.Refused, pair.Restore.Status.Phase);
+        Assert.Contains("no image typo", pair.Restore.Status.Message, Ordinal);
+
+        pair.Standby.Api.Change<V1Pod>(Trial, pod => pod.Status.ContainerStatuses[1].ContainerID = "2");
+        await pair.StepAsync(5);
+        Assert.Equal("Prepared", SitePair.ReasonOf(pair.Standby, "Promotable"));
+        Assert.DoesNotContain(pair.Standby.Api.All<V1Pod>(), pod => pod.Name() == Trial);
+    }
+
+    [Fact]
     public async Task A_standby_says_what_a_promotion_would_lack()
     {
         using SitePair pair = await SitePair.StartAsync();

@@ -56,6 +56,9 @@ internal sealed class MemberProcess : Process
 
     public Host Host => _host;
 
+    /// <summary>Extra time for each step of the apply lane.</summary>
+    public TimeSpan ApplyDelay { get; set; }
+
     /// <summary>Whether all lanes are idle.</summary>
     public bool IsIdle => _lanes.TrueForAll(static lane => lane.IsIdle);
 
@@ -139,7 +142,7 @@ internal sealed class MemberProcess : Process
             Files = Host.Files,
             Network = _host.Network,
             Lanes = new MemberLanes(
-                Lane(AfterStep),
+                Lane(work => After(_step.Draw() + ApplyDelay, work)),
                 Lane(pages.Sync),
                 Lane(AfterStep),
                 Lane(AfterStep),

@@ -42,14 +42,14 @@ public sealed class StandbyDirectory(IDisk disk, string dataDirectory) : IDispos
     private readonly string _data = UserFile.ToNamedDirectory(dataDirectory);
     private IFile? _lock;
 
-    public string Root => _data + ".standby";
+    public string Root => new MemberFiles(_data).Standby;
 
     public bool HasMember => disk.DirectoryExists(_data) && disk.List(_data).Count > 0;
 
     public string PathOf(string name) => Path.Combine(Root, name);
 
     /// <summary>Creates the directory, and waits up to half a minute for another process to leave it.</summary>
-    public async Task LockAsync(CancellationToken cancellationToken)
+    public async Task LockAsync(TextWriter notices, CancellationToken cancellationToken)
     {
         disk.CreateDirectory(Root);
         disk.SyncAncestor(UserFile.DirectoryOf(Root));
@@ -58,6 +58,8 @@ public sealed class StandbyDirectory(IDisk disk, string dataDirectory) : IDispos
         {
             if (attempt == 300)
                 throw new CommandFailedException($"another process uses {Root}; stop 'archive follow' first");
+            if (attempt == 0)
+                await notices.WriteLineAsync($"waiting for another process to leave {Root}; stop 'archive follow'");
             await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken);
         }
     }

@@ -22,7 +22,7 @@ public sealed class StandbyFollower(
     private Replay? _replay;
     private (long At, TimeSpan Pause)? _surveyed;
     private long _heardAt = clock.GetTimestamp();
-    private long _changedAt;
+    private long _changedAt = clock.GetTimestamp();
     private int _failures;
 
     /// <summary>The timeline to begin with. If the standby has an earlier one, it starts over.</summary>
@@ -55,7 +55,7 @@ public sealed class StandbyFollower(
 
     private TimeSpan IdleSpan => Interval * ArchiverOptions.IdleIntervals;
 
-    private bool IsIdle => _changedAt == 0 || clock.GetElapsedTime(_changedAt) > IdleSpan;
+    private bool IsIdle => clock.GetElapsedTime(_changedAt) > IdleSpan;
 
     // An idle source still stores segments. The stopwatch notices their absence even if the source's clock is ahead.
     private bool IsOverdue =>

@@ -63,6 +63,8 @@ internal static class ResumeRules
 
     private static string? DoubtOf(PlanContext context, ObservedVolume[] usable)
     {
+        if (usable.Length == 0 && context.Observed.Volumes.Any(each => each is { IsLeftOver: true, IsStandby: true }))
+            return "A deleted standby of this name left its volume. To use its data, add spec.standby again.";
         if (usable.Length == 0)
             return "A deleted cluster of this name left only lost volumes or volumes of removed members.";
         if (usable.Any(volume => volume.MarkedFor != usable[0].MarkedFor))

@@ -47,7 +47,9 @@ public static class SiteRules
     public static ClusterAction? Report(PlanContext context) => context.Desired switch
     {
         { IsReplaced: true } => new ClusterAction.Blocked(
-            Obstacle.Replaced, "A standby has replaced this cluster. Keep clients away, and hibernate or delete it."),
+            Obstacle.Replaced,
+            $"A standby has replaced this cluster{(context.Desired.Seal is null ? ", which still takes writes" : "")}" +
+            ". Keep clients away, and hibernate or delete it."),
         { Seal: { } seal } => new ClusterAction.Blocked(
             Obstacle.Sealed,
             $"The cluster has the seal {seal}, and accepts no changes. Finish the switchover, or call it off."),
