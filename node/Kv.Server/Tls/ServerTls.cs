@@ -51,7 +51,7 @@ internal sealed class ServerTls(
             return options;
 
         options.ClientCertificateRequired = true;
-        options.AllowTlsResume = false; // resumption would skip the revocation check
+        options.AllowTlsResume = FullHandshakes.TryRequire(); // true only shares the context
         options.CertificateChainPolicy = now.Authorities?.NewPolicy();
         options.RemoteCertificateValidationCallback = (_, shown, chain, _) =>
             IsAccepted(shown as X509Certificate2, chain, now);
