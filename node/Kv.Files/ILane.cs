@@ -5,5 +5,9 @@ namespace Kv.Files;
 /// dedicated thread; tests run the work inline or on demand.</summary>
 public interface ILane
 {
+    /// <summary>Whether no posted work waits for its turn. It is only a hint for shortcuts, so false is always right.
+    /// </summary>
+    bool IsKeepingUp => false;
+
     void Post(Action work);
 }

@@ -34,6 +34,9 @@ public static class FollowUps
     /// <summary>Whether this thread is running a follow-up. If so, long work must be moved to another thread.</summary>
     public static bool IsRunning => _steps is { IsRunning: true };
 
+    /// <summary>Whether this thread is doing its own work, and would accept another follow-up.</summary>
+    public static bool IsCollecting => _steps is { IsOpen: true, IsRunning: false, IsFull: false };
+
     public static bool IsPoolBusy => ThreadPool.PendingWorkItemCount > PoolBacklogMax;
 
     /// <summary>Call it before anything that waits for a disk or for another thread. A follow-up that waited would hold
@@ -112,6 +115,8 @@ public static class FollowUps
 
         public bool IsRunning { get; set; }
 
+        public bool IsFull => _count == StepsMax;
+
         public bool TryAdd(IFollowUp work)
         {
             for (int at = _next; at < _count; at++)
@@ -120,7 +125,7 @@ public static class FollowUps
                     return true;
             }
 
-            if (_count == StepsMax)
+            if (IsFull)
                 return false;
             _work[_count++] = work;
             return true;

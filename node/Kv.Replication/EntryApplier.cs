@@ -1,6 +1,7 @@
 using Kv.Files;
 using Kv.Raft;
 using Kv.Store;
+using Kv.Store.Watching;
 
 namespace Kv.Replication;
 
@@ -20,6 +21,7 @@ public sealed class EntryApplier(
     IApplyObserver? observer = null) : IStateMachine
 {
     private const int UnsentBytesMax = 1 << 20;
+    private const int SmallBatchEntriesMax = 8;
 
     private readonly ForwardedRequests _forwarded = new();
     private readonly ConfApplier _confApplier = new(store, conf, inbox);
@@ -35,10 +37,21 @@ public sealed class EntryApplier(
 
     public void Apply(RaftBatch batch) => lane.Post(() =>
     {
+        List<Entry> committed = batch.Output.Committed;
         if (batch.Output.Snapshot is { } snapshot)
+        {
             Install(snapshot);
-        else
-            ApplyEntries(batch.Output.Committed);
+        }
+        else if (committed.Count <= SmallBatchEntriesMax && lane.IsKeepingUp && !FollowUps.IsPoolBusy
+            && store.Kv.Changes is WatchHub hub)
+        {
+            ApplyAndFinish(batch, hub);
+            return;
+        }
+        else if (ApplyEntries(committed) is { Count: > 0 } answered)
+        {
+            answered.Send();
+        }
 
         // This returns the batch to the replica, which may reuse it immediately.
         using (FollowUps.Collect())
@@ -70,7 +83,21 @@ public sealed class EntryApplier(
         observer?.OnInstalling(isUnderWay: false);
     }
 
-    private void ApplyEntries(List<Entry> committed)
+    // Waking the hub and the pool would cost more than their work. The sockets are written last, so a response and an
+    // event for the same connection leave together.
+    private void ApplyAndFinish(RaftBatch batch, WatchHub hub)
+    {
+        hub.Defer();
+        Completions answered = ApplyEntries(batch.Output.Committed);
+        hub.DeliverDeferred(alongside: () =>
+        {
+            inbox.Post(ReplicaEvent.Applied(batch));
+            answered.FinishHere();
+        });
+    }
+
+    // Returns the proposals that the caller must still complete.
+    private Completions ApplyEntries(List<Entry> committed)
     {
         EntryId last = committed[^1].Id;
         var answered = new Completions();
@@ -88,10 +115,9 @@ public sealed class EntryApplier(
             answered = new Completions();
         }
 
-        if (answered.Count > 0)
-            answered.Send();
         States.Record();
         checkpoints.OnApplied(last, bytes, _confApplier.Conf);
+        return answered;
     }
 
     private void ApplyEntry(in Entry entry, Completions answered)

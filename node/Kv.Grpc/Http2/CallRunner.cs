@@ -47,6 +47,44 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
         return true;
     }
 
+    /// <inheritdoc cref="IResumableStream.Resume"/>
+    public void Resume(Http2Stream stream)
+    {
+        // The pool completes large batches, whose calls are cheaper when each connection runs its own together.
+        if (FollowUps.IsCollecting && !Thread.CurrentThread.IsThreadPoolThread)
+        {
+            Run(stream);
+            FollowUps.Add(connection);
+            return;
+        }
+
+        Queue(stream);
+        connection.Wake();
+    }
+
+    /// <summary>Starts a write that has arrived alone, on the pool thread that has read it. That takes less time than
+    /// waking another thread. Any other call stays in the queue, because the socket is not read meanwhile.</summary>
+    public void StartLoneWrite()
+    {
+        if (_begun.Count != 1 || FollowUps.IsRunning || !Thread.CurrentThread.IsThreadPoolThread
+            || !_begun.TryDequeue(out Http2Stream? stream))
+        {
+            return;
+        }
+
+        if (stream is not { HostContext: null or { WaitedFor: null }, Target: { } path }
+            || !application.IsRawWrite(path))
+        {
+            Queue(stream);
+            return;
+        }
+
+        using FollowUps.Scope followUps = FollowUps.Collect();
+        Run(stream, isOnReader: true);
+        if (connection.HasSignals)
+            FollowUps.Add(connection);
+    }
+
     public void End(Http2Stream stream, GrpcCall call, Task answering)
     {
         Exception? fault = answering.Exception?.InnerException;
@@ -68,9 +106,10 @@ internal sealed class CallRunner(Http2Connection connection, CallApplication app
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a call: whatever answering throws ends this request and no other.")]
-    private bool Run(Http2Stream stream)
+    private bool Run(Http2Stream stream, bool isOnReader = false)
     {
         GrpcCall call = stream.HostContext ?? application.CreateContext(stream);
+        call.IsOnReader = isOnReader;
         Task answering;
         try
         {

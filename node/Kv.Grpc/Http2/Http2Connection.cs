@@ -45,7 +45,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     private readonly ConnectionLoad _load = new();
     private readonly SessionMemory _memory;
     private readonly Http2Session _session;
-    private readonly CallRunner _calls;
     private readonly ConcurrentQueue<Http2Stream> _signalled = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Action _onInput;
@@ -84,7 +83,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         TcpState.LimitUnsent(Slot.Socket);
         _memory = new SessionMemory(Slot);
         _session = new Http2Session(this, _memory, options);
-        _calls = new CallRunner(this, application);
+        Calls = new CallRunner(this, application);
         Slot.OnEvicted = Wake;
         Slot.OnChecked = () =>
         {
@@ -94,6 +93,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     }
 
     public ConnectionSlot Slot { get; }
+
+    public CallRunner Calls { get; }
+
+    public bool HasSignals => !_signalled.IsEmpty;
 
     public IFeatureCollection Features { get; }
 
@@ -166,10 +169,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
             _signalled.Enqueue(stream);
     }
 
-    /// <summary>Queues a call again after it has waited. The caller must then call <see cref="Wake"/>. Thread-safe.
-    /// </summary>
-    public void Queue(Http2Stream stream) => _calls.Queue(stream);
-
     /// <summary>Schedules the connection's work on the thread pool. All work that arrives before it runs is handled in
     /// one batch.</summary>
     public void Wake()
@@ -183,7 +182,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     {
         if (callBytes != 0)
             Slot.Memory.Streams.Add(-callBytes);
-        _calls.End(stream, call, answering);
+        Calls.End(stream, call, answering);
         FollowUps.Add(this);
     }
 
@@ -193,7 +192,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         Work();
     }
 
-    void IFollowUp.RunHere() => RunWithoutCalls();
+    void IFollowUp.RunHere() => RunBorrowed(isReader: false);
 
     void IFollowUp.HandOver() => Wake();
 
@@ -214,10 +213,10 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     private void OnInput()
     {
         _isInputHere = true;
-        if (_calls.HasCallsToRun || FollowUps.IsPoolBusy)
+        if (Calls.HasCallsToRun || FollowUps.IsPoolBusy)
             Wake();
         else
-            RunWithoutCalls();
+            RunBorrowed(isReader: true);
     }
 
     private void OnFlushed()
@@ -227,10 +226,12 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     }
 
     // For threads that have other duties. A handler may be slow.
-    private void RunWithoutCalls()
+    private void RunBorrowed(bool isReader)
     {
         RunIoLoop(isBorrowed: true);
-        if (_calls.HasCallsToRun)
+        if (isReader)
+            Calls.StartLoneWrite();
+        if (Calls.HasCallsToRun)
             Wake();
     }
 
@@ -241,9 +242,9 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         bool hasTimeLeft;
         do
         {
-            hasTimeLeft = _calls.Run(until);
+            hasTimeLeft = Calls.Run(until);
             RunIoLoop(isBorrowed: false);
-            if (!_calls.HasCallsToRun)
+            if (!Calls.HasCallsToRun)
                 return;
         }
         while (hasTimeLeft);
@@ -290,7 +291,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
                 Read();
             }
 
-            if (_isInputHere && !_calls.IsBehind)
+            if (_isInputHere && !Calls.IsBehind)
                 TakeInput();
 
             while (!_isOver && _signalled.TryDequeue(out Http2Stream? stream))
@@ -392,7 +393,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         foreach (Http2Stream stream in _session.Begun)
         {
             stream.ExposeToApplication();
-            _calls.Queue(stream);
+            Calls.Queue(stream);
         }
 
         _session.Begun.Clear();

@@ -335,9 +335,11 @@ internal sealed class Http2Stream : FeatureCollection, IHostContextContainer<Grp
 
     public void CancelReadOnReset() => _request.CancelOnBreak();
 
-    public void Queue() => Connection.Queue(this);
+    public void Queue() => Connection.Calls.Queue(this);
 
     public void WakeConnection() => Connection.Wake();
+
+    public void Resume() => Connection.Calls.Resume(this);
 
     /// <summary>Adds signals. Returns true if none were pending, in which case the stream must be queued for the I/O
     /// loop.</summary>

@@ -32,6 +32,9 @@ internal sealed class CallApplication(GrpcServerOptions options, MethodTable met
         return call;
     }
 
+    /// <summary>Whether a method's handler only checks a write and proposes it.</summary>
+    public bool IsRawWrite(string path) => methods.Find(path) is RawUnaryEntry { Method.HasBackpressure: true };
+
     public Task ProcessRequestAsync(GrpcCall context)
     {
         IHttpRequestFeature request = context.Transport.Request;

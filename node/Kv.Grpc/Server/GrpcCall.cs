@@ -73,6 +73,10 @@ public sealed class GrpcCall : ServerCallContext
     /// <summary>The object that a parked call waited for. Set when the handler runs again after the wait.</summary>
     public object? WaitedFor { get; internal set; }
 
+    /// <summary>Whether the handler of a write was started on the thread that reads its connection. It must leave that
+    /// thread before it does anything slow.</summary>
+    public bool IsOnReader { get; internal set; }
+
     public ClientIdentity Client => Transport.Client;
 
     /// <summary>The user, once the handler has authenticated one.</summary>
@@ -264,7 +268,7 @@ public sealed class GrpcCall : ServerCallContext
     }
 
     /// <summary>Parks the call until an event of its own, as <see cref="WaitingCalls"/> does for a shared one. Unlike
-    /// awaiting, this allocates nothing.</summary>
+    /// awaiting, this allocates nothing. The second run may be on the thread of the event, and must be short.</summary>
     /// <returns>The action that runs the handler again, or null if the handler must await the event itself.</returns>
     public Action? TryPark(object what)
     {
@@ -390,12 +394,7 @@ public sealed class GrpcCall : ServerCallContext
 
     private RpcException Refusal() => new(_budget?.Refusal ?? new(StatusCode.ResourceExhausted, "out of memory"));
 
-    private void Resume()
-    {
-        var stream = (IResumableStream)Transport.Features!;
-        stream.Queue();
-        stream.WakeConnection();
-    }
+    private void Resume() => ((IResumableStream)Transport.Features!).Resume();
 
     private void Close(in Status status)
     {

@@ -16,4 +16,7 @@ internal interface IResumableStream
     void Queue();
 
     void WakeConnection();
+
+    /// <summary>Runs the call on this thread if that also sends its response. Otherwise queues and wakes it.</summary>
+    void Resume();
 }

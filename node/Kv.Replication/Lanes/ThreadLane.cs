@@ -24,6 +24,15 @@ public sealed class ThreadLane : ILane, IDisposable
         _thread.Start();
     }
 
+    public bool IsKeepingUp
+    {
+        get
+        {
+            lock (_lock)
+                return _waiting.Count == 0;
+        }
+    }
+
     public void Post(Action work)
     {
         lock (_lock)

@@ -1,9 +1,11 @@
 namespace Kv.Replication;
 
 /// <summary>Completes a batch of proposals in one thread pool work item. The apply thread fills it and then calls
-/// <see cref="Send"/>.</summary>
+/// <see cref="Send"/> or <see cref="FinishHere"/>.</summary>
 internal sealed class Completions : IThreadPoolWorkItem
 {
+    private const int ShortBytesMax = 4096;
+
     private readonly List<Proposal> _settled = [];
 
     public int Count => _settled.Count;
@@ -18,6 +20,15 @@ internal sealed class Completions : IThreadPoolWorkItem
     }
 
     public void Send() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+
+    /// <summary>Completes the proposals on this thread if that is short work, and otherwise sends them.</summary>
+    public void FinishHere()
+    {
+        if (ResponseBytes <= ShortBytesMax && _settled.TrueForAll(static each => each.HasShortContinuation))
+            Execute();
+        else
+            Send();
+    }
 
     public void Execute()
     {

@@ -32,6 +32,10 @@ public sealed class Proposal : IValueTaskSource<KvError>
     /// observer.</summary>
     public long AppliedAt { get; internal set; }
 
+    /// <summary>Whether the proposal's continuation only copies the response, so that the apply thread may run it. Set
+    /// it after proposing, and before registering the continuation.</summary>
+    public bool HasShortContinuation { get; set; }
+
     /// <summary>If nonzero, the proposal is accepted only while this member is the leader of this term.</summary>
     internal ulong OnlyInTerm { get; private set; }
 
@@ -54,6 +58,7 @@ public sealed class Proposal : IValueTaskSource<KvError>
         OnlyInTerm = onlyInTerm;
         MayBePooled = true;
         AppliedAt = 0;
+        HasShortContinuation = false;
         _outcome.Reset();
         Volatile.Write(ref _state, ((Round + 1) * RoundStep) + Waiting);
         return new ValueTask<KvError>(this, _outcome.Version);

@@ -62,6 +62,8 @@ internal sealed class KvReadHandler(
         (call.Request as KvRequest)?.IsReadOnly = true;
         bool isSerializable = RequestChecks.IsSerializable(request.Span);
         using Activity? span = ReadTracing.Begin(ReadTracing.Txn, isSerializable);
+        if (call.IsOnReader)
+            await Task.Yield(); // the rows may be on the disk
         if (!isSerializable)
             await reads.ConfirmAsync();
         bool isLong = RequestCost.OfTxn(store, request.Span, RequestCost.QuickKeysMax).IsLong;

@@ -137,6 +137,7 @@ internal sealed class KvWriteHandler(
         ValueTask<KvError> outcome = proposer.Propose(proposal, entry, trace);
         if (!mayPark || trace is not null || outcome.IsCompleted || call.TryPark(proposal) is not { } resume)
             return AwaitAsync(outcome, proposal, entry, trace, times, call, reply);
+        proposal.HasShortContinuation = true;
         outcome.GetAwaiter().UnsafeOnCompleted(resume);
         return new ValueTask<Status>(WaitingCalls.Waits);
     }

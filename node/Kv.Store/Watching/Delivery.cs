@@ -4,7 +4,7 @@ namespace Kv.Store.Watching;
 /// streams were full.</summary>
 internal sealed class Delivery(WatchCounters counters)
 {
-    // The hub's thread sends so little itself, which saves waking the thread pool.
+    // The delivering thread sends so little itself, which saves waking the thread pool.
     private const long SentCostMax = 128 * 1024;
     private const int SentStreamsMax = 3;
 
@@ -51,6 +51,8 @@ internal sealed class Delivery(WatchCounters counters)
         using FollowUps.Scope followUps = sendsHere ? FollowUps.Collect() : default;
         foreach (WatchStream stream in _toWake)
             stream.Wake();
+        if (!sendsHere)
+            FollowUps.HandOver(); // the apply thread has a scope of its own
         _toWake.Clear();
         _isBulky = false;
     }

@@ -2,7 +2,7 @@ namespace Kv.Store.Watching;
 
 /// <summary>Routes changes to watchers and answers watch requests. A watcher is live (synced, in etcd's terms) if it
 /// has all events up to the hub's revision. It falls behind if its stream is full or it starts in the past, and then
-/// reads history until it catches up. Everything runs on the hub's thread, so no event can be missed during that
+/// reads history until it catches up. One thread at a time runs all this, so no event can be missed during that
 /// switch.</summary>
 internal sealed class WatchDispatcher
 {

@@ -11,6 +11,14 @@ namespace Kv.Store.Watching;
 /// requests (<see cref="WatchStream.IsSaturated"/>).</para></summary>
 public sealed class WatchHub : IChangeSink
 {
+    private const int DeferredChangesMax = 16;
+    private const int DeferredBytesMax = 64 * 1024;
+
+    // A delivery is slow if it has many watchers, or reads previous values from the disk. That would delay writes, so
+    // the hub's thread then gets this many batches before the apply thread tries again.
+    private const int BatchesAfterSlow = 16;
+    private static readonly TimeSpan SlowDelivery = TimeSpan.FromMicroseconds(500);
+
     private readonly WatchLimits _limits;
     private readonly WatchIdentity _identity;
     private readonly ILane _lane;
@@ -24,7 +32,11 @@ public sealed class WatchHub : IChangeSink
     private long _revision;
     private long _lastStream;
     private int _interest;
-    private bool _isScheduled;
+    private bool _isScheduled; // the thread that sets it owns the dispatcher, or passes it to the lane
+
+    // Only the apply thread uses these.
+    private bool _isDeferring;
+    private int _batchesForLane;
 
     /// <param name="lane">Runs the hub's work: either the apply thread or a dedicated one.</param>
     /// <param name="random">Adds jitter to progress notifications.</param>
@@ -43,6 +55,9 @@ public sealed class WatchHub : IChangeSink
     public WatchCounters Counters { get; }
 
     public WatchLimits Limits => _limits;
+
+    /// <summary>Times the deliveries on the apply thread.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
 
     internal IHistory History { get; }
 
@@ -75,12 +90,41 @@ public sealed class WatchHub : IChangeSink
                 _queue.AddSkip(revision);
             else
                 _queue.Add(revision, changes);
+            if (_isDeferring && _queue is { ChangeCount: <= DeferredChangesMax, ChangeBytes: <= DeferredBytesMax })
+                return;
             mustSchedule = !_isScheduled;
             _isScheduled = true;
         }
 
         if (mustSchedule)
             _lane.Post(_work);
+    }
+
+    /// <summary>From now on, a few small changes do not wake the hub's thread. The apply thread calls this before a
+    /// batch, and <see cref="DeliverDeferred"/> after it.</summary>
+    public void Defer()
+    {
+        _isDeferring = _batchesForLane == 0;
+        if (!_isDeferring)
+            _batchesForLane--;
+    }
+
+    /// <summary>Delivers those changes on this thread, unless the hub's thread is at work. Requests and reads of the
+    /// history always run there.</summary>
+    /// <param name="alongside">Runs before the events are sent, so that its follow-ups share their writes.</param>
+    public void DeliverDeferred(Action alongside)
+    {
+        _isDeferring = false;
+        bool isOwner;
+        using (FollowUps.Collect())
+        {
+            isOwner = TryDeliverHere();
+            alongside();
+        }
+
+        // Not before the follow-ups, or the hub's thread could give a consumer on this thread more and more to send.
+        if (isOwner)
+            EndTurn();
     }
 
     public void Restore(long revision)
@@ -136,7 +180,29 @@ public sealed class WatchHub : IChangeSink
         _spare.MoveTo(_dispatcher);
         _dispatcher.CatchUp();
         _dispatcher.WakeConsumers();
+        EndTurn();
+    }
 
+    private bool TryDeliverHere()
+    {
+        lock (_lock)
+        {
+            if (_isScheduled || _queue.IsEmpty)
+                return false;
+            _isScheduled = true;
+            (_queue, _spare) = (_spare, _queue);
+        }
+
+        long start = Time.GetTimestamp();
+        _spare.MoveTo(_dispatcher);
+        if (Time.GetElapsedTime(start) > SlowDelivery)
+            _batchesForLane = BatchesAfterSlow;
+        _dispatcher.WakeConsumers();
+        return true;
+    }
+
+    private void EndTurn()
+    {
         bool isMore;
         lock (_lock)
         {
