@@ -41,7 +41,7 @@ internal static unsafe class FullHandshakes
         if (!IsRequired.Value)
             return;
 
-        // Issue no tickets in TLS 1.3, and neither tickets nor session IDs in TLS 1.2.
+        // Issue no tickets. A session of TLS 1.2 still gets an ID, but cannot be resumed.
         _ = ((delegate* unmanaged<nint, nuint, int>)Find("SSL_set_num_tickets"))(connection, 0);
         _ = ((delegate* unmanaged<nint, ulong, ulong>)Find("SSL_set_options"))(connection, NoTicket);
         ((delegate* unmanaged<nint, delegate* unmanaged<nint, int, int>, void>)

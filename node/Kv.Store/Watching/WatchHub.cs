@@ -15,7 +15,7 @@ public sealed class WatchHub : IChangeSink
     private const int DeferredBytesMax = 64 * 1024;
 
     // A delivery is slow if it has many watchers, or reads previous values from the disk. That would delay writes, so
-    // the hub's thread then gets this many batches before the apply thread tries again.
+    // the hub's thread then gets this many batches, or more after a very slow one, before the next attempt.
     private const int BatchesAfterSlow = 16;
     private static readonly TimeSpan SlowDelivery = TimeSpan.FromMicroseconds(500);
 
@@ -195,8 +195,8 @@ public sealed class WatchHub : IChangeSink
 
         long start = Time.GetTimestamp();
         _spare.MoveTo(_dispatcher);
-        if (Time.GetElapsedTime(start) > SlowDelivery)
-            _batchesForLane = BatchesAfterSlow;
+        if (Time.GetElapsedTime(start) / SlowDelivery is > 1 and var times)
+            _batchesForLane = Math.Max(BatchesAfterSlow, (int)times);
         _dispatcher.WakeConsumers();
         return true;
     }

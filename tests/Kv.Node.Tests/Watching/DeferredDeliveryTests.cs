@@ -69,13 +69,15 @@ public sealed class DeferredDeliveryTests
         Assert.Equal(1, ReadEvents());
     }
 
-    [Fact]
-    public void After_a_slow_delivery_the_lane_gets_the_next_batches()
+    [Theory]
+    [InlineData(1, 16)]
+    [InlineData(20, 40)]
+    public void After_a_slow_delivery_the_lane_gets_the_next_batches(int milliseconds, int batches)
     {
-        _time.Step = TimeSpan.FromMilliseconds(1);
+        _time.Step = TimeSpan.FromMilliseconds(milliseconds);
         Assert.Equal(1, Apply());
 
-        for (int batch = 0; batch < 16; batch++)
+        for (int batch = 0; batch < batches; batch++)
         {
             Assert.Equal(0, Apply());
             _lane.RunAll();
