@@ -70,6 +70,9 @@ public sealed class KvStandbyStatus : ApiModel
     [Description("Release of the source. Unset if it is older than 10.4.0.")]
     public string? SourceRelease { get; set; }
 
+    [Description("Whether the standby's data has authentication enabled.")]
+    public bool? AuthEnabled { get; set; }
+
     [Description("The timeline that the standby follows.")]
     public int? Timeline { get; set; }
 

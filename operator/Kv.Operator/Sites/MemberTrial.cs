@@ -12,11 +12,15 @@ namespace Kv.Operator.Sites;
 /// <summary>Finds out whether a standby's site has the images, volumes and variables that the spec adds to a member.
 /// Only a kubelet can tell, so a pod asks for all of them. Its command does not exist, because a sidecar must not act
 /// on a member that is not there. The standby's pod records a success.</summary>
-internal sealed class MemberTrial(IKubernetesClient client)
+internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
 {
     public const string Label = "kvoperator.io/standby-trial";
 
     private const string Passed = "kvoperator.io/tried-template";
+    private const string Skip = "kvoperator.io/skip-standby-trial";
+    private const string Command = "/only-a-trial";
+
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMinutes(5);
 
     public static string NameOf(ClusterLayout layout) => $"{layout.Name}-standby-trial";
 
@@ -26,7 +30,7 @@ internal sealed class MemberTrial(IKubernetesClient client)
         string hash = MemberPod.HashOf(layout);
         V1Pod? standby = await client.GetAsync<V1Pod>(StandbyPod.NameOf(layout), layout.Namespace, token);
         V1Pod? trial = await client.GetAsync<V1Pod>(NameOf(layout), layout.Namespace, token);
-        bool isDue = layout.Spec is { Pod: not null } or { Env.Count: > 0 } or { Auth.Jwt: not null } &&
+        bool isDue = HasAdditions(layout.Spec) && layout.Cluster.GetAnnotation(Skip) != "true" &&
             standby?.GetAnnotation(Passed) != hash;
         bool isCurrent = isDue && trial?.GetAnnotation(Names.TemplateHash) == hash;
         if (isCurrent && standby is not null && HasPassed(trial!))
@@ -37,23 +41,36 @@ internal sealed class MemberTrial(IKubernetesClient client)
             isDue = isCurrent = false;
         }
 
-        if (trial is not null && trial.IsOwnedBy(layout.Cluster) && (!isCurrent || trial.Status.Phase == "Failed"))
+        bool isRetried =
+            trial?.Status.Phase == "Failed" && clock.GetUtcNow().UtcDateTime - trial.CreationTimestamp() > RetryPause;
+        if (trial is not null && trial.IsOwnedBy(layout.Cluster) && (!isCurrent || isRetried))
             await client.DeleteAsync(trial, token);
         string? refusal = isDue && trial is null
             ? await JobRunner.RefusalOfAsync(client.CreateAsync(
                 Build(layout, member, hash), new WriteOptions { FieldManager = Names.FieldManager }, token))
             : null;
-        string? cause = refusal ?? trial?.Status.ContainerStatuses?.Select(each => each.State?.Waiting?.Message)
-            .FirstOrDefault(each => !string.IsNullOrEmpty(each));
         return isDue
             ? $"The pod {NameOf(layout)} tries the members' images, volumes and variables, and has not started: " +
-                $"{cause?.TrimEnd('.') ?? "if that lasts, read its events"}."
+                $"{(refusal ?? CauseOf(trial?.Status))?.TrimEnd('.') ?? "if that lasts, read its events"}. To do " +
+                $"without it, set the annotation {Skip}=true."
             : null;
     }
 
-    // A container has an ID once the runtime has created it, with its image, mounts and variables.
-    private static bool HasPassed(V1Pod trial) =>
-        trial.Status.ContainerStatuses is { Count: > 0 } all && all.All(each => each.ContainerID is { Length: > 0 });
+    private static bool HasAdditions(KvClusterSpec spec) => spec is { Env.Count: > 0 } or { Auth.Jwt: not null } ||
+        spec.Pod is { Containers.Count: > 0 } or { InitContainers.Count: > 0 } or { Volumes.Count: > 0 };
+
+    private static bool HasPassed(V1Pod trial) => trial.Status.ContainerStatuses is [_, ..] all && all.All(HasPassed);
+
+    // The runtime looks for the command once it has the image, the mounts and the variables. containerd has given the
+    // container an ID by then, but CRI-O has not.
+    private static bool HasPassed(V1ContainerStatus container) => container.ContainerID is { Length: > 0 } ||
+        container.State?.Waiting?.Message?.Contains(Command, StringComparison.Ordinal) == true;
+
+    private static string? CauseOf(V1PodStatus? status) => (status?.ContainerStatuses ?? [])
+        .Where(each => !HasPassed(each)).Select(each => each.State?.Waiting?.Message).Append(status?.Message)
+        .Concat(status?.Conditions?.Where(each => each.Type is "PodScheduled" or "Initialized")
+            .Select(each => each.Message) ?? [])
+        .FirstOrDefault(each => !string.IsNullOrEmpty(each));
 
     private static V1Pod Build(ClusterLayout layout, string member, string hash)
     {
@@ -73,12 +90,12 @@ internal sealed class MemberTrial(IKubernetesClient client)
             Name = each.Name,
             Image = each.Image,
             ImagePullPolicy = each.ImagePullPolicy,
-            Command = ["/only-a-trial"],
+            Command = [Command],
             Env = each.Env,
             EnvFrom = each.EnvFrom,
             VolumeMounts = each.VolumeMounts,
             SecurityContext = each.SecurityContext,
-            Resources = layout.Spec.Replicas > 1 ? each.Resources : null, // The standby holds the room of one member.
+            Resources = each.Resources,
         })];
         return pod;
     }

@@ -12,11 +12,19 @@ namespace Kv.Operator.Sites;
 internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider clock)
 {
     public async Task<(string, string, string)> CheckAsync(
-        ClusterLayout layout, PlanContext view, string member, StandbyStatus data, CancellationToken token)
+        ClusterLayout layout, PlanContext view, string? member, StandbyStatus? data, CancellationToken token)
     {
         List<(string Reason, string Text)> lacks = [];
-        if (await FindLoginFaultAsync(layout, data, token) is { } fault)
+        bool hasAuth = data?.IsAuthEnabled ?? layout.Cluster.Status.Standby?.AuthEnabled == true;
+        if (await FindLoginFaultAsync(layout, hasAuth, token) is { } fault)
             lacks.Add((Promotions.LoginMissing, fault));
+        if (data is null || member is null)
+        {
+            return lacks is [var (reason, text)]
+                ? ("False", reason, text)
+                : ("Unknown", "Starting", "It is not known what a promotion would lack.");
+        }
+
         if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
             lacks.Add(("NoData", "The standby has no sound data."));
         if (layout.Cluster.Status.Phase != nameof(ProgressReason.Standby))
@@ -25,7 +33,7 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             lacks.Add(("NotAllowed", "spec.hibernated would stop the promoted cluster."));
         if (await new RestorePreparation(client, clock).TryPodAsync(layout, view, member, token) is { } refused)
             lacks.Add(("NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}."));
-        else if (await new MemberTrial(client).RunAsync(layout, member, token) is { } untried)
+        else if (await new MemberTrial(client, clock).RunAsync(layout, member, token) is { } untried)
             lacks.Add(("MemberUntried", untried));
         if (data.LacksRoom || data.DbSize >= layout.QuotaBytes)
             lacks.Add(("NoSpace", "The data leaves no room. Raise spec.storage.size or spec.storage.quota."));
@@ -43,13 +51,13 @@ internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider cloc
             : ("True", notes.Length > 0 ? "WithWarnings" : "Prepared", $"The standby can be promoted.{notes}");
     }
 
-    private async Task<string?> FindLoginFaultAsync(ClusterLayout layout, StandbyStatus data, CancellationToken token)
+    private async Task<string?> FindLoginFaultAsync(ClusterLayout layout, bool hasAuth, CancellationToken token)
     {
-        if (data.IsAuthEnabled && layout.Spec.Auth?.Enabled == false)
+        if (hasAuth && layout.Spec.Auth?.Enabled == false)
             return "The source has authentication, which spec.auth.enabled would turn off.";
         if (LoginSecret.OfOperator(layout) is { } login)
             return login.FaultOf(await client.GetAsync<V1Secret>(login.Name, layout.Namespace, token));
-        return data.IsAuthEnabled && layout.Spec.Tls?.Client?.OperatorUser is null && !layout.IsAuthManaged
+        return hasAuth && layout.Spec.Tls?.Client?.OperatorUser is null && !layout.IsAuthManaged
             ? "The source has authentication, but the operator has no login here. Set spec.auth.enabled to true."
             : null;
     }

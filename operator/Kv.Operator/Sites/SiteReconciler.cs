@@ -107,9 +107,8 @@ public sealed class SiteReconciler(
         StandbyStatus? report = pod.Address is { Length: > 0 } at ? await standbys.AskStandbyAsync(at, token) : null;
         Finding following =
             pod.Problem is var (reason, message) ? ("False", reason, message) : Assess(layout, report);
-        Finding promotable = report is null
-            ? ("Unknown", "Starting", "It is not known what a promotion would lack.")
-            : await new PromotionNeeds(client, clock).CheckAsync(layout, view, volume!.Member, report, token);
+        Finding promotable =
+            await new PromotionNeeds(client, clock).CheckAsync(layout, view, volume?.Member, report, token);
         KvStandbyStatus status = Merge((volume is null ? null : layout.Cluster.Status.Standby) ?? new(), report);
         await SaveAsync(
             layout, status, [(Promotions.Following, following), (Promotions.Promotable, promotable)], token);
@@ -136,12 +135,13 @@ public sealed class SiteReconciler(
     private KvStandbyStatus Merge(KvStandbyStatus known, StandbyStatus? report)
     {
         bool isRecent = (clock.GetUtcNow().UtcDateTime - known.AsOf)?.Duration() < ReportInterval &&
-            (known.Timeline, known.Seal, known.SourceRelease, known.VerifiedRevision) ==
-            (report?.Timeline, report?.Seal, report?.Release, report?.VerifiedRevision);
+            (known.Timeline, known.Seal, known.SourceRelease, known.VerifiedRevision, known.AuthEnabled) ==
+            (report?.Timeline, report?.Seal, report?.Release, report?.VerifiedRevision, report?.IsAuthEnabled);
         return report is null || (isRecent && report.IsFollowing) ? known : new KvStandbyStatus
         {
             SourceId = report.ClusterId,
             SourceRelease = report.Release,
+            AuthEnabled = report.IsAuthEnabled,
             Timeline = report.Timeline,
             Revision = report.Revision,
             AsOf = report.AsOf,

@@ -185,11 +185,16 @@ public sealed class StandbyTests
         Assert.False(pair.IsSealed);
     }
 
-    [Fact]
-    public async Task No_promotion_begins_that_would_lock_the_operator_out()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task No_promotion_begins_that_would_lock_the_operator_out(bool isPodSilent)
     {
         using SitePair pair = await SitePair.StartAsync();
         pair.Standby.Site!.Reports = data => data with { IsAuthEnabled = true, LacksRoom = true };
+        await pair.StepAsync();
+        if (isPodSilent)
+            pair.Standby.Site.Reports = _ => null;
         await pair.StepAsync();
 
         await pair.AskAsync(PromotionMode.Forced);
@@ -214,7 +219,8 @@ public sealed class StandbyTests
         Assert.Equal(RestorePhase.Refused, pair.Restore.Status.Phase);
         Assert.Contains("no image typo", pair.Restore.Status.Message, Ordinal);
 
-        pair.Standby.Api.Change<V1Pod>(Trial, pod => pod.Status.ContainerStatuses[1].ContainerID = "2");
+        pair.Standby.Api.Change<V1Pod>(Trial, pod => pod.Status.ContainerStatuses[1].State.Waiting.Message =
+            "container create failed: executable file `/only-a-trial` not found"); // CRI-O
         await pair.StepAsync(5);
         Assert.Equal("Prepared", SitePair.ReasonOf(pair.Standby, "Promotable"));
         Assert.DoesNotContain(pair.Standby.Api.All<V1Pod>(), pod => pod.Name() == Trial);

@@ -23,8 +23,10 @@ public static class ClusterSeal
             var maintenance = new Maintenance.MaintenanceClient(session.Channel);
             AlarmResponse done = await session.CallAsync(
                 call => maintenance.AlarmAsync(Seals.Request(id, isSealed), Marked(call)), Limit, token);
+            if (isSealed)
+                return done.Header.Revision;
             AlarmResponse left = await session.CallAsync(call => maintenance.AlarmAsync(new(), call), Limit, token);
-            return !isSealed && left.Alarms.Select(Seals.IdOf).Max(StringComparer.Ordinal) is { } other
+            return left.Alarms.Select(Seals.IdOf).Max(StringComparer.Ordinal) is { } other
                 ? throw new CommandFailedException($"the cluster stays sealed: its seal is {other}, not {id}")
                 : done.Header.Revision;
         }
