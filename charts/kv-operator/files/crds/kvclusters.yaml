@@ -3545,6 +3545,9 @@ spec:
                     description: The standby has all writes up to this time. An idle source moves it every six archive intervals.
                     type: string
                     format: date-time
+                  authEnabled:
+                    description: "Whether the standby's data has authentication enabled."
+                    type: boolean
                   restoreUid:
                     description: UID of the KvRestore after which the source is marked as replaced.
                     type: string
