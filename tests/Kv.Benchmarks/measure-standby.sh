@@ -49,7 +49,7 @@ start standby "${node[@]}" archive follow --from s3://backups/a --s3-endpoint $b
 await_standby
 
 "${bench[@]}" put --endpoints "$(url_of 1)" --rate "$RATE" --total $((RATE * BUSY)) --value-bytes 1024 --clients 64 \
-    --keys 100000 &
+    --keys 100000 --duration $((2 * BUSY)) &
 load=$! began=$EPOCHREALTIME
 while kill -0 $load 2> /dev/null && [ $((EPOCHSECONDS - ${began%.*})) -lt $((3 * BUSY)) ]; do
     echo "$EPOCHREALTIME $(gauge as_of_timestamp_seconds)" >> "$data/samples"

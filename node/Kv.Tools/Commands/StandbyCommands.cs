@@ -8,6 +8,10 @@ namespace Kv.Tools.Commands;
 /// <summary>The commands of a standby and of its source: follow, promote, seal and mark-replaced.</summary>
 internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource source)
 {
+    private const long GarbageBytesMin = 4 << 20;
+
+    private long _liveBytes;
+
     public Command[] Build() => [Follow(), Promote(), Seal(), MarkReplaced()];
 
     private Command Follow()
@@ -51,6 +55,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
                 if (logged != (status.State, status.Problem, status.Seal))
                     await job.Error.WriteLineAsync($"{TimeProvider.System.GetUtcNow():u} {SnapshotJson.Of(status)}");
                 logged = (status.State, status.Problem, status.Seal);
+                CollectIfGrown();
                 await Task.Delay(pause, stop);
             }
         }
@@ -58,6 +63,15 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
         {
             return 0;
         }
+    }
+
+    // Segments are large objects, which the runtime would let pile up. A standby has no clients to notice a pause.
+    private void CollectIfGrown()
+    {
+        if (GC.GetTotalMemory(forceFullCollection: false) - _liveBytes < Math.Max(GarbageBytesMin, _liveBytes / 8))
+            return;
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        _liveBytes = GC.GetTotalMemory(forceFullCollection: false);
     }
 
     private static string? Page(string path, StandbyStatus status) => path switch

@@ -78,7 +78,7 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
 
     /// <summary>Opens the file that an earlier replay of this timeline has left.</summary>
     internal void Resume(TimelineRecord timeline) =>
-        (_timeline, _store) = (timeline, new ReplayStore(disk, pageFile, timeline.ParseClusterId()));
+        (_timeline, _store) = (timeline, new(disk, pageFile, timeline.ParseClusterId(), batchBytes: 1 << 20));
 
     /// <summary>Applies entries until <paramref name="isReached"/> returns true.</summary>
     /// <returns>False if the log ends before that.</returns>
