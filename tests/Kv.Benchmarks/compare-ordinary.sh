@@ -125,7 +125,7 @@ run_reconnect() {
 
 run_rest() {
     local ticks switched seconds=$((2 * SECONDS_EACH))
-    sleep 12 # kv-node returns free memory after 10 idle seconds
+    sleep 17 # kv-node returns the memory of its start within 15 idle seconds
     ticks=$(cpu_ticks) switched=$(switches)
     sleep "$seconds"
     note_each millicores $((($(cpu_ticks) - ticks) * 10)) $((seconds * members))
