@@ -15,6 +15,7 @@ internal sealed class LoadedFiles<T>(
     private string _good = "";
     private string _bad = "";
     private bool _isTold;
+    private bool _isBrokenEndKnown;
     private volatile T? _value;
 
     public T Value => _value!;
@@ -25,6 +26,7 @@ internal sealed class LoadedFiles<T>(
         IReadOnlyList<TlsFile> files = ReadAll();
         _value = parse(files);
         _good = Fingerprint(files);
+        _isBrokenEndKnown = FindBrokenEnd(files) is not null;
     }
 
     /// <summary>Reloads the files if they have changed. Not thread-safe.</summary>
@@ -43,7 +45,10 @@ internal sealed class LoadedFiles<T>(
 
             if (found == _bad && _isTold)
                 return;
-            _value = parse(files);
+            T parsed = parse(files);
+            if (!_isBrokenEndKnown && FindBrokenEnd(files) is { } cut)
+                throw new TlsFileException(cut);
+            _value = parsed;
             (_good, _bad, _isTold) = (found, "", false);
             TlsLog.ReloadedFiles(log, paths);
         }
@@ -58,6 +63,11 @@ internal sealed class LoadedFiles<T>(
     }
 
     private List<TlsFile> ReadAll() => [.. paths.Select(path => TlsFile.Read(path, read))];
+
+    // A start skips broken blocks, as etcd does. But a bundle that is half written must not replace a whole one.
+    private static string? FindBrokenEnd(IReadOnlyList<TlsFile> files) => files
+        .Select(file => PemBlock.ReadAll(file.Content) is [.., { Fault: { } fault }] ? $"{file.Path}: {fault}" : null)
+        .FirstOrDefault(fault => fault is not null);
 
     private static string Fingerprint(IReadOnlyList<TlsFile> files) =>
         string.Concat(files.Select(file => Convert.ToHexString(SHA256.HashData(file.Content))));

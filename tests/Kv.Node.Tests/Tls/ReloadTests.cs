@@ -44,7 +44,7 @@ public sealed class ReloadTests
     {
         await using SecuredServer server = await SecuredServer.StartAsync();
         string certificate = File.ReadAllText(server["server.crt"]);
-        string[] broken = ["", "nonsense", server.Authority.Pem, certificate[..^40]];
+        string[] broken = ["", "nonsense", server.Authority.Pem, certificate[..^40], certificate + certificate[..99]];
         foreach ((int index, string text) in broken.Index())
         {
             File.WriteAllText(server["server.crt"], text);
