@@ -101,11 +101,18 @@ public sealed partial class HostileLoadTests(ITestOutputHelper output)
     }
 
     // Completes with null when the member exits without such a line.
-    private static async Task<string?> FirstAlarmAsync(NodeProcess member)
+    private async Task<string?> FirstAlarmAsync(NodeProcess member)
     {
         string? alarm = null;
         await member.WaitForOutputAsync(
-            line => Alarming.Any(text => line.Contains(text, StringComparison.Ordinal)) && (alarm ??= line) is not null,
+            line =>
+            {
+                // The summary at the end lacks the middle of a long log.
+                if (line.Contains("closed a connection", StringComparison.Ordinal))
+                    output.WriteLine($"{member.Settings.Name}: {line}");
+                alarm ??= Alarming.Any(text => line.Contains(text, StringComparison.Ordinal)) ? line : null;
+                return alarm is not null;
+            },
             Timeout.InfiniteTimeSpan);
         return alarm;
     }

@@ -27,7 +27,10 @@ public sealed class HalfClosingClient(SingleConnection connection)
             var cancel = new WatchCancelRequest { WatchId = created.WatchId };
             await call.SendAsync(new WatchRequest { CancelRequest = cancel }, cancellationToken);
             call.HalfClose();
-            Assert.True((await call.ReadAsync<WatchResponse>(cancellationToken)).Canceled);
+            WatchResponse last = await call.ReadAsync<WatchResponse>(cancellationToken);
+            if (last.CompactRevision > 0)
+                last = await call.ReadAsync<WatchResponse>(cancellationToken); // As in etcd, the request is answered.
+            Assert.True(last.Canceled);
             return EndAsync(call);
         }
         catch
