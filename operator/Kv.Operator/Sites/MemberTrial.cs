@@ -1,6 +1,5 @@
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
