@@ -2,13 +2,12 @@ using Kv.Grpc;
 using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
-using Kv.Server.Maintenance;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Http;
 
 /// <summary>The node's HTTP-only servers, for the client HTTP URLs and for the metrics URLs.</summary>
-internal sealed class PlainHttpServers(ILogger log) : IAsyncDisposable
+internal sealed class PlainHttpServers(TimeProvider timers, ILogger log) : IAsyncDisposable
 {
     private readonly List<GrpcServer> _servers = [];
 
@@ -26,7 +25,7 @@ internal sealed class PlainHttpServers(ILogger log) : IAsyncDisposable
     {
         if (urls.Count == 0)
             return;
-        var server = new GrpcServer(new() { PlainHttp = answer, Budget = budget, Timers = TimerLane.Shared });
+        var server = new GrpcServer(new() { PlainHttp = answer, Budget = budget, Timers = timers });
         _servers.Add(server);
         await server.StartAsync(
             ListenEndPoints.Of(urls, tls).Select(port => port with { Ready = ready, Quota = quota }),

@@ -52,7 +52,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
 
     private readonly CancellationTokenSource _stop = new();
     private readonly CancellationTokenSource _stopJsonStreams = new();
-    private readonly PlainHttpServers _plainServers = new(log);
+    private readonly PlainHttpServers _plainServers = new(TimerLane.Shared, log);
     private readonly PortQuotas _quotas = PortQuotas.ForProcess(log);
     private readonly NodeTls _tls = NodeTls.Load(configuration, TimeProvider.System, log);
     private readonly MetricsPort _metricsPort = new(new(TimeProvider.System, StartProgress.ReadBytesOfProcess));

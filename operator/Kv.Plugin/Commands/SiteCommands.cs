@@ -109,12 +109,15 @@ internal sealed class SiteCommands(ClusterChange source, ClusterChange standby)
                 id == from.Status.Text("clusterId")),
         ];
         string seal = from.Status.Text("seal.id");
-        return from.Status.Text("seal.step") is "Sealing" or "Sealed"
-            ? Array.Find(all, each => RequestOf(each)[1] == seal) ?? throw new PluginException(
-                $"{source.Title} has the seal {seal}, but {standby.Title} has no KvRestore for it. Check that this " +
-                "is the right standby. Only if no standby was or will be promoted with that seal, lift it with " +
-                $"kubectl annotate --overwrite kvc/{source.Title} kvoperator.io/unseal=force-{seal}")
-            : Array.Find(all, each => !IsDecided(each) && each.Text("spec.confirm") == each.Text("status.plan.id"));
+        if (from.Status.Text("seal.step") is not ("Sealing" or "Sealed"))
+            return Array.Find(all, it => !IsDecided(it) && it.Text("spec.confirm") == it.Text("status.plan.id"));
+        if (Array.Find(all, each => RequestOf(each)[1] == seal) is { } found)
+            return found;
+        await RequireUnpromotedAsync();
+        throw new PluginException(
+            $"{source.Title} has the seal {seal}, but {standby.Title} has no KvRestore for it. Check that this " +
+            "is the right standby. Only if no standby was or will be promoted with that seal, lift it with " +
+            $"kubectl annotate --overwrite kvc/{source.Title} kvoperator.io/unseal=force-{seal}");
     }
 
     private async Task<string> CreateAsync(ClusterView from)
@@ -159,11 +162,16 @@ internal sealed class SiteCommands(ClusterChange source, ClusterChange standby)
         }
     }
 
-    private async Task LiftAsync(string key, string seal)
+    private async Task RequireUnpromotedAsync()
     {
         JsonNode to = await standby.Kubectl.GetAsync($"{ClusterView.Resource}/{standby.Name}");
         if (to.Text("status.clusterId") != "" || to.At("status.recovery") is not null)
             throw new PluginException("the standby has been promoted since, so the source stays sealed. Hibernate it");
+    }
+
+    private async Task LiftAsync(string key, string seal)
+    {
+        await RequireUnpromotedAsync();
         await source.AnnotateAsync("unseal", key);
         await source.FollowAsync(each => each.Status.Text("seal.step") is "Lifted" or "Refused" &&
             each.Status.Items("seal.calledOff").Any(id => id.Text() == seal));

@@ -30,6 +30,7 @@ public sealed class SiteCommandTests
     [InlineData(Sealed, """{"clusterId":"f2"}""", "has been promoted since")]
     [InlineData(Sealed, """{"recovery":{}}""", "has been promoted since")]
     [InlineData("""{"seal":{"id":"ffffffff","step":"Sealed"}}""", "{}", "unseal=force-ffffffff")]
+    [InlineData("""{"seal":{"id":"ffffffff","step":"Sealed"}}""", Serving, "has been promoted since")]
     [InlineData("{}", Serving, "Name the source first")]
     [InlineData(Serving, """{"standby":{"sourceId":"f2"}}""", "Check --to-context")]
     [InlineData(Serving, """{"conditions":[{"type":"Following","status":"False","message":"No key."}]}""", "No key")]

@@ -17,7 +17,8 @@ public sealed class ReplayStore : IDisposable
     /// <param name="clusterId">The ID of the archived cluster, because some passwords are salted with it.</param>
     public ReplayStore(IDisk disk, string path, ulong clusterId, long batchBytes = 8 << 20)
     {
-        var backend = Backend.Open(disk, path, new() { CommitLane = new Lane(BeginCommit), BatchBytesMax = batchBytes });
+        var backend =
+            Backend.Open(disk, path, new() { CommitLane = new Lane(BeginCommit), BatchBytesMax = batchBytes });
         try
         {
             var leases = new LeaseStore(backend, ttlMin: 0);
