@@ -21,6 +21,7 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
     private int _isEvicted;
     private volatile bool _isSpare;
     private volatile bool _waitsForClient;
+    private volatile bool _isAsked;
 
     public EndPoint? Remote => remote;
 
@@ -64,6 +65,9 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
         set => _waitsForClient = value;
     }
 
+    /// <summary>Whether the member has not served the connection since the last check.</summary>
+    public bool IsAsked => _isAsked;
+
     /// <summary>Whether a request other than a gRPC call is in progress.</summary>
     public bool IsBusy => Volatile.Read(ref _requests) > 0;
 
@@ -76,7 +80,7 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
     /// </summary>
     public Action? OnEvicted { get; set; }
 
-    /// <summary>Asks the connection to update <see cref="WaitsForClient"/>. Must not block.</summary>
+    /// <summary>Asks the connection to call <see cref="Answer"/>. Must not block.</summary>
     public Action? OnChecked { get; set; }
 
     /// <summary>Whether other calls, of any connection, lack memory that this connection holds.</summary>
@@ -124,12 +128,18 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
         }
 
         bool isSilent = !HasProgressed(ref _progress) && (_progress.Tcp.HasUnsent || WaitsForClient);
+
+        // A busy thread pool or a slow disk has held up the connection. That time does not count against the client.
+        if (isSilent && _isAsked && !_progress.Tcp.HasUnsent)
+            return;
         _silentChecks = isSilent ? Math.Min(_silentChecks + 1, checksMax) : 0;
         if (_silentChecks == checksMax && IsMemoryWanted)
             Evict(ConnectionLimit.Memory);
-        else
-            OnChecked?.Invoke();
+        else if (!_isAsked)
+            Ask();
     }
+
+    public void Answer(bool waitsForClient) => (_waitsForClient, _isAsked) = (waitsForClient, false);
 
     public void Evict(ConnectionLimit limit)
     {
@@ -145,4 +155,13 @@ internal sealed class ConnectionSlot(ConnectionQuota quota, EndPoint? remote, So
 
     /// <summary>Called when the socket has been closed.</summary>
     public void Release() => quota.Release(this);
+
+    private void Ask()
+    {
+        _isAsked = true;
+        if (OnChecked is { } ask)
+            ask();
+        else
+            ThreadPool.UnsafeQueueUserWorkItem(static slot => slot._isAsked = false, this, preferLocal: false);
+    }
 }

@@ -32,6 +32,19 @@ internal readonly record struct TcpState(long AcknowledgedBytes, bool HasUnsent)
         }
     }
 
+    /// <summary>Whether the kernel would accept more bytes. Also works for a Unix socket.</summary>
+    public static bool HasRoom(Socket? socket)
+    {
+        try
+        {
+            return socket?.Poll(0, SelectMode.SelectWrite) == true;
+        }
+        catch (Exception closed) when (closed is ObjectDisposedException or SocketException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Keeps the kernel from queueing megabytes for a slow client. Socket buffers count towards the
     /// container's memory limit.</summary>
     public static void LimitUnsent(Socket? socket)

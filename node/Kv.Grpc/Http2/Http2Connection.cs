@@ -62,7 +62,6 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
     private volatile bool _isHeldBack;
     private volatile bool _mayReadOn;
     private volatile bool _isCheckingStalls;
-    private volatile bool _isAskedForWaits;
     private volatile bool _isOver;
     private bool _hasStarted;
 
@@ -85,11 +84,7 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
         _session = new Http2Session(this, _memory, options);
         Calls = new CallRunner(this, application);
         Slot.OnEvicted = Wake;
-        Slot.OnChecked = () =>
-        {
-            _isAskedForWaits = true;
-            Wake();
-        };
+        Slot.OnChecked = Wake;
     }
 
     public ConnectionSlot Slot { get; }
@@ -317,11 +312,8 @@ internal sealed class Http2Connection : IThreadPoolWorkItem, IFollowUp
 
     private void Speak()
     {
-        if (_isAskedForWaits)
-        {
-            _isAskedForWaits = false;
-            _session.CheckPauses();
-        }
+        if (Slot.IsAsked)
+            _session.CheckPauses(isSocketFull: !_isFlushed && !TcpState.HasRoom(Slot.Socket));
 
         if (_isCheckingStalls)
         {

@@ -190,7 +190,7 @@ internal sealed unsafe class Http2Session : IDisposable
     public bool TryResetStalled() => _stalls.TryReset(_session, _streams);
 
     /// <inheritdoc cref="StallCheck.CheckPauses"/>
-    public void CheckPauses() => _stalls.CheckPauses(_session, _streams);
+    public void CheckPauses(bool isSocketFull) => _stalls.CheckPauses(_session, _streams, isSocketFull);
 
     /// <summary>Aborts all streams and frees the session.</summary>
     public void Dispose()

@@ -15,7 +15,7 @@ internal sealed class StallCheck(ConnectionSlot slot)
 
     /// <summary>Resets the streaming calls that have been paused for long, if other calls need their memory. Updates
     /// <see cref="ConnectionSlot.WaitsForClient"/> from the other streams. Call it once a second.</summary>
-    public void CheckPauses(nint session, List<Http2Stream?> streams)
+    public void CheckPauses(nint session, List<Http2Stream?> streams, bool isSocketFull)
     {
         (bool isWanted, bool hasWindow) = (slot.IsMemoryWanted, Nghttp2.RemoteWindow(session) > 0);
         (bool waits, int resets) = (false, 0);
@@ -23,9 +23,9 @@ internal sealed class StallCheck(ConnectionSlot slot)
         {
             if (stream is not ({ WaitsForRequest: true } or { HasUnsentResponse: true }))
                 continue;
-            bool isPaused = hasWindow && stream is { HostContext: null, IsTimedOut: false }
-                && Nghttp2.RemoteWindow(session, stream.Id) <= 0;
-            waits |= !isPaused;
+            bool hasCredit = hasWindow && Nghttp2.RemoteWindow(session, stream.Id) > 0;
+            bool isPaused = hasWindow && !hasCredit && stream is { HostContext: null, IsTimedOut: false };
+            waits |= !isPaused && (stream.WaitsForRequest || !hasCredit || isSocketFull);
             if (isPaused && ++stream.PausedChecks >= ConnectionQuota.StallChecks && isWanted
                 && resets++ < ResetsPerCheckMax)
             {
@@ -33,7 +33,7 @@ internal sealed class StallCheck(ConnectionSlot slot)
             }
         }
 
-        slot.WaitsForClient = waits;
+        slot.Answer(waits);
         if (resets > 0)
             slot.CountPausedStreams();
     }

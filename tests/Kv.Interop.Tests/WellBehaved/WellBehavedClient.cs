@@ -4,7 +4,7 @@ using Kv.Interop.Tests.Wire;
 namespace Kv.Interop.Tests.WellBehaved;
 
 /// <summary>A client that repeats a round of calls on its own connection and checks every response. It counts the
-/// <see cref="Refusals"/> and tries again. It fails on any other error, and if it makes no progress for 45 seconds.
+/// <see cref="Refusals"/> and tries again. It fails on any other error, and if it makes no progress for 150 seconds.
 /// </summary>
 public abstract class WellBehavedClient(SingleConnection connection, TimeSpan interval) : IDisposable
 {

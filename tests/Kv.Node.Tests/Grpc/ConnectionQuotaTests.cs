@@ -147,6 +147,44 @@ public sealed class ConnectionQuotaTests
     }
 
     [Fact]
+    public async Task A_client_keeps_its_connection_while_the_member_itself_is_slow()
+    {
+        var quota = new ConnectionQuota(memory: new MemoryBudget(64 << 20));
+        using var disk = new ManualResetEventSlim();
+        var source = new SlowSource(disk);
+        await using GrpcServer server = await StartAsync(quota, answer: async (request, call, reply) =>
+        {
+            if (request.IsEmpty)
+                return await AnswerAsync(request, call, reply);
+            call.BeginMessage(ReplyBytes);
+            await call.WriteAsync(source, ReplyBytes, isPinning: true);
+            return Status.DefaultSuccess;
+        });
+        using Socket client = Open(server, windowBytes: 0);
+        client.Send([.. Calls(2), .. RawHttp2.Call(5, Path), .. RawHttp2.Message(5, [1])]);
+        await UntilAsync(() => Volatile.Read(ref _answered) == 2);
+        RawFrame.Drain(client);
+        quota.CloseStalled();
+        RawFrame.Drain(client);
+        client.Send(RawHttp2.Frame(RawHttp2.WindowUpdate, 0, 5, [0, 16, 0, 0]));
+        await UntilAsync(() => source.IsAsked);
+        client.Send([
+            .. RawHttp2.Frame(RawHttp2.Settings, 0, 0, [0, RawHttp2.InitialWindowSize, 0, 1, 0, 0]),
+            .. RawHttp2.Frame(RawHttp2.WindowUpdate, 0, 0, [16, 0, 0, 0]),
+        ]);
+
+        for (int check = 0; check < 3 * ConnectionQuota.StallChecks; check++)
+        {
+            quota.Memory.Responses.OnRefused();
+            quota.CloseStalled();
+        }
+
+        disk.Set();
+        Assert.Equal(0, quota.Refused(ConnectionLimit.Memory));
+        new StreamEndReader(client).Await(3);
+    }
+
+    [Fact]
     public async Task A_long_response_does_not_hold_up_a_later_one()
     {
         await using GrpcServer server = await StartAsync(new ConnectionQuota(), answer: (_, call, reply) =>
@@ -340,6 +378,20 @@ public sealed class ConnectionQuotaTests
         server.AddUnary(Path, answer ?? AnswerAsync);
         await server.StartAsync([new GrpcEndPoint(new IPEndPoint(IPAddress.Loopback, 0)) { Quota = quota }]);
         return server;
+    }
+
+    private sealed class SlowSource(ManualResetEventSlim disk) : IByteSource
+    {
+        private volatile bool _isAsked;
+
+        public bool IsAsked => _isAsked;
+
+        public int CopyTo(Span<byte> destination)
+        {
+            _isAsked = true;
+            disk.Wait(WaitTimeout);
+            return new Zeros().CopyTo(destination);
+        }
     }
 
     private sealed class Zeros : IByteSource
