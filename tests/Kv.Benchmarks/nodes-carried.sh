@@ -123,7 +123,7 @@ run_disk() {
 }
 
 run_idle() {
-    sleep 15 # kv-node returns free memory after 10 idle seconds
+    sleep 17 # kv-node returns the memory of its start within 15 idle seconds
     note resident_kib $(($(memory VmRSS) >> 10))
     note heap_kib $(($(memory RssAnon) >> 10))
 }

@@ -273,20 +273,17 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthe
 
     private static async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(AnswerBytesMax);
-        try
+        // A pooled buffer of the largest size would stay with each thread that has used one.
+        await using Stream body = await response.Content.ReadAsStreamAsync(cancellationToken);
+        var bytes = new ArrayBufferWriter<byte>();
+        while (await body.ReadAsync(bytes.GetMemory(), cancellationToken) is > 0 and int count)
         {
-            await using Stream body = await response.Content.ReadAsStreamAsync(cancellationToken);
-            int length =
-                await body.ReadAtLeastAsync(buffer, AnswerBytesMax, throwOnEndOfStream: false, cancellationToken);
-            return length < AnswerBytesMax
-                ? buffer[..length]
-                : throw new HttpRequestException("the peer's response is too large");
+            bytes.Advance(count);
+            if (bytes.WrittenCount >= AnswerBytesMax)
+                throw new HttpRequestException("the peer's response is too large");
         }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
+
+        return bytes.WrittenSpan.ToArray();
     }
 
     private static IReadOnlyList<ClusterMember> ParseMembers(byte[] json)
