@@ -33,6 +33,9 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
     /// <summary>Where a standby keeps the data that its promotion moves to <see cref="Root"/>.</summary>
     public string Standby => UserFile.ToNamedDirectory(Root) + ".standby";
 
+    /// <summary>Where a restore or a promotion builds the data, before it renames the directory.</summary>
+    public string Partial => UserFile.ToNamedDirectory(Root) + ".partial";
+
     public string PrefixQuotas => Path.Combine(Member, "prefix-quotas");
 
     public string Holds => Path.Combine(Member, "log-holds");

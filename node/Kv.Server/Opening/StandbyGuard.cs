@@ -11,7 +11,8 @@ internal static class StandbyGuard
     public static void RequirePromoted(IDisk disk, MemberFiles files)
     {
         if (!disk.DirectoryExists(files.Member) && disk.DirectoryExists(files.Standby)
-            && disk.List(files.Standby).Any(static name => Path.GetExtension(name) == ".db"))
+            && (disk.List(files.Standby).Any(static name => Path.GetExtension(name) == ".db")
+                || disk.FileExists(new MemberFiles(files.Partial).PageFile)))
         {
             throw new BootstrapException(
                 $"{files.Standby} holds a standby's data. Run 'kv-node archive promote' first, or move that "

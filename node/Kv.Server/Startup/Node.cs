@@ -99,7 +99,6 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         metrics.Tokens.ReadFrom(() => (tokens as SimpleTokens)?.Count ?? 0);
         var diagnostics = new NodeDiagnostics(metrics, log);
         using var peers = new PeerClient(PeerNetwork.DialTimeout(configuration.Timing), _tls.CallPeer);
-        StandbyGuard.RequirePromoted(disk, configuration.Storage.Files);
         disk.CreateDirectory(configuration.Storage.Files.Snapshots);
         (bool isNew, JoinedCluster? joined) = (false, null);
         var repair =

@@ -4,6 +4,7 @@ using Kv.Files.Log;
 using Kv.Primitives;
 using Kv.Server.Configuration;
 using Kv.Server.Logging;
+using Kv.Server.Opening;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Startup;
@@ -61,6 +62,7 @@ internal static class ServerMain
         {
             if (FipsMode.LacksProvider())
                 throw new MemberExitException(ExitReason.Environment, FipsMode.MissingProvider);
+            StandbyGuard.RequirePromoted(new RealDisk(), configuration.Storage.Files);
             using var node = new Node(configuration, log, new ProcessControl(lines.Dispose));
             return await node.RunAsync();
         }

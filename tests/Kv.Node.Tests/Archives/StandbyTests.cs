@@ -42,6 +42,7 @@ public sealed class StandbyTests
         await standby.UntilAsync(status => status.Seal == Seal);
         world.Cluster.Put("refused");
         await SurvivesAsync(standby, random.Next(50), () => standby.PromoteAsync(Seal));
+        standby.MustNotStartEmpty();
         await standby.PromoteAsync(Seal);
         standby.Crash();
 

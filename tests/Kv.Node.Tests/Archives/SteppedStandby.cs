@@ -1,5 +1,7 @@
 using Kv.Backup;
+using Kv.Primitives;
 using Kv.Replication;
+using Kv.Server.Opening;
 using Kv.Store;
 using Kv.Testing;
 
@@ -88,6 +90,13 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
         };
         Stop();
         await (await LockAsync()).PromoteAsync(options, seal, _ => long.MaxValue);
+    }
+
+    public void MustNotStartEmpty()
+    {
+        var files = new MemberFiles(Data);
+        if (!Disk.FileExists(files.PageFile))
+            Assert.Throws<BootstrapException>(() => StandbyGuard.RequirePromoted(Disk, files));
     }
 
     /// <summary>Asserts that the promoted data is the source's, without its seal.</summary>

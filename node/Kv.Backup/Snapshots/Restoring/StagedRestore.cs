@@ -32,7 +32,7 @@ public sealed class StagedRestore(
 
     private readonly string _data = UserFile.ToNamedDirectory(options.DataDirectory);
 
-    internal string Partial => _data + ".partial";
+    internal string Partial => new MemberFiles(_data).Partial;
 
     /// <param name="open">Called only if there is something to restore.</param>
     /// <param name="cancellationToken">Aborts the restore. The next run starts over.</param>
