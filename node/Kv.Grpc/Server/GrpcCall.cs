@@ -232,7 +232,7 @@ public sealed class GrpcCall : ServerCallContext
             return true;
         Share.Leave();
         if (await Memory.TryResizeAsync(bytes, CancellationToken))
-            return true;
+            return !IsAbandoned; // a closed connection cancels its calls only a batch at a time
         if (IsAbandoned)
             return false;
         CancellationToken.ThrowIfCancellationRequested();

@@ -86,6 +86,13 @@ internal sealed class LeaseGrpcService(
     {
         Caller caller = authorizer.RequireUser(context);
         await ((GrpcCall)context).ReserveAsync((long)leases.Count * ListedLeaseBytes);
+        return leases.Count > RequestCost.QuickKeysMax
+            ? await LongReadLane.Shared.RunAsync(() => ListLeases(caller), context.CancellationToken)
+            : ListLeases(caller);
+    }
+
+    private LeaseLeasesResponse ListLeases(Caller caller)
+    {
         long[] ids = expiryTracker.IdsByRemainingTime();
         if (!authorizer.IsRoot(caller))
             RequireReadOfAll(ids, caller);

@@ -13,8 +13,12 @@ public sealed class BudgetPart
     private const int OversizeTimes = 2;
     private const double EmptyStreamShare = 0.75;
 
+    // Polling a long queue takes about a tenth of one thread.
+    private const int ServeSpacing = 10;
+
     // The queue is polled while it is not empty, so that releasing memory is a single subtraction.
     private static readonly TimeSpan ServeInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ServeIntervalMax = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan ScarceAfterRefusal = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new();
@@ -96,7 +100,7 @@ public sealed class BudgetPart
         lock (_lock)
         {
             _waiters.Add(waiter);
-            _serving ??= _time.CreateTimer(_ => Serve(), state: null, ServeInterval, ServeInterval);
+            _serving ??= _time.CreateTimer(_ => Serve(), state: null, ServeInterval, Timeout.InfiniteTimeSpan);
         }
     }
 
@@ -104,6 +108,7 @@ public sealed class BudgetPart
     // reads.
     private void Serve()
     {
+        long start = _time.GetTimestamp();
         List<Action> served = [];
         lock (_lock)
         {
@@ -117,15 +122,29 @@ public sealed class BudgetPart
                 served.Add(Completion(waiter, hasRoom: !isCancelled));
                 return true;
             });
-            if (_waiters.Count == 0)
-            {
-                _waiters.TrimExcess();
-                _serving?.Dispose();
-                _serving = null;
-            }
         }
 
         served.ForEach(complete => complete());
+        ScheduleAfter(_time.GetElapsedTime(start));
+    }
+
+    // The thread pool prefers timers to all other work. With a periodic timer, passes that outlast the period would
+    // occupy every thread, and no call could ever release its memory.
+    private void ScheduleAfter(TimeSpan pass)
+    {
+        lock (_lock)
+        {
+            if (_waiters.Count > 0)
+            {
+                long ticks = Math.Clamp(pass.Ticks * ServeSpacing, ServeInterval.Ticks, ServeIntervalMax.Ticks);
+                _serving!.Change(TimeSpan.FromTicks(ticks), Timeout.InfiniteTimeSpan);
+                return;
+            }
+
+            _waiters.TrimExcess();
+            _serving!.Dispose();
+            _serving = null;
+        }
     }
 
     private static Action Completion(Waiter waiter, bool hasRoom) => () => waiter.Done(hasRoom);

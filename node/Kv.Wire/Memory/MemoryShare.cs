@@ -24,9 +24,12 @@ public sealed class MemoryShare(BudgetPart part)
     {
         if (TryReserve(bytes))
             return Task.FromResult(true);
-        var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        part.Enqueue(new(this, bytes, Reserves: true, done.SetResult, cancellationToken));
+        var done = new TaskCompletionSource<bool>();
+        part.Enqueue(new(this, bytes, Reserves: true, Resume, cancellationToken));
         return done.Task;
+
+        // A task would continue in the local queue of the timer's thread, ahead of the work of all other clients.
+        void Resume(bool hasRoom) => ThreadPool.UnsafeQueueUserWorkItem(done.SetResult, hasRoom, preferLocal: false);
     }
 
     /// <summary>Calls back when there is room for a stream that holds nothing, without reserving it. The callback must

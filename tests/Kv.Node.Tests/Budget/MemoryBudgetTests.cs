@@ -43,6 +43,23 @@ public sealed class MemoryBudgetTests
     }
 
     [Fact]
+    public async Task A_slow_pass_over_the_waiters_is_followed_by_a_longer_pause()
+    {
+        MemoryShare greedy = Connect();
+        Fill(greedy);
+        Task blocked = greedy.TryReserveAsync(Piece, default);
+        Connect().WhenRoom(Piece, onRoom: Pass, default);
+
+        Pass();
+        greedy.Add(-greedy.Bytes);
+        Pass();
+        Assert.Equal(1, _budget.Responses.WaitingCount);
+
+        _time.Advance(TimeSpan.FromMilliseconds(100));
+        await blocked.WaitAsync(Eventually.Deadline);
+    }
+
+    [Fact]
     public async Task A_waiter_that_has_its_share_does_not_hold_up_the_others()
     {
         MemoryShare greedy = Connect();
