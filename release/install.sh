@@ -50,7 +50,8 @@ while [ $# -gt 0 ]; do
     shift
 done
 
-push_advice="Check that you are logged in. For a registry without TLS, add --insecure."
+push_advice="Check that you are logged in."
+[ "${#push_options[@]}" -gt 0 ] || push_advice+=" For a registry without TLS, add --insecure."
 source "$folder/registry.sh" # build.sh puts the file in place of this line
 
 [ -f "$folder/SHA256SUMS" ] || fail "$folder is not a release. Run release/build.sh, and use the install.sh that it writes."
@@ -108,7 +109,7 @@ check_installation() {
     grep -qF "image: $path/kv-operator:$version" <<< "$wanted" &&
         grep -qF -- "--image-repository=$path/kv-node" <<< "$wanted" ||
         fail "the Helm values name other images, by a repository, a tag or a digest." \
-            "If you installed with --flat, give it again. $manual"
+            "If you installed with --flat, give it again. Otherwise: $manual"
     ! grep -qx 'kind: CustomResourceDefinition' <<< "$wanted" || check_definitions
     present=$(present_repositories) || fail "cannot find out which images members run. $manual"
     ! present=$(grep -vxF -m 1 -e "$path/kv-node" -e '' <<< "$present") ||
@@ -164,6 +165,8 @@ for image in "${images[@]}"; do
     [ -n "$pushed" ] || push "$image" "$shared"
 done
 
+login_advice="If the nodes need a login for the registry, add --pull-secret."
+[ -z "$secret" ] || login_advice="If the pull is refused, correct the server, user or password in the Secret $secret."
 [ "$installs" = no ] || install_operator --wait ||
     fail "the operator did not start. Run 'kubectl describe pods --namespace kv-operator'." \
-        "${pull_advice}If the nodes need a login for the registry, add --pull-secret. Then run this script again."
+        "$pull_advice$login_advice Then run this script again."

@@ -24,6 +24,9 @@ public static class FipsMode
         }
     }
 
+    /// <summary>Whether a missing provider can explain a failure of this process.</summary>
+    public static bool IsCause() => HasUsedOpenSsl() && LacksProvider();
+
     /// <summary>Runs a command, and names the cause if it fails for lack of a provider. Many commands need no OpenSSL,
     /// so the check must neither stop them nor load it.</summary>
     /// <returns>The exit code.</returns>
@@ -34,12 +37,12 @@ public static class FipsMode
         {
             exitCode = await command();
         }
-        catch (Exception fault) when (HasUsedOpenSsl() && LacksProvider())
+        catch (Exception fault) when (IsCause())
         {
             await Console.Error.WriteLineAsync($"Error: {fault.Message}");
         }
 
-        if (exitCode != 0 && HasUsedOpenSsl() && LacksProvider())
+        if (exitCode != 0 && IsCause())
             await Console.Error.WriteLineAsync($"Error: {MissingProvider}");
         return exitCode;
     }

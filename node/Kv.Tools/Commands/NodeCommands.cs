@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Kv.Backup;
+using Kv.Client;
 using Kv.Ctl.Formats;
 using Kv.Ctl.Parsing;
 using Kv.Files;
@@ -119,7 +120,7 @@ public sealed class NodeCommands
         {
             return Tell(new CommandFailedException("the command was interrupted"));
         }
-        catch (Exception unexpected) when (unexpected is not OutOfMemoryException)
+        catch (Exception unexpected) when (unexpected is not OutOfMemoryException && !FipsMode.IsCause())
         {
             _error.WriteLine($"Unhandled exception: {unexpected}");
             return ExitError;

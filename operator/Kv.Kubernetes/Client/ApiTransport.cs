@@ -128,6 +128,12 @@ internal sealed class ApiTransport(
                 config.Credential.Reject(login);
             throw;
         }
+        catch (HttpRequestException failure) when (failure.InnerException is { } cause)
+        {
+            // Callers log only the message, and the runtime's own just refers to the inner exception.
+            throw new HttpRequestException(
+                failure.HttpRequestError, $"the connection to {_host} failed: {cause.Message}", cause);
+        }
         finally
         {
             metrics.CountRequest(request, _host, (int?)code, time.GetElapsedTime(start));

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
@@ -36,13 +37,23 @@ public sealed class TrustRoots
 
     public byte[] ReadPem() => _read();
 
+    /// <exception cref="AuthenticationException">The certificate is rejected. Returning false would hide why.
+    /// </exception>
     internal bool Accept(X509Certificate? certificate, X509Chain? sent, SslPolicyErrors errors)
     {
-        // A missing certificate or a name mismatch is an error regardless of the CA.
-        const SslPolicyErrors NeverAccepted =
-            SslPolicyErrors.RemoteCertificateNotAvailable | SslPolicyErrors.RemoteCertificateNameMismatch;
-        if ((errors & NeverAccepted) != 0 || certificate is not X509Certificate2 leaf)
-            return false;
+        if (certificate is not X509Certificate2 leaf)
+            throw new AuthenticationException("the server sent no certificate");
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
+            throw new AuthenticationException("the certificate is for another host name");
+        if (IsTrusted(leaf, sent))
+            return true;
+        throw new AuthenticationException(
+            "the configured CA did not sign the certificate, or one of them is not valid now. Its issuer is " +
+            $"{leaf.Issuer}, and it lasts until {leaf.NotAfter.ToUniversalTime():u}");
+    }
+
+    private bool IsTrusted(X509Certificate2 leaf, X509Chain? sent)
+    {
         if (ChainsToRoot(leaf, sent, _roots))
             return true;
 

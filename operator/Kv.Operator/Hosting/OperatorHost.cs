@@ -49,7 +49,7 @@ internal static class OperatorHost
                 kestrel.Listen(ForBothFamilies(options.MetricsAddress));
         });
         if (options.LogsJson)
-            builder.Logging.AddJsonConsole(console => console.UseUtcTimestamp = true);
+            builder.Logging.AddJsonConsole(log => (log.UseUtcTimestamp, log.TimestampFormat) = (true, "O"));
         else
             builder.Logging.AddSimpleConsole(console => console.SingleLine = true);
         builder.Logging

@@ -123,7 +123,10 @@ public static class ObservedStateReader
         {
             case "ErrImagePull" or "ImagePullBackOff" or "InvalidImageName" or "ErrImageNeverPull":
                 string detail = container.State.Waiting.Message ?? container.State.Waiting.Reason;
-                return (PodProblem.ImageMissing, $"its image {container.Image} cannot be pulled: {detail}");
+                string login = pod.Spec.ImagePullSecrets is [_, ..] secrets
+                    ? $" with the Secret {string.Join(" or ", secrets.Select(each => each.Name))}"
+                    : "";
+                return (PodProblem.ImageMissing, $"its image {container.Image} cannot be pulled{login}: {detail}");
             case "CreateContainerConfigError" or "CreateContainerError":
                 return (PodProblem.ImageMissing, $"its container cannot be created: {container.State.Waiting.Message}");
             case "CrashLoopBackOff" or null when ended?.Reason == "OOMKilled" && container?.State?.Running is null:

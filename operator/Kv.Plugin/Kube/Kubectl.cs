@@ -102,6 +102,8 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
             if (process.ExitCode == 0)
                 return await output;
             string cause = WithoutRetries(await error);
+            if (cause.StartsWith("error: ", StringComparison.Ordinal))
+                cause = $"kubectl{cause["error".Length..]}";
             throw new PluginException(cause.Length > 0 ? cause : $"kubectl {arguments[0]} has failed");
         }
         catch (OperationCanceledException) when (!Interrupted.IsCancellationRequested)

@@ -27,6 +27,7 @@ public sealed class FipsTests : IDisposable
         (int code, _, string error) = await RunAsync(StoreNode.Program, arguments);
 
         Assert.Matches(expected, error);
+        Assert.DoesNotContain("Unhandled", error, StringComparison.Ordinal);
         Assert.Equal(1, code);
     }
 

@@ -29,6 +29,8 @@ internal static class CommandTable
         ("release/build.sh", Verification.Test(
             "Kv.Operator.Tests/Delivery/ReleaseFolderTests.cs",
             "The_folder_installs_a_production_cluster")),
+        ("kubectl create namespace NAMESPACE", Verification.Not("it only prepares for the pull secret")),
+        ("kubectl create secret docker-registry", Verification.Not("the tests' registry has no login")),
         ("sudo", Verification.Not("it needs systemd; ReleaseFolderTests runs the units' commands as their user")),
         ("docs/backup/disaster.md", Verification.Test(
             "Kv.Operator.Tests/RealNodes/DisasterTests.cs",

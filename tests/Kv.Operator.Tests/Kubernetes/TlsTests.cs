@@ -59,7 +59,8 @@ public sealed class TlsTests : IDisposable
         await using var server = await ServerAsync(next, Address);
         var config = new KubernetesClientConfiguration { Host = server.Url, Authorities = TrustRoots.OfFile(path) };
         using var client = new KubernetesApiClient(config, _metrics);
-        await Assert.ThrowsAsync<HttpRequestException>(() => client.GetAsync<V1Namespace>("n"));
+        var refused = await Assert.ThrowsAsync<HttpRequestException>(() => client.GetAsync<V1Namespace>("n"));
+        Assert.Matches("configured CA did not sign.*issuer is CN=next", refused.Message);
 
         File.WriteAllBytes(path, next.Pem);
 
