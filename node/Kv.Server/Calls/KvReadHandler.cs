@@ -135,7 +135,8 @@ internal sealed class KvReadHandler(
         for (long bytes = 0; !call.IsAbandoned;)
         {
             // Reads that have waited for memory resume together, and would fill the thread pool's queue.
-            ReadAttempt attempt = isLong || bytes > 0 ? await LongReadLane.Shared.RunAsync(read, default) : read();
+            ReadAttempt attempt =
+                isLong || bytes > 0 ? await LongReadLane.Shared.RunAsync(read, call.Account, default) : read();
             if (attempt.LackingBytes == 0)
                 return await attempt.SendAsync(call);
 
@@ -246,14 +247,15 @@ internal sealed class KvReadHandler(
 
         observer.OnRangeStream();
         RangeStream stream = store.OpenStream(request, messageBytes);
-        long sortBytes = IsSorted(request) ? CostOf(request, RequestCost.AllKeys).SortBytes : 0;
+        long sortBytes = IsSorted(request)
+            ? await LongReadLane.Shared.RunAsync(() => CostOf(request, RequestCost.AllKeys).SortBytes, call)
+            : 0;
         while (!stream.IsDone)
         {
             // A sorted stream keeps its order, so it must not give up its reservation to wait for a larger one.
             if (stream.HeldBytes == 0)
                 await call.ReserveAsync(sortBytes + stream.NextBytes + StoreResponses.TurnBytes);
-            using (RangeReply part =
-                await LongReadLane.Shared.RunAsync(() => stream.Next(headers.ForReply()), call.CancellationToken))
+            using (RangeReply part = await LongReadLane.Shared.RunAsync(() => stream.Next(headers.ForReply()), call))
             {
                 GrpcErrors.ThrowIfRefused(Recheck(caller, part.Error));
                 call.CancellationToken.ThrowIfCancellationRequested();

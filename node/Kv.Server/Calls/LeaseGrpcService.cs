@@ -87,7 +87,7 @@ internal sealed class LeaseGrpcService(
         Caller caller = authorizer.RequireUser(context);
         await ((GrpcCall)context).ReserveAsync((long)leases.Count * ListedLeaseBytes);
         return leases.Count > RequestCost.QuickKeysMax
-            ? await LongReadLane.Shared.RunAsync(() => ListLeases(caller), context.CancellationToken)
+            ? await LongReadLane.Shared.RunAsync(() => ListLeases(caller), (GrpcCall)context)
             : ListLeases(caller);
     }
 
@@ -113,7 +113,7 @@ internal sealed class LeaseGrpcService(
         if (request.Keys && life.TTL >= 0)
         {
             await call.ReserveAsync((long)leases.CountKeys(request.ID) * LeaseKeyList.KeyBytes);
-            keys = await LongReadLane.ListKeysAsync(leases, request.ID, call.CancellationToken);
+            keys = await LongReadLane.ListKeysAsync(leases, request.ID, call.Account, call.CancellationToken);
         }
 
         foreach (byte[] key in authorizer.IsRoot(caller) ? [] : keys)

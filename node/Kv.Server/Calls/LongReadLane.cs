@@ -1,5 +1,4 @@
-using System.Collections.Concurrent;
-using System.Diagnostics.CodeAnalysis;
+using Kv.Grpc;
 using Kv.Store;
 using Kv.Store.Leases;
 
@@ -7,14 +6,15 @@ namespace Kv.Server.Calls;
 
 /// <summary>Runs long reads on dedicated threads. The thread pool does not preempt work items, so a few long reads
 /// there would delay heartbeats, keep-alives and watch events. The threads start with the first read. Each queued read
-/// belongs to an admitted call, so the limits on calls bound the queue.</summary>
-[SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable",
-    Justification = "The lane lives as long as the process, and its threads do not keep that alive.")]
+/// belongs to an admitted call, so the limits on calls bound the queue. Connections take turns, so that one with
+/// thousands of reads does not hold up the others.</summary>
 internal sealed class LongReadLane : TaskScheduler
 {
     // At least two threads, so that one very long read does not block all others.
     private readonly int _threads = Math.Max(2, Environment.ProcessorCount);
-    private readonly BlockingCollection<Task> _waiting = [];
+    private readonly object _lock = new();
+    private readonly Dictionary<object, Queue<Task>> _waiting = [];
+    private readonly Queue<object> _turns = new();
     private int _isStarted;
 
     public static LongReadLane Shared { get; } = new();
@@ -22,18 +22,22 @@ internal sealed class LongReadLane : TaskScheduler
     /// <summary>Returns the sorted keys of a lease, or none if it is missing. A long list is sorted in the lane.
     /// </summary>
     public static async ValueTask<byte[][]> ListKeysAsync(
-        LeaseStore leases, long id, CancellationToken cancellationToken)
+        LeaseStore leases, long id, object owner, CancellationToken cancellationToken)
     {
         bool isLong = leases.CountKeys(id) > RequestCost.QuickKeysMax;
-        return isLong ? await Shared.RunAsync(List, cancellationToken) : List();
+        return isLong ? await Shared.RunAsync(List, owner, cancellationToken) : List();
 
         byte[][] List() => leases.TryGetKeys(id, out byte[][]? keys) ? keys : [];
     }
 
     /// <summary>Skips the read if it is cancelled while it waits. Continuations run on the thread pool.</summary>
-    public Task<T> RunAsync<T>(Func<T> read, CancellationToken cancellationToken) => Task.Factory.StartNew(
-        read, cancellationToken, TaskCreationOptions.HideScheduler | TaskCreationOptions.RunContinuationsAsynchronously,
-        this);
+    /// <param name="owner">Stands for the connection.</param>
+    public Task<T> RunAsync<T>(Func<T> read, object owner, CancellationToken cancellationToken) =>
+        Task.Factory.StartNew(
+            _ => read(), owner, cancellationToken,
+            TaskCreationOptions.HideScheduler | TaskCreationOptions.RunContinuationsAsynchronously, this);
+
+    public Task<T> RunAsync<T>(Func<T> read, GrpcCall call) => RunAsync(read, call.Account, call.CancellationToken);
 
     protected override void QueueTask(Task task)
     {
@@ -43,16 +47,42 @@ internal sealed class LongReadLane : TaskScheduler
                 new Thread(Run) { IsBackground = true, Name = $"long-reads-{index}" }.UnsafeStart();
         }
 
-        _waiting.Add(task);
+        lock (_lock)
+        {
+            if (!_waiting.TryGetValue(task.AsyncState!, out Queue<Task>? own))
+            {
+                _waiting.Add(task.AsyncState!, own = new Queue<Task>());
+                _turns.Enqueue(task.AsyncState!);
+            }
+
+            own.Enqueue(task);
+            Monitor.Pulse(_lock);
+        }
     }
 
     protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => false;
 
-    protected override IEnumerable<Task> GetScheduledTasks() => [.. _waiting];
+    protected override IEnumerable<Task>? GetScheduledTasks() => null;
 
     private void Run()
     {
         while (true)
-            TryExecuteTask(_waiting.Take());
+            TryExecuteTask(Take());
+    }
+
+    private Task Take()
+    {
+        lock (_lock)
+        {
+            while (_turns.Count == 0)
+                Monitor.Wait(_lock);
+            object owner = _turns.Dequeue();
+            Queue<Task> own = _waiting[owner];
+            if (own.Count > 1)
+                _turns.Enqueue(owner);
+            else
+                _waiting.Remove(owner);
+            return own.Dequeue();
+        }
     }
 }

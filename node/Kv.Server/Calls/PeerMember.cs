@@ -141,7 +141,7 @@ internal sealed class PeerMember(
         // The budget of the peer ports does not ask the heap, so this fails only if the peer gives up.
         await memory.TryResizeAsync((long)store.Leases.CountKeys(lease) * LeaseKeyList.KeyBytes, cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
-        return await LongReadLane.ListKeysAsync(store.Leases, lease, cancellationToken);
+        return await LongReadLane.ListKeysAsync(store.Leases, lease, owner: this, cancellationToken);
     }
 
     public async ValueTask<PeerResult<bool>> IsDowngradeEnabledAsync(CancellationToken cancellationToken)

@@ -33,7 +33,7 @@ internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, 
             request.Separator is [var given] ? (byte)given : (byte)'/');
         int rowsMax = request.Limit > 0 ? request.Limit : MemberUsage.PrefixesMax;
         bool isRoot = authorizer.IsRoot(caller);
-        return LongReadLane.Shared.RunAsync(() => Report(root, rule, rowsMax, isRoot), context.CancellationToken);
+        return LongReadLane.Shared.RunAsync(() => Report(root, rule, rowsMax, isRoot), this, context.CancellationToken);
     }
 
     public override async Task<SetQuotasResponse> SetQuotas(SetQuotasRequest request, ServerCallContext context)
@@ -43,7 +43,7 @@ internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, 
             throw Refusal(StatusCode.FailedPrecondition, "this member takes its quotas from --prefix-quotas-file");
         try
         {
-            return await LongReadLane.Shared.RunAsync(Store, context.CancellationToken);
+            return await LongReadLane.Shared.RunAsync(Store, this, context.CancellationToken);
         }
         catch (FormatException fault)
         {

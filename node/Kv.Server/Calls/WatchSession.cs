@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Threading.Channels;
 using Etcdserverpb;
 using Grpc.Core;
@@ -15,6 +16,8 @@ namespace Kv.Server.Calls;
 /// requests until it catches up (<see cref="WatchStream.IsSaturated"/>).</summary>
 internal sealed class WatchSession
 {
+    private static readonly BulkLane Pieces = new(Environment.ProcessorCount);
+
     private readonly Authorizer _authorizer;
     private readonly WatchObserver _observer;
     private readonly GrpcCall _context;
@@ -60,8 +63,9 @@ internal sealed class WatchSession
             {
                 long begunAt = WatchObserver.Begin();
                 bool isFinished = _stream.IsFinished;
-                while (_stream.TryRead(out WatchOutput? output))
+                while (_stream.TryRead(out WatchOutput? output, mayScan: false) || _stream.NeedsScan)
                 {
+                    output ??= await LongReadLane.Shared.RunAsync(Scan, _context);
                     ResumeReading();
                     GrpcErrors.ThrowIfRefused(output.Error);
                     MessageWriter message = _context.BeginMessage(output.EncodedBytes);
@@ -96,12 +100,15 @@ internal sealed class WatchSession
         }
     }
 
+    private WatchOutput Scan() => _stream.TryRead(out WatchOutput? output) ? output : throw new UnreachableException();
+
     // Nothing is pinned meanwhile, so the client may pause for as long as it likes.
     private async Task WriteRestAsync(WatchOutput output, MessageWriter message)
     {
         while (output.HasMore)
         {
             await message.FlushAsync(_context.CancellationToken);
+            await Pieces;
 
             // An in-process caller has reserved for the whole message, and others may wait for that memory.
             if (!_context.IsLocal)

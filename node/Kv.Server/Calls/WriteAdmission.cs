@@ -36,7 +36,7 @@ internal sealed class WriteAdmission(MvccStore store, CallBudget budget, int row
     public async ValueTask<KvError> AdmitAsync(ReadOnlyMemory<byte> request, RequestOpKind kind, GrpcCall call)
     {
         RequestCost cost = await LongReadLane.Shared.RunAsync(
-            () => RequestCost.OfOperation(store, kind, request.Span, RequestCost.AllKeys), call.CancellationToken);
+            () => RequestCost.OfOperation(store, kind, request.Span, RequestCost.AllKeys), call);
         if (cost.IsTooLargeFor(store))
             return KvError.AnswerTooLarge;
         long deletionBytes = cost.DeletionBytes > SmallDeletionBytes ? cost.DeletionBytes : 0;
@@ -49,7 +49,7 @@ internal sealed class WriteAdmission(MvccStore store, CallBudget budget, int row
         }
 
         bool isTooLarge = MayExceedMessage(cost) && await LongReadLane.Shared.RunAsync(
-            () => AnswerMeasure.Of(store, kind, request.Span) > AnswerSize.BytesMax, call.CancellationToken);
+            () => AnswerMeasure.Of(store, kind, request.Span) > AnswerSize.BytesMax, call);
         return isTooLarge ? KvError.AnswerTooLarge : KvError.None;
     }
 

@@ -18,6 +18,8 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
     private int _to;
     private int _responseEnd;
 
+    public bool NeedsScan => _to < _taken.Count && _taken.Events[_to].IsStreamed;
+
     /// <summary>Returns the events of the last response. A second call returns none.</summary>
     public ReadOnlySpan<PendingEvent> TakeWritten()
     {
@@ -26,7 +28,7 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
         return written;
     }
 
-    public WatchOutput? TryCut(Outbox outbox)
+    public WatchOutput? TryCut(Outbox outbox, bool mayScan)
     {
         if (_to == _taken.Count)
         {
@@ -41,10 +43,12 @@ internal sealed class WatchResponseBuilder(WatchLimits limits, WatchOutput outpu
             }
         }
 
-        if (_taken.Events[_to].IsStreamed)
+        if (!NeedsScan)
+            CutEvents(_watcher!);
+        else if (mayScan)
             CutStreamed(_watcher!);
         else
-            CutEvents(_watcher!);
+            return null;
         return output;
     }
 

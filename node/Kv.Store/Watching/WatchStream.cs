@@ -39,6 +39,10 @@ public sealed class WatchStream
         _responseBuilder = new WatchResponseBuilder(limits, new WatchOutput(identity), hub.History);
     }
 
+    /// <summary>Whether the next response must be measured by reading a large revision, which can take seconds.
+    /// </summary>
+    public bool NeedsScan => _responseBuilder.NeedsScan;
+
     /// <summary>Whether the gRPC service should stop reading requests until more responses have been sent.</summary>
     public bool IsSaturated
     {
@@ -99,13 +103,14 @@ public sealed class WatchStream
 
     /// <summary>Gets the next response. This releases the previous one, so the consumer must have flushed it.
     /// </summary>
-    public bool TryRead([NotNullWhen(true)] out WatchOutput? output)
+    /// <param name="mayScan">If false, it also returns false before a response that <see cref="NeedsScan"/>.</param>
+    public bool TryRead([NotNullWhen(true)] out WatchOutput? output, bool mayScan = true)
     {
         if (_responseBuilder.TakeWritten() is { IsEmpty: false } written)
             Outbox.Release(written);
 
         UpdateAccount();
-        output = _responseBuilder.TryCut(Outbox);
+        output = _responseBuilder.TryCut(Outbox, mayScan);
         return output is not null;
     }
 

@@ -22,10 +22,10 @@ internal sealed class WatchServer : IAsyncDisposable
     private readonly ThreadLane _lane = new();
     private readonly GrpcServer _server = new(new GrpcServerOptions());
 
-    private WatchServer(WatchLimits limits)
+    private WatchServer(WatchLimits limits, Func<IHistory, IHistory> wrap)
     {
         Limits = limits;
-        Hub = new WatchHub(_harness.Store, _lane, new WatchIdentity(1, 2, () => 3), limits, new Random(1));
+        Hub = new WatchHub(wrap(_harness.Store), _lane, new WatchIdentity(1, 2, () => 3), limits, new Random(1));
         _harness.Store.Changes = Hub;
         var store = new StoreParts(
             _harness.Backend,
@@ -52,9 +52,9 @@ internal sealed class WatchServer : IAsyncDisposable
 
     private string Address => $"http://127.0.0.1:{((IPEndPoint)_server.EndPoints[0]).Port}";
 
-    public static async Task<WatchServer> StartAsync(WatchLimits? limits = null)
+    public static async Task<WatchServer> StartAsync(WatchLimits? limits = null, Func<IHistory, IHistory>? wrap = null)
     {
-        var server = new WatchServer(limits ?? WatchLimits.Default);
+        var server = new WatchServer(limits ?? WatchLimits.Default, wrap ?? (history => history));
         await server._server.StartAsync([new IPEndPoint(IPAddress.Loopback, 0)]);
         return server;
     }
