@@ -100,7 +100,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             (_, not null) => $"exited with code {ended.ExitCode}: " +
                 (JobResult.Parse<Failure>(ended.Message)?.Error ?? ContainerError.Of(ended.Message)),
             ({ Waiting: { Reason: not ("ContainerCreating" or "PodInitializing") } waiting }, _) =>
-                $"cannot start ({waiting.Reason}): {waiting.Message}",
+                $"cannot start ({waiting.Reason}): {PullError.Of(pod) ?? waiting.Message}",
             _ => pod.Status.Conditions?.FirstOrDefault(each => each is { Type: "PodScheduled", Status: "False" })
                 is { } unscheduled ? $"cannot be scheduled: {unscheduled.Message}" : null,
         };

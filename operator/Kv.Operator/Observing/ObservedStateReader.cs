@@ -119,26 +119,19 @@ public static class ObservedStateReader
 
         V1ContainerStatus? container = NodeOf(pod);
         V1ContainerStateTerminated? ended = container?.State?.Terminated ?? container?.LastState?.Terminated;
-        switch (container?.State?.Waiting?.Reason)
+        return container?.State?.Waiting?.Reason switch
         {
-            case "ErrImagePull" or "ImagePullBackOff" or "InvalidImageName" or "ErrImageNeverPull":
-                string detail = container.State.Waiting.Message ?? container.State.Waiting.Reason;
-                string login = pod.Spec.ImagePullSecrets is [_, ..] secrets
-                    ? $" with the Secret {string.Join(" or ", secrets.Select(each => each.Name))}"
-                    : "";
-                return (PodProblem.ImageMissing, $"its image {container.Image} cannot be pulled{login}: {detail}");
-            case "CreateContainerConfigError" or "CreateContainerError":
-                return (PodProblem.ImageMissing, $"its container cannot be created: {container.State.Waiting.Message}");
-            case "CrashLoopBackOff" or null when ended?.Reason == "OOMKilled" && container?.State?.Running is null:
-                return (PodProblem.OutOfMemory, "it ran out of memory; check the memory limit in spec.resources");
-            case "CrashLoopBackOff":
-                return (PodProblem.Crashing, CrashText("it", ended));
-        }
-
-        return container is { Ready: false, State.Running: null } && !AwaitsStart(container) &&
-            ended is { ExitCode: not 0 }
-            ? (PodProblem.Crashing, CrashText("it", ended))
-            : (PodProblem.None, UnreadySidecarOf(pod) is { } sidecar ? $"its sidecar {sidecar.Name} is not ready" : "");
+            _ when PullError.Of(pod, container) is { } unpulled => (PodProblem.ImageMissing, unpulled),
+            "CreateContainerConfigError" or "CreateContainerError" =>
+                (PodProblem.ImageMissing, $"its container cannot be created: {container.State.Waiting.Message}"),
+            "CrashLoopBackOff" or null when ended?.Reason == "OOMKilled" && container?.State?.Running is null =>
+                (PodProblem.OutOfMemory, "it ran out of memory; check the memory limit in spec.resources"),
+            "CrashLoopBackOff" => (PodProblem.Crashing, CrashText("it", ended)),
+            _ when container is { Ready: false, State.Running: null } && !AwaitsStart(container) &&
+                ended is { ExitCode: not 0 } => (PodProblem.Crashing, CrashText("it", ended)),
+            _ => (PodProblem.None, PullError.Of(pod) ??
+                (UnreadySidecarOf(pod) is { } sidecar ? $"its sidecar {sidecar.Name} is not ready" : "")),
+        };
     }
 
     /// <summary>Whether an init container cannot be created, or has failed and not yet succeeded. It still counts as

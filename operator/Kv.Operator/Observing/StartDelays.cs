@@ -30,7 +30,7 @@ public sealed class StartDelays
         if (observed is not { AwaitsStart: true, IsTerminating: false, Trouble: PodProblem.None })
             return observed;
         if (now - observed.CreatedAt < Usual)
-            return observed with { ProblemText = "" };
+            return observed with { ProblemText = PullError.Of(pod) ?? "" };
 
         if (!_warnings.Exists(each => each.Pod == observed.Uid))
             _warnings.Add((observed.Uid, await LastWarningAsync(pod, client, cancellationToken), now));
@@ -42,7 +42,7 @@ public sealed class StartDelays
         if (step is { State.Running: not null } && !ObservedStateReader.IsNativeSidecar(pod, step))
             return observed with { ProblemText = $"its init container {step.Name} has not finished" };
 
-        string state = StateOf(pod, step);
+        string state = PullError.Of(pod) ?? StateOf(pod, step);
         return observed with
         {
             Trouble = warning is not null || now - observed.CreatedAt >= Stuck

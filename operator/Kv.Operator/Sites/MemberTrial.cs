@@ -50,7 +50,7 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
             : null;
         return isDue
             ? $"The pod {NameOf(layout)} tries the members' images, volumes and variables, and has not started: " +
-                $"{(refusal ?? CauseOf(trial?.Status))?.TrimEnd('.') ?? "if that lasts, read its events"}. To do " +
+                $"{(refusal ?? CauseOf(trial))?.TrimEnd('.') ?? "if that lasts, read its events"}. To do " +
                 $"without it, set the annotation {Skip}=true."
             : null;
     }
@@ -64,6 +64,8 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
     // container an ID by then, but CRI-O has not.
     private static bool HasPassed(V1ContainerStatus container) => container.ContainerID is { Length: > 0 } ||
         container.State?.Waiting?.Message?.Contains(Command, StringComparison.Ordinal) == true;
+
+    private static string? CauseOf(V1Pod? trial) => trial is null ? null : PullError.Of(trial) ?? CauseOf(trial.Status);
 
     private static string? CauseOf(V1PodStatus? status) => (status?.ContainerStatuses ?? [])
         .Where(each => !HasPassed(each)).Select(each => each.State?.Waiting?.Message).Append(status?.Message)

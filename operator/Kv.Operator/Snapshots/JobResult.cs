@@ -121,7 +121,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         }
 
         if (state?.Waiting is { Reason: not (null or "ContainerCreating" or "PodInitializing") } waiting)
-            return $"its pod cannot start ({waiting.Reason}): {waiting.Message}".TrimEnd(':', ' ');
+            return $"its pod cannot start ({waiting.Reason}): {PullError.Of(pod) ?? waiting.Message}".TrimEnd(':', ' ');
         return pod.Status.Conditions?
             .FirstOrDefault(each => each is { Type: "PodScheduled", Status: "False" }) is { } unscheduled
             ? $"its pod cannot be scheduled: {unscheduled.Message}"
