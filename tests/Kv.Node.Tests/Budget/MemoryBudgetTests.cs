@@ -69,7 +69,7 @@ public sealed class MemoryBudgetTests
 
         Pass();
         await Task.WhenAll(others).WaitAsync(Eventually.Deadline);
-        Assert.False(blocked.IsCompleted);
+        Assert.Equal((1, false), (_budget.Responses.WaitingCount, blocked.IsCompleted));
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class MemoryBudgetTests
         Assert.True(await first.TryResizeAsync(2 * PartBytes, default));
         Task<bool> waiting = second.TryResizeAsync(2 * PartBytes, default).AsTask();
         Pass();
-        Assert.False(waiting.IsCompleted);
+        Assert.Equal(1, _budget.Responses.WaitingCount);
         Assert.True(Connect().TryReserve(Piece));
 
         Assert.True(first.TryResize(Piece));
