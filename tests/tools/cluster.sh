@@ -10,6 +10,7 @@
 #   cluster.sh node disconnect|connect NAME   take a running node off the network, or put it back
 #   cluster.sh throttle NODE [IPV4 RATE]      slow down what other nodes' peer ports send to a pod, or end that
 #   cluster.sh signal NODE CONTAINER SIGNAL   send a signal to a container, given by its ID
+#   cluster.sh previous FOLDER                give the nodes the last release's images, and the folder its charts
 #   cluster.sh packages                       print the Debian packages that are still missing
 #   cluster.sh down                           end it and delete all its data
 #
@@ -43,6 +44,7 @@ case "${1:-}:$#" in
     run:*) require_running; become "${@:2}" ;;
     report:[12]) require_running; inside report "${@:2}" ;;
     node:3) require_running; inside change_node "$2" "$3" ;;
+    previous:2) require_running; ensure_images; load_previous "$2" ;;
     signal:4) require_running; signal_container "${@:2}" ;;
     -h:1 | --help:1) usage ;;
     *) usage >&2; exit 2 ;;

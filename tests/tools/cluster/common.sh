@@ -17,7 +17,8 @@ else
     forwarding=ipv4/ip_forward
 fi
 
-for part in requirements lifetime cgroups credentials images control-plane volumes policies nodes node-boot report; do
+for part in requirements lifetime cgroups credentials images previous control-plane volumes policies nodes node-boot \
+    report; do
     source "$tools/cluster/$part.sh"
 done
 

@@ -14,12 +14,23 @@ ensure_images() {
     [ -d "$KV_IMAGE_STORAGE/root" ] || fail "$KV_IMAGE_STORAGE has no images; build them with build-images.sh"
 }
 
-export_images() {
-    local version
-    version=$(sed -nE 's/^appVersion: "?([^"]+)"?$/\1/p' "$root/charts/kv-operator/Chart.yaml")
+release_of() { sed -nE 's/^appVersion: "?([^"]+)"?$/\1/p' "$1/charts/kv-operator/Chart.yaml"; }
+
+start_layout() {
     mkdir -p "$layout/blobs/sha256"
     echo '{"imageLayoutVersion": "1.0.0"}' > "$layout/oci-layout"
     echo '{"schemaVersion": 2, "manifests": []}' > "$layout/index.json"
+}
+
+import_layout() { # OPTION-OF-CTR...
+    tar -C "$layout" -c oci-layout index.json blobs |
+        ctr "$@" --namespace k8s.io images import --base-name localhost - > /dev/null
+}
+
+export_images() {
+    local version
+    version=$(release_of "$root")
+    start_layout
     export_image "$node_image":{"$version",3.7.1}
     export_image "$node_image":{"$version",3.7.1}-etcd
     export_image "$operator_image:$version"
@@ -70,7 +81,7 @@ unpack_images() {
     daemon images containerd --config "$tools/cluster/config/containerd-import.toml" --root "$dir/images"
     containerd=$!
     wait_for containerd ctr version
-    tar -C "$layout" -c oci-layout index.json blobs | ctr --namespace k8s.io images import --base-name localhost - > /dev/null
+    import_layout
     kill "$containerd"
     wait "$containerd" || true
     rm -r "$layout"
