@@ -1,5 +1,6 @@
 using Kv.Backup;
 using Kv.Primitives;
+using Kv.Raft;
 
 namespace Kv.Node.Tests.Archives;
 
@@ -54,6 +55,32 @@ public sealed class ArchiveClockTests
         Assert.Equal(1, (await world.RestoreAsync(new RestoreTarget { Revision = 1 })).Revision);
         await Assert.ThrowsAsync<CommandFailedException>(
             () => world.RestoreAsync(new() { Time = world.Now.AddHours(1) }));
+    }
+
+    [Fact]
+    public async Task The_clock_of_the_followed_member_counts_once_it_is_known_to_lead()
+    {
+        await using var world = new ArchiveWorld();
+        ArchivedCluster cluster = world.Cluster;
+        cluster.ClockShifts[1] = cluster.ClockShifts[2] = cluster.ClockShifts[3] = TimeSpan.FromSeconds(Year);
+        await world.CatchUpAsync();
+        await world.KillAsync();
+
+        // The member that answers first has no quorum, as a leader that is cut off.
+        NodeId first = cluster.Stepped.Followers.First().Id;
+        foreach (var other in cluster.Stepped.Members)
+            cluster.Stepped.Network.Cut(first, other.Id);
+        cluster.Stepped.Tick(25);
+        cluster.Prefers = member => member.MemberId == first.Value;
+        await world.StepAsync();
+        cluster.Prefers = member => member.IsLeader;
+        cluster.Stepped.Network.Heal();
+        cluster.ClockShifts.Clear();
+        await world.CatchUpAsync();
+        await world.CatchUpAsync();
+
+        await RestoreBetweenWritesAsync(world);
+        Assert.Equal(2, world.Progress!.Timeline.Number);
     }
 
     [Fact]

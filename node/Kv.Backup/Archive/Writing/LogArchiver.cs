@@ -250,8 +250,9 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         if (batch.Marks.Count > 0 || !batch.Entries.IsEmpty)
             _heardAt = _clock.GetTimestamp();
 
-        // The leader is the first to apply an entry, so its marks are the most exact.
-        bool hasBetter = _leader is { } leader && leader.MemberId != follower.MemberId;
+        // The leader is the first to apply an entry, so its marks are the most exact. If the followed member has
+        // become the leader, a new connection makes its clock the one that counts.
+        bool hasBetter = _leader?.MemberId is { } leader && (leader != follower.MemberId || leader != _timekeeper);
         if (_deadEnd is not null || batch.IsMissing || hasBetter || _clock.GetElapsedTime(_heardAt) > StaleAfter)
             await DisconnectAsync();
     }
