@@ -144,9 +144,24 @@ public sealed class RestoreStormTests
             Withdraw();
             EndAdoption();
             _world.Change(cluster => cluster.Spec.Hibernated = null);
+            RetryRefusedRollout();
             await _world.SettleAsync(stepsMax: 300);
             Assert.DoesNotContain(
                 _world.Api.All<V1PersistentVolumeClaim>(), claim => claim.GetAnnotation(Names.PreparedFor) is not null);
+        }
+
+        /// <summary>For a sole member each attempt is an outage, so the operator waits for kubectl kv restart.
+        /// </summary>
+        private void RetryRefusedRollout()
+        {
+            if (Cluster is not { Spec.Replicas: 1, Status.FailedRollout.Error: { } error } ||
+                !error.EndsWith("exceeded quota", StringComparison.Ordinal))
+            {
+                return;
+            }
+
+            var restart = new Dictionary<string, string> { ["kubectl.kubernetes.io/restartedAt"] = "now" };
+            _world.Change(cluster => cluster.Spec.PodMetadata = new() { Annotations = restart });
         }
 
         private void Check(Call call)
