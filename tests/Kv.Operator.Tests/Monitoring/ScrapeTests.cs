@@ -119,7 +119,7 @@ public sealed partial class ScrapeTests(MonitoredSandbox site) : IClassFixture<M
             .. targets.Where(each => each.Text("health") != "up")
                 .Select(each => $"{each.Text("scrapeUrl")}: {each.Text("health")} {each.Text("lastError")}"),
         ];
-        return targets.Count == 5 ? unwell : [.. unwell, $"{targets.Count} targets"]; // 3 members, operator, etcd
+        return targets.Count == 6 ? unwell : [.. unwell, $"{targets.Count} targets"]; // 3 members, 2 operators, etcd
     }
 
     /// <summary>The dashboard variables and panels whose queries return no data.</summary>
