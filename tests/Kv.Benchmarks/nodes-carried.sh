@@ -103,7 +103,7 @@ search() { # pods per node, first sizes
 }
 
 run_heartbeats() { search 0 "60000 20000"; }
-run_pods9() { search 9 "8050 1495"; }
+run_pods9() { search 9 "4603 1495"; }
 run_pods30() { search 30 "4000 800"; }
 
 run_same() {
