@@ -29,8 +29,9 @@ public sealed class StartDelays
         _warnings.RemoveAll(each => now - each.At >= Usual);
         if (observed is not { AwaitsStart: true, IsTerminating: false, Trouble: PodProblem.None })
             return observed;
+        string? unpulled = PullError.Of(pod) is { } error ? Shorten(error) : null;
         if (now - observed.CreatedAt < Usual)
-            return observed with { ProblemText = PullError.Of(pod) ?? "" };
+            return observed with { ProblemText = unpulled ?? "" };
 
         if (!_warnings.Exists(each => each.Pod == observed.Uid))
             _warnings.Add((observed.Uid, await LastWarningAsync(pod, client, cancellationToken), now));
@@ -42,7 +43,7 @@ public sealed class StartDelays
         if (step is { State.Running: not null } && !ObservedStateReader.IsNativeSidecar(pod, step))
             return observed with { ProblemText = $"its init container {step.Name} has not finished" };
 
-        string state = PullError.Of(pod) ?? StateOf(pod, step);
+        string state = unpulled ?? StateOf(pod, step);
         return observed with
         {
             Trouble = warning is not null || now - observed.CreatedAt >= Stuck
