@@ -94,7 +94,7 @@ public sealed class MemoryBudgetTests
         Assert.True(await first.TryResizeAsync(2 * PartBytes, default));
         Task<bool> waiting = second.TryResizeAsync(2 * PartBytes, default).AsTask();
         Pass();
-        Assert.Equal(1, _budget.Responses.WaitingCount);
+        Assert.Equal((1, false), (_budget.Responses.WaitingCount, waiting.IsCompleted));
         Assert.True(Connect().TryReserve(Piece));
 
         Assert.True(first.TryResize(Piece));
