@@ -7,6 +7,8 @@ load_previous() { # FOLDER; prints the release's number
     programs=$(bash "$tools/get-release.sh")
     git -C "$root" archive "${programs##*-}" charts | tar -x -C "$1"
     version=$(release_of "$1")
+    [ "$version" != "$(release_of "$root")" ] ||
+        fail "the last release is also $version, so its images would replace this build's; raise the release number"
     start_layout
     for name in node operator; do
         container=$("${buildah[@]}" from --pull-never "$operator_image:$(release_of "$root")")
