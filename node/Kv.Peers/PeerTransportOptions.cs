@@ -74,7 +74,7 @@ public sealed record PeerTransportOptions
 
     /// <summary>Returns the TLS options for an https peer, given its host. It is called for every connection, so
     /// certificates can be rotated. If null, no client certificate is sent and the system's CAs are trusted.</summary>
-    public Func<string, SslClientAuthenticationOptions>? Tls { get; init; }
+    public Func<string, Task<SslClientAuthenticationOptions>>? Tls { get; init; }
 
     public IPeerObserver Observer { get; init; } = new NoPeerObserver();
 

@@ -20,7 +20,8 @@ namespace Kv.Peers.Outbound;
 /// <summary>The client for the non-Raft endpoints of <see cref="Inbound.PeerHttpHandler"/>. A missing or malformed
 /// response throws <see cref="HttpRequestException"/>. An error response is returned as a value.</summary>
 /// <param name="tls">See <see cref="PeerTransportOptions.Tls"/>.</param>
-public sealed class PeerClient(TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls) : IDisposable
+public sealed class PeerClient(TimeSpan dialTimeout, Func<string, Task<SslClientAuthenticationOptions>>? tls)
+    : IDisposable
 {
     private const int AnswerBytesMax = 1024 * 1024;
 

@@ -72,7 +72,7 @@ public sealed class PeerHttp : IDisposable
 
     /// <summary>Creates a handler for peer connections, which uses TLS for https URLs.</summary>
     public static SocketsHttpHandler CreateSockets(
-        TimeSpan dialTimeout, Func<string, SslClientAuthenticationOptions>? tls, bool isPolled = false) => new()
+        TimeSpan dialTimeout, Func<string, Task<SslClientAuthenticationOptions>>? tls, bool isPolled = false) => new()
         {
             ConnectTimeout = dialTimeout,
             ConnectCallback = (context, cancellationToken) => ConnectAsync(context, tls, isPolled, cancellationToken),
@@ -98,7 +98,7 @@ public sealed class PeerHttp : IDisposable
     // done here, and the handler skips its own.
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context,
-        Func<string, SslClientAuthenticationOptions>? tls,
+        Func<string, Task<SslClientAuthenticationOptions>>? tls,
         bool isPolled,
         CancellationToken cancellationToken)
     {
@@ -129,12 +129,12 @@ public sealed class PeerHttp : IDisposable
     private static extern void SetPreferInlineCompletions(Socket socket, bool value);
 
     private static async Task<Stream> SecureAsync(
-        Stream plain, Func<SslClientAuthenticationOptions> options, CancellationToken cancellationToken)
+        Stream plain, Func<Task<SslClientAuthenticationOptions>> options, CancellationToken cancellationToken)
     {
         var secured = new SslStream(plain);
         try
         {
-            await secured.AuthenticateAsClientAsync(options(), cancellationToken);
+            await secured.AuthenticateAsClientAsync(await options(), cancellationToken);
             return secured;
         }
         catch

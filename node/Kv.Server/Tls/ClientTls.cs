@@ -14,9 +14,9 @@ internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsPolicy 
 
     /// <summary>Builds the options for one new connection from the current TLS files.</summary>
     /// <param name="host">The name or address that the server's certificate must match.</param>
-    public SslClientAuthenticationOptions OptionsFor(string host)
+    public async Task<SslClientAuthenticationOptions> OptionsForAsync(string host)
     {
-        TlsSnapshot now = material.Current();
+        TlsSnapshot now = await material.CurrentAsync();
         return new SslClientAuthenticationOptions
         {
             TargetHost = host,

@@ -13,7 +13,8 @@ namespace Kv.Server.Tls;
 internal sealed record NodeTls(IServerTls? Clients, IServerTls? Peers, ClientTls? PeerCalls)
 {
     /// <summary>Returns the TLS options for a peer's host. Null if peer TLS is not configured.</summary>
-    public Func<string, SslClientAuthenticationOptions>? CallPeer => PeerCalls is null ? null : PeerCalls.OptionsFor;
+    public Func<string, Task<SslClientAuthenticationOptions>>? CallPeer =>
+        PeerCalls is null ? null : PeerCalls.OptionsForAsync;
 
     /// <summary>Loads the TLS files, generating self-signed certificates where configured.</summary>
     /// <exception cref="IOException">A file is invalid, or cannot be read or written.</exception>

@@ -22,7 +22,7 @@ internal sealed class ServerTls(
         var tls = new SslStream(connection, leaveInnerStreamOpen: true);
         try
         {
-            await tls.AuthenticateAsServerAsync(OptionsFor(material.Current()), cancellationToken);
+            await tls.AuthenticateAsServerAsync(OptionsFor(await material.CurrentAsync()), cancellationToken);
             await CheckAddressAsync(tls, remote, cancellationToken);
             return tls;
         }

@@ -13,13 +13,16 @@ internal sealed class TlsMaterial
     // Long enough that a burst of handshakes causes few file reads, and short enough that rotation seems immediate.
     private static readonly TimeSpan ReloadInterval = TimeSpan.FromMilliseconds(100);
 
+    // If a read hangs, other handshakes go on with the previous contents before a peer's dial times out.
+    private static readonly TimeSpan CheckWaitMax = TimeSpan.FromSeconds(1);
+
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly Lock _checkLock = new();
     private readonly LoadedFiles<TlsIdentity>? _serving;
     private readonly LoadedFiles<TlsIdentity>? _calling;
     private readonly LoadedFiles<TrustAnchors>? _authorities;
     private readonly LoadedFiles<RevokedCertificates>? _revoked;
+    private Task? _runningCheck;
     private long _lookedAt;
 
     private TlsMaterial(TlsFiles files, TimeProvider time, ILogger log)
@@ -37,9 +40,10 @@ internal sealed class TlsMaterial
     public static TlsMaterial Load(TlsFiles files, TimeProvider time, ILogger log) => new(files, time, log);
 
     /// <summary>Returns the most recent valid contents of the files.</summary>
-    public TlsSnapshot Current()
+    public async ValueTask<TlsSnapshot> CurrentAsync()
     {
-        ReloadIfChanged();
+        if (_time.GetElapsedTime(Volatile.Read(ref _lookedAt)) >= ReloadInterval)
+            await ReloadIfChangedAsync();
         return new TlsSnapshot(
             _serving?.Value, (_calling ?? _serving)?.Value, _authorities?.Value, _revoked?.Value);
     }
@@ -54,11 +58,16 @@ internal sealed class TlsMaterial
         return files;
     }
 
-    private void ReloadIfChanged()
+    private async Task ReloadIfChangedAsync()
     {
-        // Only one thread checks the files. Other threads do not wait for it and may use the previous contents.
-        if (_time.GetElapsedTime(Volatile.Read(ref _lookedAt)) < ReloadInterval || !_checkLock.TryEnter())
+        var check = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (Interlocked.CompareExchange(ref _runningCheck, check.Task, null) is { } running)
+        {
+            // The previous contents are as old as the last handshake, so they may have expired or lost their CA.
+            await running.WaitAsync(CheckWaitMax, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return;
+        }
+
         try
         {
             _serving?.Refresh(_log);
@@ -69,7 +78,8 @@ internal sealed class TlsMaterial
         }
         finally
         {
-            _checkLock.Exit();
+            Volatile.Write(ref _runningCheck, null);
+            check.SetResult();
         }
     }
 }

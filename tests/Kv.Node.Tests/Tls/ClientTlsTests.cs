@@ -142,7 +142,7 @@ public sealed class ClientTlsTests
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, server.Notes.Port);
         await using var stream = new SslStream(client.GetStream());
-        await stream.AuthenticateAsClientAsync(calls.OptionsFor(host));
+        await stream.AuthenticateAsClientAsync(await calls.OptionsForAsync(host));
         await stream.WriteAsync("GET / HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray());
         byte[] first = new byte[4];
         await stream.ReadExactlyAsync(first).AsTask().WaitAsync(WaitTimeout);

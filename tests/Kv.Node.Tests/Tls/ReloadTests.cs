@@ -1,5 +1,8 @@
+using System.Diagnostics;
+using System.Net.Security;
 using Grpc.Core;
 using Kv.Client;
+using Kv.Files;
 using Kv.Node.Tests.Grpc.Proto;
 using Kv.Testing;
 
@@ -37,6 +40,42 @@ public sealed class ReloadTests
         Assert.Equal("CN=server", await server.ShownAsync());
         server.LetTimePass();
         Assert.Equal("CN=new", await server.ShownAsync());
+    }
+
+    [Theory]
+    [InlineData(false, "CN=new")]
+    [InlineData(true, "CN=server")]
+    public async Task A_handshake_waits_for_the_reload_that_another_began_unless_it_hangs(bool hangs, string shown)
+    {
+        await using SecuredServer server = await SecuredServer.StartAsync(["--peer-trusted-ca-file", "ca.crt"]);
+        Issue(server, "new");
+        byte[] key = File.ReadAllBytes(server["server.key"]);
+        File.Delete(server["server.key"]);
+        using (var pipe = Process.Start("mkfifo", [server["server.key"]]))
+            await pipe.WaitForExitAsync();
+        server.LetTimePass();
+
+        Task<string> first = Task.Run(ShownToPeerAsync);
+        Task<string> second;
+        await using (FileStream slowFile = UserFile.Append(server["server.key"])) // opens once it has a reader
+        {
+            second = ShownToPeerAsync();
+            if (hangs)
+            {
+                server.LetTimePass();
+                await second.WaitAsync(Eventually.Deadline);
+            }
+
+            await slowFile.WriteAsync(key);
+        }
+
+        Assert.Equal(("CN=new", shown), (await first, await second));
+
+        async Task<string> ShownToPeerAsync()
+        {
+            SslClientAuthenticationOptions options = await server.Tls.CallPeer!("localhost");
+            return options.ClientCertificateContext!.TargetCertificate.Subject;
+        }
     }
 
     [Fact]
