@@ -3,6 +3,7 @@ using Kv.Client;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Consensus;
+using Kv.Server.Maintenance;
 using Kv.Server.Opening;
 using Kv.Server.Tokens;
 using Kv.Store;
@@ -14,8 +15,12 @@ namespace Kv.Server.Calls;
 /// <summary>Retains the Raft log for archivers, and streams it to them. It does no work until an archiver calls.
 /// </summary>
 internal sealed class LogFeedGrpcService(
-    OpenedMember member, ReplicaView view, LinearizableReads reads, Authorizer authorizer, TimeProvider time)
-    : LogFeed.LogFeedBase
+    OpenedMember member,
+    ReplicaView view,
+    LinearizableReads reads,
+    StoreScans scans,
+    Authorizer authorizer,
+    TimeProvider time) : LogFeed.LogFeedBase
 {
     private const int StreamsMax = 8;
     private const int PieceBytes = 128 * 1024;
@@ -102,7 +107,8 @@ internal sealed class LogFeedGrpcService(
     {
         bool isConfirmed = await TryConfirmAsync();
         using var timer = new PeriodicTimer(LogFeedPace.PauseMax, time);
-        await using var source = new FeedFacts(member.Store, time, Task.Run);
+        await using var source =
+            new FeedFacts(member.Store, time, hash => scans.RunAsync(hash, call.CancellationToken));
         LogBatch batch;
         do
         {

@@ -30,7 +30,7 @@ internal sealed class MaintenanceGrpcService(
 {
     private const int SnapshotPieceBytes = 64 * 1024;
 
-    private readonly OneAtATime _hashes = new();
+    private readonly OneAtATime _hashes = new(); // so that a peer's hash waits for at most one client's
     private readonly OneAtATime _defragmentations = new();
 
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
@@ -100,14 +100,15 @@ internal sealed class MaintenanceGrpcService(
     {
         authorizer.RequireRoot(context);
         using OneAtATime.Exit exit = await _hashes.EnterAsync(context.CancellationToken);
-        return new HashResponse { Hash = await maintenance.HashAsync(), Header = headers.Now() };
+        uint hash = await maintenance.HashAsync(context.CancellationToken);
+        return new HashResponse { Hash = hash, Header = headers.Now() };
     }
 
     public override async Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context)
     {
         authorizer.RequireRoot(context);
         using OneAtATime.Exit exit = await _hashes.EnterAsync(context.CancellationToken);
-        KeyValueHash hash = await maintenance.HashKvAsync(request.Revision);
+        KeyValueHash hash = await maintenance.HashKvAsync(request.Revision, context.CancellationToken);
         return new HashKVResponse
         {
             Header = headers.Now(),

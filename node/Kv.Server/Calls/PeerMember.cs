@@ -111,7 +111,7 @@ internal sealed class PeerMember(
     {
         try
         {
-            KeyValueHash hash = await Services.StoreMaintenance.HashKvAsync(revision);
+            KeyValueHash hash = await Services.StoreMaintenance.HashKvAsync(revision, cancellationToken);
             return PeerResult.Of(new PeerHash(store.Kv.CurrentRevision, hash.Hash, hash.CompactRevision, hash.Revision)
             {
                 IsCopy = snapshots.Marks.IsCopy,

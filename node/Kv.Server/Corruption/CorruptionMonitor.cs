@@ -1,5 +1,6 @@
 using Kv.Replication;
 using Kv.Server.Configuration;
+using Kv.Server.Maintenance;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
 using Kv.Server.Opening;
@@ -47,9 +48,9 @@ internal sealed class CorruptionMonitor(
     public async Task<HashVote> CompareCurrentAsync(CancellationToken stop)
     {
         ulong applied = parts.View.Applied;
-        KeyValueHash own = default;
-        if (peers.HasPeers)
-            await Task.Run(() => Invariant.Require(member.Store.Kv.HashKv(0, out own) == KvError.None), stop);
+        (KvError error, KeyValueHash own) =
+            peers.HasPeers ? await parts.Maintenance.TryHashKvAsync(0, stop) : (KvError.None, default);
+        Invariant.Require(error == KvError.None);
         HashComparison comparison = await peers.CompareAsync(own, isPatient: true, stop);
         await ConcludeAsync(comparison, applied, stop);
         return comparison.Vote;
@@ -184,5 +185,5 @@ internal sealed class CorruptionMonitor(
     }
 
     /// <summary>The node components that the checks depend on.</summary>
-    internal sealed record NodeParts(ReplicaView View, SnapshotFiles Snapshots);
+    internal sealed record NodeParts(ReplicaView View, SnapshotFiles Snapshots, StoreMaintenance Maintenance);
 }

@@ -124,18 +124,22 @@ internal sealed class DifferenceResolver(
         using OneAtATime.Exit exit = await _comparing.EnterAsync(cancellationToken);
         if (damage.IsFound)
             return null;
-        (KvError error, KeyValueHash own) = await Task.Run(
-            () => (member.Store.Kv.HashKv(revision, out KeyValueHash computed), computed), cancellationToken);
+        (KvError error, KeyValueHash own) = await maintenance.TryHashKvAsync(revision, cancellationToken);
         return error == KvError.None ? (await peers.CompareAsync(own, isPatient: true, cancellationToken)).Vote : null;
     }
 
     private async Task<DatabaseDamage?> CheckRowsAsync(CancellationToken cancellationToken)
     {
         using OneAtATime.Exit exit = await _reading.EnterAsync(cancellationToken);
+        await maintenance.CommitAsync().WaitAsync(cancellationToken);
+        return await maintenance.Scans.RunAsync(CheckRows, cancellationToken);
+    }
+
+    private DatabaseDamage? CheckRows()
+    {
         try
         {
-            await maintenance.CommitAsync().WaitAsync(cancellationToken);
-            await Task.Run(member.Store.Backend.CheckRows, cancellationToken);
+            member.Store.Backend.CheckRows();
             return null;
         }
         catch (CorruptDataException found)
