@@ -4,7 +4,7 @@
 #   tests/Kv.Benchmarks/nodes-carried.sh [pods9] [same] [disk] [idle] [heartbeats] [pods30]
 #
 # A search moves up or down in steps of 15%, until one size is carried and the next is not. Each trial gets fresh
-# members, and takes one to two minutes. Each search starts where the last one of the same program ended.
+# members, and takes one to three minutes. Each search starts where the last one of the same program ended.
 # "same" runs one trial of SAME (1000) nodes with 9 pods each, to compare CPU and memory. "idle" compares idle members.
 # "disk" is that trial again, and counts what the device of DATA writes for each member.
 # Settings: AGE (6 compaction periods that a store has behind it; 0 for one without free pages),
@@ -66,6 +66,18 @@ start_with_store() { # pods per node, nodes
     done
     sync -f "$data"
     start_servers "$side"
+    [ "$side" != ours ] || for number in $(seq "$members"); do await_comparison "$number"; done
+}
+
+# Members compare their whole stores a minute after they start together, and then every 12 hours. A trial that met this
+# would count it as work of every five minutes.
+await_comparison() { # member
+    for _ in $(seq 600); do
+        [[ $(metric "$1" 'kv_node_data_check_timestamp_seconds{check="peers"}') != [1-9]* ]] || return 0
+        sleep 1
+    done
+    echo "Member $1 has not compared its store with its peers in ten minutes." >&2
+    exit 1
 }
 
 trial() { # pods per node, nodes
