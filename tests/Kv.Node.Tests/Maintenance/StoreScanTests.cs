@@ -1,11 +1,11 @@
 using Etcdserverpb;
-using Kv.Files;
 using Kv.Node.Tests.Apply;
 using Kv.Node.Tests.Logging;
 using Kv.Server.Maintenance;
 using Kv.Server.Metrics;
 using Kv.Server.Observers;
 using Kv.Store;
+using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Maintenance;
 
