@@ -15,12 +15,8 @@ namespace Kv.Server.Calls;
 /// <summary>Retains the Raft log for archivers, and streams it to them. It does no work until an archiver calls.
 /// </summary>
 internal sealed class LogFeedGrpcService(
-    OpenedMember member,
-    ReplicaView view,
-    LinearizableReads reads,
-    StoreScans scans,
-    Authorizer authorizer,
-    TimeProvider time) : LogFeed.LogFeedBase
+    OpenedMember member, ReplicaView view, LinearizableReads reads, Authorizer authorizer, TimeProvider time)
+    : LogFeed.LogFeedBase
 {
     private const int StreamsMax = 8;
     private const int PieceBytes = 128 * 1024;
@@ -108,7 +104,7 @@ internal sealed class LogFeedGrpcService(
         bool isConfirmed = await TryConfirmAsync();
         using var timer = new PeriodicTimer(LogFeedPace.PauseMax, time);
         await using var source =
-            new FeedFacts(member.Store, time, hash => scans.RunAsync(hash, call.CancellationToken));
+            new FeedFacts(member.Store, time, hash => StoreScans.RunAsync(hash, call.CancellationToken));
         LogBatch batch;
         do
         {

@@ -30,7 +30,7 @@ internal sealed class MaintenanceGrpcService(
 {
     private const int SnapshotPieceBytes = 64 * 1024;
 
-    private readonly OneAtATime _hashes = new(); // so that a peer's hash waits for at most one client's
+    private readonly OneAtATime _hashes = new();
     private readonly OneAtATime _defragmentations = new();
 
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)

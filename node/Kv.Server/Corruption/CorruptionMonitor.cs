@@ -49,7 +49,7 @@ internal sealed class CorruptionMonitor(
     {
         ulong applied = parts.View.Applied;
         (KvError error, KeyValueHash own) =
-            peers.HasPeers ? await parts.Maintenance.TryHashKvAsync(0, stop) : (KvError.None, default);
+            peers.HasPeers ? await StoreScans.HashAsync(member.Store.Kv, 0, stop) : (KvError.None, default);
         Invariant.Require(error == KvError.None);
         HashComparison comparison = await peers.CompareAsync(own, isPatient: true, stop);
         await ConcludeAsync(comparison, applied, stop);
@@ -185,5 +185,5 @@ internal sealed class CorruptionMonitor(
     }
 
     /// <summary>The node components that the checks depend on.</summary>
-    internal sealed record NodeParts(ReplicaView View, SnapshotFiles Snapshots, StoreMaintenance Maintenance);
+    internal sealed record NodeParts(ReplicaView View, SnapshotFiles Snapshots);
 }

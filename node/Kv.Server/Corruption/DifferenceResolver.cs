@@ -124,7 +124,7 @@ internal sealed class DifferenceResolver(
         using OneAtATime.Exit exit = await _comparing.EnterAsync(cancellationToken);
         if (damage.IsFound)
             return null;
-        (KvError error, KeyValueHash own) = await maintenance.TryHashKvAsync(revision, cancellationToken);
+        (KvError error, KeyValueHash own) = await StoreScans.HashAsync(member.Store.Kv, revision, cancellationToken);
         return error == KvError.None ? (await peers.CompareAsync(own, isPatient: true, cancellationToken)).Vote : null;
     }
 
@@ -132,7 +132,7 @@ internal sealed class DifferenceResolver(
     {
         using OneAtATime.Exit exit = await _reading.EnterAsync(cancellationToken);
         await maintenance.CommitAsync().WaitAsync(cancellationToken);
-        return await maintenance.Scans.RunAsync(CheckRows, cancellationToken);
+        return await StoreScans.RunAsync(CheckRows, cancellationToken);
     }
 
     private DatabaseDamage? CheckRows()

@@ -29,8 +29,6 @@ internal sealed class StoreMaintenance(
 
     private readonly OneAtATime _compactionPolls = new();
 
-    public StoreScans Scans { get; } = new();
-
     /// <summary>The page file's storage version. Empty for etcd versions before 3.6, which do not record it. A file
     /// from kv-node may lack it too, and then has the cluster's version.</summary>
     public string StorageVersion =>
@@ -80,7 +78,7 @@ internal sealed class StoreMaintenance(
     {
         long start = Stopwatch.GetTimestamp();
         using ReadTransaction read = await BeginReadAsync();
-        uint hash = await Scans.RunAsync(() => BackendHash.Compute(read), cancellationToken);
+        uint hash = await StoreScans.RunAsync(() => BackendHash.Compute(read), cancellationToken);
         diagnostics.Metrics.Mvcc.Hash.ObserveSince(start);
         return hash;
     }
@@ -93,18 +91,11 @@ internal sealed class StoreMaintenance(
             return new KeyValueHash(EmptyHash, store.Kv.CompactRevision, revision); // as in etcd
 
         long start = Stopwatch.GetTimestamp();
-        (KvError error, KeyValueHash hash) = await TryHashKvAsync(revision, cancellationToken);
+        (KvError error, KeyValueHash hash) = await StoreScans.HashAsync(store.Kv, revision, cancellationToken);
         diagnostics.Metrics.Mvcc.HashOfRevision.ObserveSince(start);
         GrpcErrors.ThrowIfRefused(error);
         return hash;
     }
-
-    /// <summary>Returns the hash that a compaction has kept at once, and computes any other in its turn.</summary>
-    public async Task<(KvError Error, KeyValueHash Hash)> TryHashKvAsync(
-        long revision, CancellationToken cancellationToken) =>
-        store.Kv.TryGetCompactionHash(revision, out KeyValueHash kept)
-            ? (KvError.None, kept)
-            : await Scans.RunAsync(() => (store.Kv.HashKv(revision, out KeyValueHash hash), hash), cancellationToken);
 
     /// <summary>Waits until a committed compaction has removed the old revisions from the page file.</summary>
     public async Task UntilCompactedAsync(long revision, CancellationToken cancellationToken)

@@ -1,19 +1,35 @@
+using Kv.Store;
+
 namespace Kv.Server.Maintenance;
 
-/// <summary>Runs a member's reads of the whole store, such as hashes, one at a time on a thread of their own. Members
-/// that started together ask each other for hashes at the same moment, which would fill the thread pool for seconds.
-/// </summary>
-internal sealed class StoreScans
+/// <summary>Gives each read of the whole store, such as a hash, a thread of its own. Members that started together ask
+/// each other for hashes at the same moment, which would fill the thread pool for seconds. Scans do not take turns,
+/// because a peer's time limit allows for only one.</summary>
+internal static class StoreScans
 {
-    private readonly OneAtATime _turns = new();
+    /// <summary>More than the peers, archivers and clients of a member ask for at once.</summary>
+    public const int ThreadsMax = 32;
 
-    /// <param name="cancellationToken">Ends only the wait for a turn.</param>
-    public async Task<T> RunAsync<T>(Func<T> scan, CancellationToken cancellationToken)
+    private static readonly SemaphoreSlim Free = new(ThreadsMax);
+
+    public static Task<(KvError Error, KeyValueHash Hash)> HashAsync(
+        MvccStore store, long revision, CancellationToken cancellationToken) =>
+        RunAsync(() => (store.HashKv(revision, out KeyValueHash hash), hash), cancellationToken);
+
+    /// <param name="cancellationToken">Has no effect once the scan has begun.</param>
+    public static async Task<T> RunAsync<T>(Func<T> scan, CancellationToken cancellationToken)
     {
-        using OneAtATime.Exit exit = await _turns.EnterAsync(cancellationToken);
-        return await Task.Factory.StartNew(
-            scan, cancellationToken,
-            TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
-            TaskScheduler.Default);
+        await Free.WaitAsync(cancellationToken);
+        try
+        {
+            return await Task.Factory.StartNew(
+                scan, cancellationToken,
+                TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
+                TaskScheduler.Default);
+        }
+        finally
+        {
+            Free.Release();
+        }
     }
 }

@@ -59,7 +59,7 @@ internal sealed class DataChecks(
             member, services.StoreMaintenance, services.Proposals, _hashes, damage, replicated.States, diagnostics.Log);
         _monitor = new CorruptionMonitor(
             member,
-            new CorruptionMonitor.NodeParts(replicated.View, network.Snapshots, services.StoreMaintenance),
+            new CorruptionMonitor.NodeParts(replicated.View, network.Snapshots),
             _hashes,
             resolver,
             configuration.Corruption,

@@ -304,19 +304,13 @@ public sealed class MvccStore : IHistory
     public RangeStream OpenStream(ReadOnlySpan<byte> request, int messageBytes) =>
         new(_space, request, messageBytes);
 
-    /// <summary>Finds the hash of a recent compaction at this revision. Thread-safe.</summary>
-    public bool TryGetCompactionHash(long revision, out KeyValueHash hash)
-    {
-        // A new store accepts a compaction at revision 0, whose hash must not stand for the current one.
-        hash = default;
-        return revision > 0 && _compactor.Hashes.TryGet(revision, out hash);
-    }
-
     /// <summary>Computes the hash of the keys at a revision (0 means current). Thread-safe, but it reads the whole
     /// store, so do not call it on a latency-sensitive thread.</summary>
     public KvError HashKv(long revision, out KeyValueHash hash)
     {
-        if (TryGetCompactionHash(revision, out hash))
+        // A new store accepts a compaction at revision 0, whose hash must not stand for the current one.
+        hash = default;
+        if (revision > 0 && _compactor.Hashes.TryGet(revision, out hash))
             return KvError.None;
 
         ReadPoint point = _space.BeginRead();

@@ -1,4 +1,3 @@
-using Etcdserverpb;
 using Kv.Node.Tests.Apply;
 using Kv.Node.Tests.Logging;
 using Kv.Server.Maintenance;
@@ -10,60 +9,39 @@ using Kv.Testing.Members;
 namespace Kv.Node.Tests.Maintenance;
 
 /// <summary>Tests that hashes of the whole store leave the thread pool to the clients.</summary>
-public sealed class StoreScanTests : IDisposable
+public sealed class StoreScanTests
 {
-    private readonly ApplyHarness _world = new();
-    private readonly ManualResetEventSlim _release = new();
-    private readonly StoreMaintenance _maintenance;
-
-    public StoreScanTests() => _maintenance = new StoreMaintenance(
-        _world.Store, new InlineLane(), TimeProvider.System,
-        new NodeDiagnostics(new NodeMetrics(() => []), new RecordingLogger()));
-
     [Fact]
-    public async Task A_scan_runs_outside_the_thread_pool() =>
-        Assert.False(await _maintenance.Scans.RunAsync(() => Thread.CurrentThread.IsThreadPoolThread, default));
-
-    [Fact]
-    public async Task A_hash_waits_for_its_turn_until_its_caller_leaves()
+    public async Task Scans_run_side_by_side_outside_the_thread_pool()
     {
+        using var together = new Barrier(7);
+
+        bool[] results = await Task.WhenAll(Enumerable.Range(0, 7).Select(_ => StoreScans.RunAsync(
+            () => together.SignalAndWait(Eventually.Deadline) && !Thread.CurrentThread.IsThreadPoolThread, default)));
+
+        Assert.DoesNotContain(false, results);
+    }
+
+    [Fact]
+    public async Task A_hash_beyond_the_limit_waits_until_its_caller_leaves()
+    {
+        using var world = new ApplyHarness();
+        using var release = new ManualResetEventSlim();
         using var leaving = new CancellationTokenSource();
-        Task running = BeginSlowScan();
-        Task[] abandoned = [_maintenance.HashKvAsync(0, leaving.Token), _maintenance.HashAsync(leaving.Token)];
-        Task<KeyValueHash> patient = _maintenance.HashKvAsync(0, default);
+        var diagnostics = new NodeDiagnostics(new NodeMetrics(() => []), new RecordingLogger());
+        var maintenance = new StoreMaintenance(world.Store, new InlineLane(), TimeProvider.System, diagnostics);
+        Task flood = Task.WhenAll(Enumerable.Range(0, StoreScans.ThreadsMax)
+            .Select(_ => StoreScans.RunAsync(() => release.Wait(Eventually.Deadline), default)));
+        Task[] abandoned = [maintenance.HashKvAsync(0, leaving.Token), maintenance.HashAsync(leaving.Token)];
+        Task<KeyValueHash> patient = maintenance.HashKvAsync(0, default);
 
         await leaving.CancelAsync();
         foreach (Task each in abandoned)
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => each);
-        Assert.Equal(KvError.None, _world.Put("later"));
-        _release.Set();
-        await running;
+        Assert.Equal(KvError.None, world.Put("later"));
+        release.Set();
+        await flood;
 
         Assert.Equal(2, (await patient).Revision);
     }
-
-    [Fact]
-    public async Task The_hash_of_a_compaction_needs_no_turn()
-    {
-        Assert.Equal(KvError.None, _world.Put("key"));
-        Assert.Equal(KvError.None, _world.Apply(new() { Compaction = new CompactionRequest { Revision = 2 } }));
-        while (!_world.Store.Kv.IsCompactionIdle)
-            Assert.True(_world.Compaction.RunOne());
-        Task running = BeginSlowScan();
-
-        Assert.Equal(_world.Store.Kv.CompactionHashes.Single(), await _maintenance.HashKvAsync(2, default));
-
-        Assert.False(running.IsCompleted);
-        _release.Set();
-        await running;
-    }
-
-    public void Dispose()
-    {
-        _release.Dispose();
-        _world.Dispose();
-    }
-
-    private Task<bool> BeginSlowScan() =>
-        _maintenance.Scans.RunAsync(() => _release.Wait(Eventually.Deadline), default);
 }
