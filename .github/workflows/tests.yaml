@@ -15,7 +15,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.tier == 'gate' && 90 || 180 }}
+    timeout-minutes: ${{ inputs.tier == 'gate' && 90 || 300 }}
     # The tests need Debian and root. They create namespaces and cgroups, and mount overlays in the temporary folders.
     container:
       image: debian:12
