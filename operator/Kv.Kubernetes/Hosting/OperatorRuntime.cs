@@ -163,7 +163,16 @@ public sealed class OperatorRuntime
 
     private async Task LeadAsync(LeaderElector elector, Task informers, CancellationToken cancellationToken)
     {
-        await (await Task.WhenAny(elector.AcquireAsync(cancellationToken), informers));
+        try
+        {
+            await (await Task.WhenAny(elector.AcquireAsync(cancellationToken), informers));
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            await ReleaseAsync(elector); // The cancelled request may have taken the Lease.
+            return;
+        }
+
         using var holdStop = new CancellationTokenSource();
         var election = elector.HoldAsync(holdStop.Token);
         try
@@ -177,6 +186,11 @@ public sealed class OperatorRuntime
         }
 
         // All workers have stopped, so another replica may take over.
+        await ReleaseAsync(elector);
+    }
+
+    private async Task ReleaseAsync(LeaderElector elector)
+    {
         using var limit = new CancellationTokenSource(_settings.LeaderElection!.RequestMax, _time);
         await elector.ReleaseAsync(limit.Token);
     }

@@ -28,6 +28,7 @@ public sealed class LeaderElector(
     private long _renewedAt; // send time of the last successful write: the earliest that others can see it
     private long _turnAt = NotYet;
     private volatile bool _leads;
+    private bool _hasWritten; // whether a write was ever sent, with whatever result
 
     /// <summary>Whether this process held the lease at the last check and the lease cannot have expired since.
     /// </summary>
@@ -80,22 +81,29 @@ public sealed class LeaderElector(
     /// </summary>
     public async Task ReleaseAsync(CancellationToken cancellationToken)
     {
-        if (!_leads || _observed is not { } lease)
+        if (!_hasWritten)
             return;
         _leads = false;
         metrics.LeaderElection.Set(config.LeaseName, leads: false);
         try
         {
-            var free = KubernetesJson.Clone(lease);
-            free.Spec.HolderIdentity = "";
-            free.Spec.LeaseDurationSeconds = 1;
-            free.Spec.RenewTime = time.GetUtcNow().UtcDateTime;
-            await client.PatchAsync(lease, free, cancellationToken);
+            // Read the Lease again, because the server may have applied a write whose response never arrived.
+            await client.ModifyAsync<V1Lease>(config.LeaseName, config.LeaseNamespace, TryFree, cancellationToken);
         }
         catch (Exception failure) when (IsRequestFailure(failure) || failure is OperationCanceledException)
         {
             Log.LeaseNotReleased(logger, _name, failure.Message);
         }
+    }
+
+    private bool TryFree(V1Lease lease)
+    {
+        if (lease.Spec.HolderIdentity != config.Identity)
+            return false;
+        lease.Spec.HolderIdentity = "";
+        lease.Spec.LeaseDurationSeconds = 1;
+        lease.Spec.RenewTime = time.GetUtcNow().UtcDateTime;
+        return true;
     }
 
     private Task PauseAsync(CancellationToken cancellationToken) =>
@@ -177,6 +185,7 @@ public sealed class LeaderElector(
     private async Task WriteAsync(Func<Task<V1Lease>> write)
     {
         long sentAt = time.GetTimestamp();
+        _hasWritten = true;
         Observe(await write());
         Interlocked.Exchange(ref _renewedAt, sentAt);
     }

@@ -160,6 +160,18 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_lease_that_another_candidate_has_taken_is_not_released()
+    {
+        var a = Elector("a");
+        await a.AcquireAsync(_fixture.CancellationToken).WaitAsync(Deadline);
+        Leases.Seize("b");
+
+        await a.ReleaseAsync(default);
+
+        Assert.Equal(("b", 15), ((string?)Leases.Spec!["holderIdentity"], (int?)Leases.Spec!["leaseDurationSeconds"]));
+    }
+
+    [Fact]
     public async Task Exactly_one_concurrent_candidate_becomes_leader()
     {
         var acquiring = Enumerable.Range(0, 8)

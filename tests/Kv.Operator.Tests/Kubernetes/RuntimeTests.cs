@@ -58,6 +58,31 @@ public sealed class RuntimeTests : IAsyncLifetime
         Assert.Equal("", (string?)Leases.Spec?["holderIdentity"]); // released after all work stopped
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_stop_releases_the_lease_although_the_last_write_has_no_response(bool isRenewal)
+    {
+        var answered = new TaskCompletionSource();
+        Server.On(List, Answers.Json(OnePet));
+        Leases.MayAnswer = isRenewal ? Task.CompletedTask : answered.Task;
+        var running = Runtime().RunAsync(_fixture.Client, _fixture.CancellationToken);
+        if (isRenewal)
+        {
+            await _controller.CallAsync();
+            Leases.MayAnswer = answered.Task;
+            _fixture.Time.Advance(TimeSpan.FromSeconds(2.5));
+        }
+
+        await Soon.IsTrueAsync(() => Leases.Writes == (isRenewal ? 2 : 1));
+        Leases.MayAnswer = Task.CompletedTask;
+        await _fixture.StopAsync();
+        await running.WaitAsync(Deadline);
+        answered.SetResult();
+
+        Assert.Equal("", (string?)Leases.Spec?["holderIdentity"]);
+    }
+
     [Fact]
     public async Task A_standby_is_ready_and_does_nothing()
     {
