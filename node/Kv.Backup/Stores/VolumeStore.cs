@@ -9,12 +9,24 @@ namespace Kv.Backup;
 /// name            created by a rename, so it is always complete
 /// .name.partial   being written; locked by its writer, and reused if the writer dies
 /// .name.deleted   being deleted
-/// </code></summary>
-public sealed class VolumeStore : IObjectStore
+/// </code>
+/// A writer keeps its lock until the new name is durable, and a reader's lock keeps the file from being truncated. So
+/// reads and deletions wait for a lock.</summary>
+public sealed class VolumeStore(TimeProvider clock) : IObjectStore
 {
     private const int BufferBytes = 128 << 10;
+    private const int WouldBlock = 11; // EAGAIN
 
+    /// <summary>An NFS server usually frees the locks of a dead client after 90 seconds.</summary>
+    private static readonly TimeSpan LockLimit = TimeSpan.FromMinutes(2);
+
+    private static readonly TimeSpan LockPause = TimeSpan.FromMilliseconds(50);
     private static readonly RealDisk Disk = new();
+
+    public VolumeStore()
+        : this(TimeProvider.System)
+    {
+    }
 
     public bool KeepsMetadata => false;
 
@@ -31,8 +43,10 @@ public sealed class VolumeStore : IObjectStore
         CallAsync("look up", key, () => Task.FromResult(Find(key)));
 
     public Task<Stream> OpenAsync(StoredObject stored, CancellationToken cancellationToken) =>
-        CallAsync("read", stored.Key, () => Task.FromResult<Stream>(new FileStream(
-            "/" + stored.Key, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0, useAsync: true)));
+        CallAsync("read", stored.Key, () => WhenUnlockedAsync<Stream>(
+            () => new FileStream(
+                "/" + stored.Key, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0, useAsync: true),
+            cancellationToken));
 
     public Task<bool> CreateAsync(
         string key,
@@ -47,15 +61,14 @@ public sealed class VolumeStore : IObjectStore
             string path = "/" + stored.Key;
             File.Move(path, Beside(path, "deleted"), overwrite: true);
             Disk.SyncDirectory(Path.GetDirectoryName(path)!);
-            LargeFileDeleter.Delete(Beside(path, "deleted"));
-            return Task.FromResult(true);
+            return FreeAsync(path, cancellationToken);
         });
 
-    public Task CleanAsync(string key, CancellationToken cancellationToken) => CallAsync("delete", key, () =>
+    public Task CleanAsync(string key, CancellationToken cancellationToken) => CallAsync("delete", key, async () =>
     {
-        LargeFileDeleter.Delete(Beside("/" + key, "deleted"));
-        LargeFileDeleter.Delete(Beside("/" + key, "partial"));
-        return Task.FromResult(true);
+        await FreeAsync("/" + key, cancellationToken);
+        LargeFileDeleter.Delete(Beside("/" + key, "partial")); // fails while its writer lives
+        return true;
     });
 
     public void Dispose()
@@ -147,6 +160,30 @@ public sealed class VolumeStore : IObjectStore
 
     private static string Beside(string path, string ending) =>
         Path.Combine(Path.GetDirectoryName(path)!, $".{Path.GetFileName(path)}.{ending}");
+
+    private Task<bool> FreeAsync(string path, CancellationToken cancellationToken) => WhenUnlockedAsync(
+        () =>
+        {
+            LargeFileDeleter.Delete(Beside(path, "deleted"));
+            return true;
+        },
+        cancellationToken);
+
+    // .NET locks each file that it opens, and cannot wait for the lock.
+    private async Task<T> WhenUnlockedAsync<T>(Func<T> open, CancellationToken cancellationToken)
+    {
+        for (long start = clock.GetTimestamp(); ;)
+        {
+            try
+            {
+                return open();
+            }
+            catch (IOException locked) when (locked.HResult == WouldBlock && clock.GetElapsedTime(start) < LockLimit)
+            {
+                await Task.Delay(LockPause, clock, cancellationToken);
+            }
+        }
+    }
 
     private async Task<T> CallAsync<T>(string verb, string key, Func<Task<T>> call)
     {
