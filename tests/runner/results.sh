@@ -152,7 +152,7 @@ finish() {
     local failed name
     failed=$(names_with Fail | wc -l)
     names_with Skip | sed 's/^/== skipped: /'
-    [ "${#flaky[@]}" -eq 0 ] || printf '== flaky: %s\n' "${flaky[@]}"
+    for name in "${flaky[@]}"; do printf '== flaky: %s\n   %s\n' "$name" "${causes[$name]:0:900}"; done
     while read -r name; do
         echo "== failed: $name"
         [ -z "${causes[$name]:-}" ] || echo "   ${causes[$name]:0:900}"

@@ -257,8 +257,11 @@ internal sealed class ScenarioCluster : IAsyncDisposable
         await KillAsync(member);
     }
 
-    /// <summary>Diagnostics for a failure message.</summary>
+    /// <summary>Diagnostics for a failure message. The latest conditions come first, because the summary of a run
+    /// shows only the start.</summary>
     public string Describe(V1KvCluster cluster) =>
+        string.Concat((cluster.Status.Conditions ?? []).OrderByDescending(each => each.LastTransitionTime).Take(3)
+            .Select(each => $"{each.Type}={each.Status} ({each.Reason}): {each.Message}\n")) +
         $"{KubernetesJson.Serialize(cluster.Status)}\n{string.Join('\n', Pods.Select(pod =>
             $"{pod.Name()}: {KubernetesJson.Serialize(pod.Status)}"))}\n{Guard.Story}\n{Site.Log}";
 
