@@ -138,6 +138,9 @@ public sealed class LeaderElector(
             var lease = await client.GetAsync<V1Lease>(config.LeaseName, config.LeaseNamespace, cancellationToken);
             if (lease is null)
             {
+                // The holder of a deleted Lease still works, and creates it again at its next renewal.
+                if (_observed is not null && IsHeldByAnother(_observed))
+                    return false;
                 await WriteAsync(() => client.CreateAsync(NewLease(), cancellationToken));
                 return true;
             }

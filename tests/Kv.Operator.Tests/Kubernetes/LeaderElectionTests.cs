@@ -172,6 +172,23 @@ public sealed class LeaderElectionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_standby_creates_a_deleted_lease_only_once_it_would_have_expired()
+    {
+        await Elector("a").AcquireAsync(_fixture.CancellationToken).WaitAsync(Deadline);
+        var acquiring = Elector("b").AcquireAsync(_fixture.CancellationToken);
+        await WaitForPauseAsync();
+        Leases.Delete();
+
+        Time.Advance(TimeSpan.FromSeconds(2.5));
+        await Task.WhenAny(acquiring, WaitForPauseAsync());
+        Assert.Null(Leases.Spec);
+
+        Time.Advance(TimeSpan.FromSeconds(12.5));
+        await acquiring.WaitAsync(Deadline);
+        Assert.Equal("b", (string?)Leases.Spec?["holderIdentity"]);
+    }
+
+    [Fact]
     public async Task Exactly_one_concurrent_candidate_becomes_leader()
     {
         var acquiring = Enumerable.Range(0, 8)

@@ -45,6 +45,12 @@ internal sealed class LeaseServer
         }
     }
 
+    public void Delete()
+    {
+        lock (_lock)
+            _lease = null;
+    }
+
     public void Attach(FakeApiServer server)
     {
         const string Path = "/apis/coordination.k8s.io/v1/namespaces/n/leases";
