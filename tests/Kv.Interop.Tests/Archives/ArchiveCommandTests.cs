@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Etcdserverpb;
 using Google.Protobuf;
+using Kv.Interop.Tests.Chaos;
 using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Wire;
@@ -140,6 +141,24 @@ public sealed class ArchiveCommandTests : IDisposable
 
         JsonNode status = await archiver.UntilAsync(revision);
         Assert.Equal(1, (int)status["timeline"]!);
+    }
+
+    [Fact]
+    public async Task A_verification_outlasts_a_Service_that_first_leads_to_a_stopping_member()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync([NodeProgram.Ours]);
+        Uri member = cluster.Nodes["m1"].Url;
+        string service = Loopback.NextAddress();
+        await using var archiver = new ArchiverProcess([$"--endpoints={member}", $"--to={Url}"]);
+        await archiver.UntilAsync(await PutAsync(cluster, "m1", "a"));
+        int dials = 0;
+        string? DropFirst() => Interlocked.Increment(ref dials) > 2 ? "client" : null;
+        await using var proxy =
+            new FaultProxy("m1", service, member.Authority, new Faults(["m1", "client"]), _ => DropFirst());
+
+        ProgramRun verified = await RunAsync("verify", $"--endpoints=http://{service}");
+
+        Assert.Equal(2, Json(verified).GetProperty("revision").GetInt64());
     }
 
     [Theory]

@@ -1,5 +1,4 @@
 using Etcdserverpb;
-using Grpc.Core;
 using Kv.Primitives;
 
 namespace Kv.Backup;
@@ -53,20 +52,18 @@ public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
     /// <returns>The hash, and a log index at or after the hashed state.</returns>
     private async Task<(HashKVResponse Hash, ulong Applied)> AskAsync(CancellationToken cancellationToken)
     {
-        using MemberSession session = (await MemberSession.OpenAsync(cluster, cancellationToken)).Session;
-        var maintenance = new Maintenance.MaintenanceClient(session.Channel);
-        try
+        (HashKVResponse, ulong) answer = default;
+        (MemberSession used, _) = await MemberSession.OpenAsync(cluster, cancellationToken, async session =>
         {
+            var maintenance = new Maintenance.MaintenanceClient(session.Channel);
             HashKVResponse hash = await session.CallAsync(
                 call => maintenance.HashKVAsync(new HashKVRequest(), call), HashLimit, cancellationToken);
             StatusResponse status = await session.CallAsync(
                 call => maintenance.StatusAsync(new StatusRequest(), call), HashLimit, cancellationToken);
-            return (hash, status.RaftIndex);
-        }
-        catch (RpcException fault) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw new CommandFailedException(session.Describe(fault));
-        }
+            answer = (hash, status.RaftIndex);
+        });
+        used.Dispose();
+        return answer;
     }
 
     private async Task<TimelineWindow> WaitAsync(string clusterId, ulong applied, CancellationToken cancellationToken)

@@ -28,7 +28,7 @@ public record ClusterAccess
     public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The limits of all attempts. A command runs at a low priority, so on a busy machine its own start can
-    /// use up a limit. Only a timeout is worth another attempt.</summary>
+    /// use up a limit.</summary>
     internal TimeSpan[] AnswerTimeouts => [AnswerTimeout, AnswerTimeout * 2, AnswerTimeout * 4, AnswerTimeout * 8];
 
     internal static bool IsTimeout(RpcException fault) => fault.StatusCode == StatusCode.DeadlineExceeded ||

@@ -9,6 +9,8 @@ namespace Kv.Backup;
 /// password check and a log entry. Thread-safe.</summary>
 public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposable
 {
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
+
     private volatile global::Grpc.Core.Metadata? _headers;
 
     public Uri Endpoint => endpoint;
@@ -17,16 +19,19 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
 
     internal global::Grpc.Core.Metadata? Headers => _headers;
 
-    /// <summary>Connects to the first endpoint that has a quorum.</summary>
+    /// <summary>Connects to the first endpoint that has a quorum. An unavailable one is tried again, because a member
+    /// may be restarting, and a Service then leads to another.</summary>
+    /// <param name="ask">Makes further calls, which are repeated in the same way.</param>
     /// <exception cref="CommandFailedException">There is none, or it belongs to another cluster.</exception>
     public static async Task<(MemberSession Session, ResponseHeader Header)> OpenAsync(
-        ClusterAccess access, CancellationToken cancellationToken)
+        ClusterAccess access, CancellationToken cancellationToken, Func<MemberSession, Task>? ask = null)
     {
         List<string> faults = [];
         var waiting = new Queue<(Uri, int)>(access.Endpoints.Select(each => (each, 0)));
         while (waiting.Count > 0)
         {
             (Uri endpoint, int attempt) = waiting.Dequeue();
+            await Task.Delay(RetryPause * attempt / access.Endpoints.Count, cancellationToken);
             var session = new MemberSession(endpoint, access);
             try
             {
@@ -36,12 +41,17 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
                     access.AnswerTimeouts[attempt],
                     cancellationToken)).Header;
                 if (access.ClusterId == 0 || header.ClusterId == access.ClusterId)
+                {
+                    await (ask?.Invoke(session) ?? Task.CompletedTask);
                     return (session, header);
+                }
+
                 faults.Add($"{endpoint} belongs to the cluster {header.ClusterId:x}, not to {access.ClusterId:x}");
             }
             catch (RpcException fault) when (!cancellationToken.IsCancellationRequested)
             {
-                if (ClusterAccess.IsTimeout(fault) && attempt + 1 < access.AnswerTimeouts.Length)
+                bool mayPass = ClusterAccess.IsTimeout(fault) || fault.StatusCode == StatusCode.Unavailable;
+                if (mayPass && attempt + 1 < access.AnswerTimeouts.Length)
                     waiting.Enqueue((endpoint, attempt + 1));
                 else
                     faults.Add(session.Describe(fault));
