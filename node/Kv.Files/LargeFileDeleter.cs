@@ -35,6 +35,17 @@ public sealed class LargeFileDeleter
         FreeIfUnshared(file);
     }
 
+    /// <summary>Truncates an unlinked file, unless it has another name.</summary>
+    public static void FreeIfUnshared(FileStream unlinked)
+    {
+        ArgumentNullException.ThrowIfNull(unlinked);
+        const uint Links = LinuxCalls.StatusLinks;
+        bool isKnown = LinuxCalls.GetStatus(unlinked.SafeFileHandle, "", LinuxCalls.EmptyPath, Links, out var stat) == 0
+            && (stat.Mask & Links) != 0;
+        if (isKnown && stat.LinkCount == 0)
+            Shorten(unlinked, 0);
+    }
+
     /// <summary>Truncates a file to <paramref name="length"/> bytes in small steps.</summary>
     public static void Shorten(FileStream file, long length)
     {
@@ -62,15 +73,6 @@ public sealed class LargeFileDeleter
         }
 
         new Thread(Run) { Name = "shredder", IsBackground = true }.Start();
-    }
-
-    private static void FreeIfUnshared(FileStream unlinked)
-    {
-        const uint Links = LinuxCalls.StatusLinks;
-        bool isKnown = LinuxCalls.GetStatus(unlinked.SafeFileHandle, "", LinuxCalls.EmptyPath, Links, out var stat) == 0
-            && (stat.Mask & Links) != 0;
-        if (isKnown && stat.LinkCount == 0)
-            Shorten(unlinked, 0);
     }
 
     private void Run()

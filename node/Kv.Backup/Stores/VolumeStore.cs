@@ -8,7 +8,7 @@ namespace Kv.Backup;
 /// <code>
 /// name            created by a rename, so it is always complete
 /// .name.partial   being written; locked by its writer, and reused if the writer dies
-/// .name.deleted   being deleted
+/// .name.deleted   left by an interrupted deletion of a release before 10.4.0
 /// </code>
 /// A writer keeps its lock until the new name is durable, and a reader's lock keeps the file from being truncated. So
 /// reads and deletions wait for a lock.</summary>
@@ -43,10 +43,8 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
         CallAsync("look up", key, () => Task.FromResult(Find(key)));
 
     public Task<Stream> OpenAsync(StoredObject stored, CancellationToken cancellationToken) =>
-        CallAsync("read", stored.Key, () => WhenUnlockedAsync<Stream>(
-            () => new FileStream(
-                "/" + stored.Key, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0, useAsync: true),
-            cancellationToken));
+        CallAsync<Stream>(
+            "read", stored.Key, async () => await LockAsync(stored.Key, FileAccess.Read, cancellationToken));
 
     public Task<bool> CreateAsync(
         string key,
@@ -56,19 +54,20 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
         CallAsync("write", key, () => CreateAsync("/" + key, content, cancellationToken));
 
     public Task DeleteAsync(StoredObject stored, CancellationToken cancellationToken) =>
-        CallAsync("delete", stored.Key, () =>
+        CallAsync("delete", stored.Key, async () =>
         {
-            string path = "/" + stored.Key;
-            File.Move(path, Beside(path, "deleted"), overwrite: true);
-            Disk.SyncDirectory(Path.GetDirectoryName(path)!);
-            return FreeAsync(path, cancellationToken);
+            await using FileStream file = await LockAsync(stored.Key, FileAccess.Write, cancellationToken);
+            File.Delete(file.Name);
+            Disk.SyncDirectory(Path.GetDirectoryName(file.Name)!); // or a crash could leave a truncated object
+            LargeFileDeleter.FreeIfUnshared(file);
+            return true;
         });
 
-    public Task CleanAsync(string key, CancellationToken cancellationToken) => CallAsync("delete", key, async () =>
+    public Task CleanAsync(string key, CancellationToken cancellationToken) => CallAsync("delete", key, () =>
     {
-        await FreeAsync("/" + key, cancellationToken);
-        LargeFileDeleter.Delete(Beside("/" + key, "partial")); // fails while its writer lives
-        return true;
+        LargeFileDeleter.Delete(Beside("/" + key, "deleted"));
+        LargeFileDeleter.Delete(Beside("/" + key, "partial"));
+        return Task.FromResult(true);
     });
 
     public void Dispose()
@@ -161,28 +160,25 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
     private static string Beside(string path, string ending) =>
         Path.Combine(Path.GetDirectoryName(path)!, $".{Path.GetFileName(path)}.{ending}");
 
-    private Task<bool> FreeAsync(string path, CancellationToken cancellationToken) => WhenUnlockedAsync(
-        () =>
-        {
-            LargeFileDeleter.Delete(Beside(path, "deleted"));
-            return true;
-        },
-        cancellationToken);
-
     // .NET locks each file that it opens, and cannot wait for the lock.
-    private async Task<T> WhenUnlockedAsync<T>(Func<T> open, CancellationToken cancellationToken)
+    private async Task<FileStream> LockAsync(string key, FileAccess access, CancellationToken cancellationToken)
     {
-        for (long start = clock.GetTimestamp(); ;)
+        FileShare share = access == FileAccess.Read ? FileShare.Read : FileShare.None;
+        for (long start = clock.GetTimestamp(); clock.GetElapsedTime(start) < LockLimit;)
         {
             try
             {
-                return open();
+                return new FileStream("/" + key, FileMode.Open, access, share, bufferSize: 0, useAsync: true);
             }
-            catch (IOException locked) when (locked.HResult == WouldBlock && clock.GetElapsedTime(start) < LockLimit)
+            catch (IOException locked) when (locked.HResult == WouldBlock)
             {
                 await Task.Delay(LockPause, clock, cancellationToken);
             }
         }
+
+        throw new IOException(
+            $"another process has kept {UrlOf(key)} locked for {LockLimit.TotalMinutes} minutes; "
+            + "let a running restore finish, or stop an archiver or a snapshot that hangs");
     }
 
     private async Task<T> CallAsync<T>(string verb, string key, Func<Task<T>> call)

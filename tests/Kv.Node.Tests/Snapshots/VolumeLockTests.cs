@@ -51,7 +51,7 @@ public sealed class VolumeLockTests : IDisposable
         _time.Advance(TimeSpan.FromMinutes(2));
 
         IOException fault = await Assert.ThrowsAsync<IOException>(() => patient);
-        Assert.Contains(_folder["one"], fault.Message, StringComparison.Ordinal);
+        Assert.Contains("/one locked for 2 minutes", fault.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -79,6 +79,33 @@ public sealed class VolumeLockTests : IDisposable
         await deleting;
 
         Assert.Empty(Directory.EnumerateFiles(_folder.Path));
+    }
+
+    [Fact]
+    public async Task A_deletion_that_gives_up_leaves_the_file_under_its_name()
+    {
+        await using Stream reader = await _store.OpenAsync(_file, CancellationToken.None);
+        Task deleting = _store.DeleteAsync(_file, CancellationToken.None);
+
+        _time.Advance(TimeSpan.FromMinutes(2));
+
+        await Assert.ThrowsAsync<IOException>(() => deleting);
+        Assert.Equal(Content, await File.ReadAllTextAsync(_folder["one"]));
+    }
+
+    [Fact]
+    public async Task A_record_or_label_that_is_deleted_while_a_read_waits_counts_as_absent()
+    {
+        await File.WriteAllTextAsync(_folder["one.label"], Content);
+        await using var deleter = new FileStream(_folder["one.label"], FileMode.Open, FileAccess.Write, FileShare.None);
+        var record = new ArchiveFolder(_store, "").TryReadAsync<BaseRecord>(deleter.Name[1..], CancellationToken.None);
+        var snapshot = new SnapshotStorage(_store, _file.Key).GetAsync(CancellationToken.None);
+
+        File.Delete(deleter.Name);
+        _time.Advance(Second);
+
+        Assert.Null(await record);
+        Assert.Null((await snapshot).Label);
     }
 
     public void Dispose()

@@ -59,10 +59,9 @@ public sealed class ArchiveFolder(IObjectStore store, string prefix)
             return null;
         if (found.Size is 0 or > SealedFile.BytesMax)
             throw Damage(key, $"has {found.Size} bytes, so it is cut or is not a file of an archive");
-        byte[] bytes = GC.AllocateUninitializedArray<byte>((int)found.Size);
-        await using Stream content = await store.OpenAsync(found, cancellationToken);
-        int length = await content.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken);
-        return SealedFile.Parse<T>(new ArraySegment<byte>(bytes, 0, length), store.UrlOf(key));
+        return await store.TryReadAsync(found, cancellationToken) is { } bytes
+            ? SealedFile.Parse<T>(bytes, store.UrlOf(key))
+            : null;
     }
 
     /// <returns>Null if there is no such segment.</returns>

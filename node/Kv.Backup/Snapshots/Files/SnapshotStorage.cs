@@ -200,7 +200,9 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
             return default;
         try
         {
-            await using Stream json = await store.OpenAsync(file, cancellationToken);
+            if (await store.TryReadAsync(file, cancellationToken) is not { } bytes)
+                return default;
+            using var json = new MemoryStream([.. bytes]);
             SnapshotLabel? label =
                 await JsonSerializer.DeserializeAsync(json, LabelJson.Default.SnapshotLabel, cancellationToken);
             return (file, label is { OwnerUid: not null, Sha256: not null } ? label : null);
