@@ -41,6 +41,39 @@ public sealed class ArchiverTests
         Assert.InRange(CountSegments(cluster), 2, 4);
     }
 
+    [Theory]
+    [InlineData(11)]
+    [InlineData(70)]
+    public async Task A_destination_that_is_slower_than_the_interval_gets_the_backlog_in_one_segment(int seconds)
+    {
+        await using var world = new ArchiveWorld();
+        world.Options = world.Options with { SegmentBytes = 1 << 20 };
+        await world.CatchUpAsync();
+        long before = world.Progress!.End.Segment;
+        world.Store.Asked = (verb, _) => world.Cluster.Pass(verb == "created" ? seconds : 0);
+        Write(world.Cluster, 40);
+        world.Cluster.Pass(10);
+
+        await world.CatchUpAsync();
+
+        Assert.Equal(before + 2, world.Progress.End.Segment);
+    }
+
+    [Fact]
+    public async Task The_warning_of_a_restore_counts_the_entries_after_the_last_mark()
+    {
+        await using var world = new ArchiveWorld();
+        await world.CatchUpAsync();
+        world.Cluster.Pass(10);
+        world.Cluster.Stepped.Put(world.Cluster.Leader!, "unmarked", "v");
+        await world.StepAsync();
+
+        RestorePoint point = await world.RestoreAsync(new RestoreTarget());
+
+        Assert.True(point.Revision > world.Progress!.End.Mark.Revision);
+        Assert.Contains($"ends at revision {point.Revision} ", point.Warning, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Past_the_limit_members_drop_their_log_and_the_archive_records_a_gap()
     {

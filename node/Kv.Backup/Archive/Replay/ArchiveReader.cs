@@ -107,6 +107,12 @@ public sealed class ArchiveReader
         bool IsReached(ReplayStore store) => store.Index >= index || store.Revision >= target.Revision;
         if (!await replay.RunAsync(start, window.End, IsReached, cancellationToken))
             throw Unreachable($"the log ends at revision {replay.Store.Revision}");
+        if (target is { IsFixed: false, ClusterRevision: null } && choices[^1] == Windows[^1])
+        {
+            string end = DescribeEnd(choices[^1], target.DeletedKey is null ? replay.Store.Revision : 0);
+            warnings.Insert(0, $"The archive ends at {end}. The cluster was not asked whether it had later writes.");
+        }
+
         bool isLatest = target is { IsFixed: false, DeletedKey: null };
         string warning = string.Join(' ', warnings);
         return replay.Finish(isLatest ? ArchiveTime.ToTime(window.Until.Time) : target.Time) with
@@ -126,22 +132,24 @@ public sealed class ArchiveReader
     private IEnumerable<TimelineWindow> RelatedTo(string clusterId, string? owner) =>
         Windows.IntersectBy(Contents.RelatedTo(clusterId, owner), each => each.Timeline);
 
-    /// <summary>Fails or warns if the archive may end before the cluster's log does. That would change which moment is
+    /// <summary>Fails or warns if the archive ends before the cluster's log does. That would change which moment is
     /// the latest, and which deletion is the last.</summary>
     private void CheckEnd(RestoreTarget target, TimelineWindow window, Action<string> warn)
     {
         if (window.Damage is not null)
             throw Unreachable("the end of the log is damaged");
-        string end = $"revision {window.Until.Revision} ({ArchiveTime.ToText(window.Until.Time)})";
-        if (target.ClusterRevision is null && window == Windows[^1])
-            warn($"The archive ends at {end}. The cluster was not asked whether it had later writes.");
         if (!IsBehind(target))
             return;
+        string end = DescribeEnd(window, reached: 0);
         string behind = $"archive ends at {end}, but the cluster has reached revision {target.ClusterRevision}";
         if (target.DeletedKey is not null)
             throw Unreachable($"the {behind}, so it may lack the last deletion; check the archiver, or name a time");
         warn($"The {behind}.");
     }
+
+    /// <param name="reached">The revision that a replay has reached. The log can go on after its last mark.</param>
+    private static string DescribeEnd(TimelineWindow window, long reached) =>
+        $"revision {Math.Max(reached, window.Until.Revision)} ({ArchiveTime.ToText(window.Until.Time)})";
 
     /// <returns>The timelines that contain the target and continue each other. For a revision, exactly one.</returns>
     private TimelineWindow[] Choose(RestoreTarget target)

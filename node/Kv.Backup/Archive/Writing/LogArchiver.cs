@@ -45,6 +45,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     private TimeSpan _storeLimit;
     private long _watchedAt;
     private long? _storedAt;
+    private long _resumedAt;
     private long? _missingSince;
     private long _heardAt;
     private ulong _heldIndex;
@@ -141,6 +142,10 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     private bool IsDue()
     {
         TimeSpan waited = _storedAt is { } last ? _clock.GetElapsedTime(last) : TimeSpan.MaxValue;
+
+        // A slow write can use up the interval. Without time to read, each segment would get only one batch.
+        if (_storedAt is not null && _clock.GetElapsedTime(_resumedAt) < options.Interval / 2)
+            waited = TimeSpan.Zero;
         return _segment.IsFull || _segment.HasNewSeal
             || (_segment.HasNews && (waited >= options.Interval || _follower is null))
             || (!_segment.IsEmpty && waited >= options.Interval * ArchiverOptions.IdleIntervals);
@@ -276,7 +281,8 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             end = end with { Watched = Math.Max(end.Watched, _segment.Stored.Watched) };
         }
 
-        (_storedAt, _watchedAt, _heardAt) = (began, watchedAt, _clock.GetTimestamp());
+        (_storedAt, _watchedAt) = (began, watchedAt);
+        _heardAt = _resumedAt = _clock.GetTimestamp();
         StartAfter(end);
         lock (_lock)
             _progress = _progress! with { End = end };
