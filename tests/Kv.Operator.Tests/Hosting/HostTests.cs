@@ -15,7 +15,6 @@ namespace Kv.Operator.Tests.Hosting;
 /// <summary>Runs the operator process against a scripted API server.</summary>
 public sealed partial class HostTests : IAsyncLifetime
 {
-    private const string Leases = "/apis/coordination.k8s.io/v1/namespaces/n/leases";
     private const string Clusters = "/apis/kvoperator.io/v1/kvclusters";
     private const string Demo = "/apis/kvoperator.io/v1/namespaces/n/kvclusters/demo";
 
@@ -40,6 +39,7 @@ public sealed partial class HostTests : IAsyncLifetime
 
     private readonly TempDirectory _folder = new();
     private readonly HttpClient _http = new();
+    private readonly LeaseServer _leases = new();
     private readonly string _metrics = $"127.0.0.1:{TestPorts.Next(IPAddress.Loopback)}";
     private FakeApiServer _server = null!;
     private Process? _process;
@@ -84,7 +84,7 @@ public sealed partial class HostTests : IAsyncLifetime
 
         await _process.WaitForExitAsync().WaitAsync(WaitTimeout);
         Assert.True(_process.ExitCode == 0, await _output);
-        Assert.Contains(_server.Requests, each => each.Body.Contains("Identity\":\"\"", StringComparison.Ordinal));
+        Assert.Equal("", (string?)_leases.Spec?["holderIdentity"]);
     }
 
     [Fact]
@@ -108,8 +108,7 @@ public sealed partial class HostTests : IAsyncLifetime
     {
         await StartAsync(collector: "");
 
-        _server.On($"GET {Leases}/kv-operator", Lease("another"));
-        _server.On($"PATCH {Leases}/kv-operator", Answers.Status(409, "Conflict", "modified"));
+        _leases.Seize("another");
 
         await _process!.WaitForExitAsync().WaitAsync(WaitTimeout);
         Assert.Equal(1, _process.ExitCode);
@@ -128,8 +127,7 @@ public sealed partial class HostTests : IAsyncLifetime
             _server.On($"GET {path}", Answers.Json("""{"metadata":{"resourceVersion":"1"},"items":[]}"""));
         foreach (string path in OtherLists.Append(Clusters))
             _server.On($"WATCH {path}", new WatchFeed().Answer);
-        _server.On($"POST {Leases}", Lease("me"));
-        _server.On($"PATCH {Leases}/kv-operator", Lease("me"));
+        _leases.Attach(_server, "kv-operator");
     }
 
     public async ValueTask DisposeAsync()
@@ -161,13 +159,8 @@ public sealed partial class HostTests : IAsyncLifetime
         start.Environment["OTEL_METRIC_EXPORT_INTERVAL"] = start.Environment["OTEL_BSP_SCHEDULE_DELAY"] = "300";
         _process = Process.Start(start)!;
         _output = _process.StandardOutput.ReadToEndAsync();
-        await _server.RequestAsync($"POST {Leases}");
+        await Soon.IsTrueAsync(() => _leases.Writes > 0);
     }
-
-    private static Answer Lease(string holder) => Answers.Json($$"""
-        {"metadata":{"name":"kv-operator","namespace":"n","resourceVersion":"1"},
-         "spec":{"holderIdentity":"{{holder}}"} }
-        """);
 
     private static IEnumerable<string> Describe(string scraped) =>
         from family in scraped.Split("# TYPE ").Skip(1)

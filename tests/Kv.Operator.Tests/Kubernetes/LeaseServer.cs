@@ -51,12 +51,12 @@ internal sealed class LeaseServer
             _lease = null;
     }
 
-    public void Attach(FakeApiServer server)
+    public void Attach(FakeApiServer server, string name = "kv")
     {
         const string Path = "/apis/coordination.k8s.io/v1/namespaces/n/leases";
-        server.On($"GET {Path}/kv", context => AnswerAsync(context, (_, lease) => lease));
+        server.On($"GET {Path}/{name}", context => AnswerAsync(context, (_, lease) => lease));
         server.On($"POST {Path}", context => AnswerAsync(context, (body, lease) => lease is null ? body : null));
-        server.On($"PATCH {Path}/kv", context => AnswerAsync(context, (body, lease) =>
+        server.On($"PATCH {Path}/{name}", context => AnswerAsync(context, (body, lease) =>
             (string?)body!["metadata"]?["resourceVersion"] == (string?)lease?["metadata"]?["resourceVersion"]
                 ? MergePatches.Apply(lease!.DeepClone().AsObject(), body.AsObject())
                 : null));
