@@ -84,6 +84,15 @@ public sealed class ResponseTests
         await api.CallAsync<CompactionResponse>("KV/Compact", new CompactionRequest { Revision = 41, Physical = true });
         var status = await api.CallAsync<StatusResponse>("Maintenance/Status", new StatusRequest());
 
+        // etcd ends its read transactions in the background, so it may free the pages only with a later commit.
+        for (int revision = 42; !program.IsOurs && status.DbSizeInUse > 200_000 && revision < 142; revision++)
+        {
+            await PutAsync(api, "small", 1);
+            var again = new CompactionRequest { Revision = revision, Physical = true };
+            await api.CallAsync<CompactionResponse>("KV/Compact", again);
+            status = await api.CallAsync<StatusResponse>("Maintenance/Status", new StatusRequest());
+        }
+
         Assert.InRange(status.DbSize, 4_000_000, long.MaxValue);
         Assert.InRange(status.DbSizeInUse, 100_000, 200_000);
     });
