@@ -5,6 +5,8 @@ namespace Kv.Testing;
 
 /// <summary>Runs s3rver, an S3-compatible server that checks credentials, as a child process.
 /// <c>tests/tools/get-s3rver.sh</c> downloads it.</summary>
+/// <remarks>Unlike S3, it shows unfinished uploads as objects, and keeps aborted ones. Use MinIO for an archiver, which
+/// may be stopped in the middle of a write.</remarks>
 public sealed class S3rver : IDisposable
 {
     public const string Bucket = "backups";

@@ -48,12 +48,12 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
 
     private readonly TempDirectory _folder = new();
     private readonly TempDirectory _home = new();
-    private S3rver? _store;
+    private MinioBucket? _store;
 
     [RealFact]
     public async Task The_folder_installs_a_production_cluster()
     {
-        _store = await S3rver.StartAsync(host: RealCluster.Gateway!);
+        _store = await MinioBucket.StartAsync();
         const string Restricted = "kubectl label namespace prod pod-security.kubernetes.io/enforce=restricted";
         string output = await RunAsync(
         [
@@ -83,7 +83,7 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
         Assert.Contains("has the CRDs of release 10.100.0", output, Ordinal);
         Assert.Contains("/config/a\nkept\n", output, Ordinal);
         Assert.Contains($"replicas=1 {RealCluster.Gateway}:5000/kvoperator/kv-node:", output, Ordinal);
-        Assert.Contains(_store.Objects, path => path.Contains(".db.zst.age", Ordinal));
+        Assert.Contains(".db.zst.age</Key>", await _store.ListAsync(), Ordinal);
         await MustSurviveDisasterAsync();
     }
 
@@ -175,7 +175,8 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
             await RealCluster.ReportAsync("prod");
         await RunAsync(RemoveCluster);
         await RemoveOperatorAsync();
-        _store?.Dispose();
+        if (_store is not null)
+            await _store.DisposeAsync();
         _folder.Dispose();
         _home.Dispose();
     }
@@ -212,10 +213,10 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
             ["HOME"] = _home.Path,
             ["KUBECONFIG"] = RealCluster.Kubeconfig,
             ["REGISTRY"] = $"{RealCluster.Gateway}:5000",
-            ["BUCKET"] = S3rver.Bucket,
-            ["S3_ENDPOINT"] = $"http://{_store?.Address}",
-            ["AWS_ACCESS_KEY_ID"] = S3rver.Id,
-            ["AWS_SECRET_ACCESS_KEY"] = S3rver.Secret,
+            ["BUCKET"] = MinioBucket.Name,
+            ["S3_ENDPOINT"] = _store?.Endpoint ?? "",
+            ["AWS_ACCESS_KEY_ID"] = MinioBucket.Id,
+            ["AWS_SECRET_ACCESS_KEY"] = MinioBucket.Secret,
         },
         TimeSpan.FromMinutes(10));
 }

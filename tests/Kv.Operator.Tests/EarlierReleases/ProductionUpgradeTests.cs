@@ -20,7 +20,7 @@ public sealed class ProductionUpgradeTests(ITestOutputHelper output) : IAsyncLif
     private const string Create = """
         age-keygen -o $HOME/identity
         here create secret generic demo-backup-identity --from-file=$HOME/identity
-        here create secret generic s3-access --from-literal={accessKeyId,secretAccessKey}=$S3_LOGIN
+        here $CREATE_SECRET
         helm install demo $HOME/charts/kv-cluster -n $SPACE --values $HOME/charts/kv-cluster/values-production.yaml \
             --set spec.snapshots.destination.s3.bucket=$BUCKET,spec.snapshots.destination.s3.endpoint=$S3_ENDPOINT \
             --set "spec.snapshots.destination.encryption.recipients={$(age-keygen -y $HOME/identity)}" \
@@ -47,7 +47,7 @@ public sealed class ProductionUpgradeTests(ITestOutputHelper output) : IAsyncLif
 
     private readonly ScenarioFixture _site = new() { HasOperator = false };
     private readonly TempDirectory _home = new();
-    private S3rver? _store;
+    private MinioBucket? _store;
     private ScenarioCluster? _cluster;
 
     private ScenarioCluster Cluster => _cluster ??= new ScenarioCluster(_site, "demo");
@@ -55,7 +55,7 @@ public sealed class ProductionUpgradeTests(ITestOutputHelper output) : IAsyncLif
     [RealFact]
     public async Task An_upgrade_and_its_rollback_lose_no_write_and_no_backup()
     {
-        _store = await S3rver.StartAsync(host: RealCluster.Gateway!);
+        _store = await MinioBucket.StartAsync();
         string previous = (await RealCluster.RunAsync("previous", _home.Path)).Trim();
         await RunAsync("operator $HOME/charts", Create);
         await UntilSoundAsync(previous);
@@ -93,7 +93,8 @@ public sealed class ProductionUpgradeTests(ITestOutputHelper output) : IAsyncLif
         await RunAsync(
             "kubectl delete namespace $SPACE --timeout=3m", ReadmeTests.RemoveOperator, ReadmeTests.RemoveDefinitions);
         await _site.DisposeAsync();
-        _store?.Dispose();
+        if (_store is not null)
+            await _store.DisposeAsync();
         _home.Dispose();
     }
 
@@ -154,9 +155,9 @@ public sealed class ProductionUpgradeTests(ITestOutputHelper output) : IAsyncLif
         {
             ["HOME"] = _home.Path,
             ["SPACE"] = _site.Space,
-            ["BUCKET"] = S3rver.Bucket,
-            ["S3_ENDPOINT"] = $"http://{_store?.Address}",
-            ["S3_LOGIN"] = S3rver.Secret,
+            ["BUCKET"] = MinioBucket.Name,
+            ["S3_ENDPOINT"] = _store?.Endpoint ?? "",
+            ["CREATE_SECRET"] = MinioBucket.CreateSecret,
         },
         TimeSpan.FromMinutes(6));
 }

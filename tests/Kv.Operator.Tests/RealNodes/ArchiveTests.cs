@@ -28,7 +28,7 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
     public async Task A_cluster_is_restored_in_place_after_a_deletion_and_after_losing_all_volumes()
     {
         using var folder = new TempDirectory();
-        using S3rver store = await S3rver.StartAsync(host: RealCluster.Gateway!);
+        await using MinioBucket store = await MinioBucket.StartAsync();
         await using ScenarioCluster cluster = await ScenarioCluster.CreateNamedAsync(
             Site, "demo", spec => (spec.Replicas, spec.Tls) = (1, new TlsSpec { Client = new() }));
         await TrustAsync(cluster);
@@ -40,8 +40,7 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
             folder,
             [
                 "age-keygen -o $IDENTITY_FILE",
-                "kubectl create secret generic s3-access --from-literal=accessKeyId=S3RVER " +
-                    "--from-literal=secretAccessKey=S3RVER",
+                $"kubectl {MinioBucket.CreateSecret}",
                 .. DocCommand.On("docs/backup/archive.md"),
             ]);
         Assert.Equal(member, cluster.Pods.Single().Uid());
@@ -150,14 +149,14 @@ public sealed class ArchiveTests(ITestOutputHelper output) : RealNodeTest
         return true;
     });
 
-    private Task<string> RunAsync(S3rver store, TempDirectory folder, string[] commands) => DocShell.RunAsync(
+    private Task<string> RunAsync(MinioBucket store, TempDirectory folder, string[] commands) => DocShell.RunAsync(
         commands.Select(command => (command, command)),
         $$"""kubectl() { command kubectl --namespace {{Site.Space}} "$@"; }""",
         new Dictionary<string, string>
         {
             ["HOME"] = folder.Path,
             ["KUBECONFIG"] = RealCluster.Kubeconfig,
-            ["S3_ENDPOINT"] = $"http://{store.Address}",
+            ["S3_ENDPOINT"] = store.Endpoint,
             ["IDENTITY_FILE"] = folder["identity.txt"],
         },
         TimeSpan.FromMinutes(11));

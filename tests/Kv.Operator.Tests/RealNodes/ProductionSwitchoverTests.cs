@@ -32,18 +32,17 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
 
     private readonly TempDirectory _folder = new();
-    private readonly string _bucket = AddressAt(RealCluster.Gateway ?? "127.0.0.1");
     private readonly int _storePort = TestPorts.Next(IPAddress.Loopback);
     private readonly int _apiPort = TestPorts.Next(IPAddress.Loopback);
 
     [Fact]
     public async Task Writes_pause_for_under_30_seconds_and_an_API_server_goes_on()
     {
-        await using ServerProcess minio = await StartBucketAsync();
-        await using ScenarioCluster east = await CreateSiteAsync("east", isStandby: false);
+        await using MinioBucket minio = await StartBucketAsync();
+        await using ScenarioCluster east = await CreateSiteAsync("east", minio, isStandby: false);
         await east.UntilAsync(
             "be ready", now => ScenarioCluster.IsReady(now) && ScenarioCluster.IsTrue(now, "ArchiveReady"), Patience);
-        await using ScenarioCluster west = await CreateSiteAsync("west", isStandby: true);
+        await using ScenarioCluster west = await CreateSiteAsync("west", minio, isStandby: true);
         east.Trust = west.Trust = await SaveLoginAsync();
         long filled = await FillAsync(east);
         await using ServerProcess api = await StartApiServerAsync();
@@ -68,8 +67,6 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
     }
 
     public void Dispose() => _folder.Dispose();
-
-    private static string AddressAt(string host) => $"{host}:{TestPorts.Next(IPAddress.Parse(host))}";
 
     /// <summary>Writes to one key until the standby accepts that, which must have had the last acknowledged write.
     /// </summary>
@@ -121,28 +118,21 @@ public sealed class ProductionSwitchoverTests(ITestOutputHelper output) : RealNo
         return revision;
     }
 
-    private async Task<ServerProcess> StartBucketAsync()
+    private async Task<MinioBucket> StartBucketAsync()
     {
         await RunAsync(
             "age-keygen -o $HOME/identity",
-            "mkdir -p $HOME/objects/backups",
             "here create secret generic west-backup-identity --from-file=$HOME/identity",
-            $"here create secret generic s3-access --from-literal={{accessKeyId=tester,secretAccessKey={Password}}}");
-        return ServerProcess.Start(
-            "env",
-            [
-                "MINIO_ROOT_USER=tester", $"MINIO_ROOT_PASSWORD={Password}", "MINIO_BROWSER=off", "MINIO_UPDATE=off",
-                $"{await RunAsync("bash tests/tools/get-minio.sh")}/minio", "server", _folder["objects"],
-                "--address", _bucket, "--certs-dir", _folder["certs"], "--quiet",
-            ]);
+            $"here {MinioBucket.CreateSecret}");
+        return await MinioBucket.StartAsync();
     }
 
-    private async Task<ScenarioCluster> CreateSiteAsync(string name, bool isStandby)
+    private async Task<ScenarioCluster> CreateSiteAsync(string name, MinioBucket minio, bool isStandby)
     {
         KvClusterSpec spec = KubernetesYaml.Deserialize<V1KvCluster>(
             await File.ReadAllTextAsync(Path.Combine(ChartFiles.Cluster, "values-production.yaml"))).Spec;
         SnapshotDestination bucket = spec.Snapshots!.Destination;
-        (bucket.S3!.Bucket, bucket.S3.Endpoint, spec.DeletionProtection) = ("backups", $"http://{_bucket}", false);
+        (bucket.S3!.Bucket, bucket.S3.Endpoint, spec.DeletionProtection) = (MinioBucket.Name, minio.Endpoint, false);
         bucket.Encryption!.Recipients = [await RunAsync("age-keygen -y $HOME/identity")];
         spec.Resources!.Requests = new Dictionary<string, ResourceQuantity> { ["memory"] = "256Mi" }; // one machine
         if (isStandby)
