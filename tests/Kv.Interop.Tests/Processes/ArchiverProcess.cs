@@ -31,6 +31,8 @@ internal sealed class ArchiverProcess : IAsyncDisposable
         _output = new ProcessOutput(_process);
     }
 
+    public string Output => _output.Text;
+
     public Task<string> GetAsync(string path) => _http.GetStringAsync(new Uri(path, UriKind.Relative));
 
     /// <summary>Waits until the archive has a revision.</summary>

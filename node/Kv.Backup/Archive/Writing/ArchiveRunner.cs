@@ -6,9 +6,11 @@ namespace Kv.Backup;
 /// the upkeep, listing the timelines, and logging delays.</summary>
 public sealed class ArchiveRunner : IAsyncDisposable
 {
+    // System.CommandLine ends the process two seconds after a signal.
     private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
 
+    private readonly string _url;
     private readonly ArchiverOptions _options;
     private readonly LogArchiver _archiver;
     private readonly ArchiveUpkeep _upkeep;
@@ -18,6 +20,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
 
     public ArchiveRunner(ArchiveFolder folder, IArchiveSource source, ArchiverOptions options)
     {
+        _url = folder.Url;
         _options = options;
         _archiver = new LogArchiver(folder, source, options);
         _upkeep = new ArchiveUpkeep(_archiver, folder, source, options);
@@ -62,11 +65,27 @@ public sealed class ArchiveRunner : IAsyncDisposable
         await Task.WhenAll(jobs).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!cancellationToken.IsCancellationRequested)
             await first;
-        using var limit = new CancellationTokenSource(FlushLimit);
-        await _archiver.FlushAsync(limit.Token);
+        await FlushAsync();
     }
 
     public ValueTask DisposeAsync() => _archiver.DisposeAsync();
+
+    private async Task FlushAsync()
+    {
+        using var limit = new CancellationTokenSource(FlushLimit);
+        try
+        {
+            await _archiver.FlushAsync(limit.Token);
+        }
+        catch (Exception fault) when (IsExpected(fault) || fault is OperationCanceledException)
+        {
+            string cause =
+                limit.IsCancellationRequested ? $"no answer within {GoDuration.Format(FlushLimit)}" : fault.Message;
+            throw new CommandFailedException(
+                $"{_url} may lack the writes after revision {_archiver.Progress?.End.Mark.Revision} until an archiver "
+                + $"runs again, because the last write failed: {cause}");
+        }
+    }
 
     private async Task ArchiveAsync(CancellationToken cancellationToken)
     {
@@ -145,6 +164,9 @@ public sealed class ArchiveRunner : IAsyncDisposable
         }
     }
 
+    private static bool IsExpected(Exception fault) =>
+        fault is IOException or CommandFailedException or UnauthorizedAccessException or InvalidDataException;
+
     /// <returns>Why the step failed; null if it did not.</returns>
     private static async Task<string?> TryAsync(Func<CancellationToken, Task> step, CancellationToken token)
     {
@@ -154,8 +176,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
             await step(token);
             return null;
         }
-        catch (Exception fault) when (
-            fault is IOException or CommandFailedException or UnauthorizedAccessException or InvalidDataException)
+        catch (Exception fault) when (IsExpected(fault))
         {
             token.ThrowIfCancellationRequested();
             return fault.Message;
