@@ -38,6 +38,9 @@ public sealed class DraftFile : IDisposable
             return;
         }
 
+        // Two processes that start together can each take the other's draft for a leftover.
+        if (!Descriptors.IsAtPath(Content.SafeFileHandle, _path))
+            throw new IOException($"another process has deleted {_path}");
         var disk = new RealDisk();
         disk.Rename(_path, target);
         disk.SyncAncestor(UserFile.DirectoryOf(target)); // a drop box for backups may be writable but not readable

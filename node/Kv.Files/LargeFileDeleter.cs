@@ -27,11 +27,12 @@ public sealed class LargeFileDeleter
     }
 
     /// <summary>Deletes a file that the caller has opened exclusively, so no other process can take it over in the
-    /// meantime.</summary>
+    /// meantime. If the name already belongs to another file, that one stays.</summary>
     public static void Delete(FileStream file)
     {
         ArgumentNullException.ThrowIfNull(file);
-        File.Delete(file.Name);
+        if (Descriptors.IsAtPath(file.SafeFileHandle, file.Name))
+            File.Delete(file.Name);
         FreeIfUnshared(file);
     }
 

@@ -95,6 +95,10 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
         try
         {
             await FillAsync(draft, content, cancellationToken);
+
+            // Opening and locking are two steps. In between, the name may have passed to another writer's draft.
+            if (!Descriptors.IsAtPath(draft.SafeFileHandle, draft.Name))
+                throw new IOException($"could not write {path}: another process has deleted {draft.Name}");
         }
         catch
         {
@@ -168,7 +172,10 @@ public sealed class VolumeStore(TimeProvider clock) : IObjectStore
         {
             try
             {
-                return new FileStream("/" + key, FileMode.Open, access, share, bufferSize: 0, useAsync: true);
+                var file = new FileStream("/" + key, FileMode.Open, access, share, bufferSize: 0, useAsync: true);
+                if (File.Exists(file.Name))
+                    return file;
+                await file.DisposeAsync(); // It was deleted and truncated between opening and locking.
             }
             catch (IOException locked) when (locked.HResult == WouldBlock)
             {

@@ -104,4 +104,18 @@ public sealed class GoInputTests
         draft.Commit(folder["done"]);
         Assert.Equal(["done"], new RealDisk().List(folder.Path));
     }
+
+    [Fact]
+    public void A_draft_that_was_replaced_is_not_committed()
+    {
+        using var folder = new TempDirectory();
+        File.WriteAllText(folder["backup"], "whole");
+        using var draft = new DraftFile(folder["part"]);
+        draft.Delete();
+        using var other = new DraftFile(folder["part"]);
+
+        Assert.Throws<IOException>(() => draft.Commit(folder["backup"]));
+
+        Assert.Equal("whole", File.ReadAllText(folder["backup"]));
+    }
 }

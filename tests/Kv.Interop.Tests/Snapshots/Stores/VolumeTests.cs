@@ -86,6 +86,22 @@ public sealed class VolumeTests(VolumeServer server) : StoreTests<VolumeServer>(
         Assert.Equal([1], await store.ReadAsync(Key));
     }
 
+    [Fact]
+    public async Task A_writer_neither_publishes_nor_deletes_a_draft_that_has_replaced_its_own()
+    {
+        using IObjectStore store = Server.Open();
+        string draft = $"/{Folder}.one.db.partial";
+
+        await Assert.ThrowsAsync<IOException>(() => store.CreateAsync(Key, [1], () =>
+        {
+            File.Delete(draft);
+            return File.WriteAllTextAsync(draft, "unfinished");
+        }));
+
+        Assert.Null(await store.ReadAsync(Key));
+        Assert.Equal("unfinished", await File.ReadAllTextAsync(draft));
+    }
+
     /// <summary>A library that delays every write to a file, and the one after the first mebibyte much longer.
     /// </summary>
     private static async Task<string> SlowWritesAsync(BackupTool tool, int seconds)
