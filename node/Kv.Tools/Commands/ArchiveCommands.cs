@@ -54,8 +54,8 @@ public sealed class ArchiveCommands
                 return opened;
             });
             int exit = print(parsed, TableOf(parts));
-            return archive.Windows.Select(each => each.Damage ?? each.Loss).Prepend(archive.Contents.NewestLoss)
-                .FirstOrDefault(each => each is not null) is { } damage ? throw damage : exit;
+            return archive.Windows.Select(each => each.Damage ?? each.Loss).Append(archive.Contents.NewestLoss)
+                .LastOrDefault(each => each is not null) is { } damage ? throw damage : exit;
         });
     }
 

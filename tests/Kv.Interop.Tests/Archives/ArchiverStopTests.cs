@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Kv.Interop.Tests.Processes;
 using Kv.Interop.Tests.Snapshots.Stores;
+using Microsoft.AspNetCore.Http;
 
 namespace Kv.Interop.Tests.Archives;
 
@@ -37,8 +38,45 @@ public sealed class ArchiverStopTests(MinioServer server) : IClassFixture<MinioS
         Assert.Equal(3, await RestoreAsync(tool));
     }
 
-    private ArchiverProcess Start(BackupTool tool, string? service) =>
-        new([$"--endpoints={tool.Endpoint}", $"--to={_url}", .. server.Flags(service: service)], tool.Variables);
+    [Fact]
+    public async Task A_base_whose_upload_hangs_does_not_delay_the_stop()
+    {
+        await using BackupTool tool = await BackupTool.StartAsync(server, mebibytes: 9);
+        await using StoreProxy proxy = await StoreProxy.StartAsync(server.Address, seed: 1);
+        await using ArchiverProcess archiver = Start(tool, proxy.Url, "--base-interval=1s");
+        await archiver.UntilAsync(revision: 10);
+        Task held = HoldAsync(proxy, request => request.Query.ContainsKey("uploadId"), keepsHanging: true);
+        await tool.PutAsync("last", [1]);
+        await held;
+
+        Assert.Equal(0, await archiver.StopAsync());
+    }
+
+    [Fact]
+    public async Task A_bucket_that_hangs_is_no_error_if_it_has_every_write()
+    {
+        await using BackupTool tool = await BackupTool.StartAsync(server);
+        await using StoreProxy proxy = await StoreProxy.StartAsync(server.Address, seed: 1);
+        await using ArchiverProcess archiver = Start(tool, proxy.Url);
+        await archiver.UntilAsync(revision: 2);
+        await archiver.UntilAsync(await tool.PutAsync("last", [1]));
+        await HoldAsync(proxy, request => request.Method == "PUT", keepsHanging: true);
+
+        Assert.Equal(0, await archiver.StopAsync());
+    }
+
+    /// <summary>Leaves the next matching request unanswered, and completes when it arrives.</summary>
+    private static Task HoldAsync(StoreProxy proxy, Predicate<HttpRequest> matches, bool keepsHanging)
+    {
+        var held = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        proxy.OnRequest = request => matches(request) && (held.TrySetResult() || keepsHanging)
+            ? new TaskCompletionSource().Task.WaitAsync(request.HttpContext.RequestAborted)
+            : Task.CompletedTask;
+        return held.Task.WaitAsync(TimeSpan.FromMinutes(1));
+    }
+
+    private ArchiverProcess Start(BackupTool tool, string? service, params string[] flags) => new(
+        [$"--endpoints={tool.Endpoint}", $"--to={_url}", .. server.Flags(service: service), .. flags], tool.Variables);
 
     private async Task<(int Code, string Output)> StopWhileUploadingRevision3Async(BackupTool tool, bool keepsHanging)
     {
@@ -46,13 +84,9 @@ public sealed class ArchiverStopTests(MinioServer server) : IClassFixture<MinioS
         await using ArchiverProcess archiver = Start(tool, proxy.Url);
         await archiver.UntilAsync(revision: 2);
         byte[] value = StoreContent.Random(100_000);
-        var held = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        proxy.OnRequest = request => request.ContentLength > value.Length && (held.TrySetResult() || keepsHanging)
-            ? new TaskCompletionSource().Task.WaitAsync(request.HttpContext.RequestAborted)
-            : Task.CompletedTask;
-
+        Task held = HoldAsync(proxy, request => request.ContentLength > value.Length, keepsHanging);
         Assert.Equal(3, await tool.PutAsync("last", value));
-        await held.Task.WaitAsync(TimeSpan.FromMinutes(1));
+        await held;
         return (await archiver.StopAsync(), archiver.Output);
     }
 

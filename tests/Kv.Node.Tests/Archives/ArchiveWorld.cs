@@ -66,6 +66,8 @@ internal sealed class ArchiveWorld : IAsyncDisposable
         await TryAsync(Archiver(archiver).Upkeep.StepAsync);
     }
 
+    public Task FlushAsync(int archiver = 0) => Archiver(archiver).Log.FlushAsync(Token);
+
     /// <summary>Ends an archiver without a word. Its next step starts a new one.</summary>
     public async Task KillAsync(int archiver = 0)
     {

@@ -1,6 +1,7 @@
 using Kv.Backup;
 using Kv.Files.Log;
 using Kv.Node.Tests.Replication;
+using Kv.Primitives;
 using Kv.Raft;
 using Kv.Replication;
 
@@ -57,6 +58,45 @@ public sealed class ArchiverTests
         await world.CatchUpAsync();
 
         Assert.Equal(before + 2, world.Progress.End.Segment);
+    }
+
+    [Fact]
+    public async Task The_last_write_has_all_that_was_read_even_if_another_archiver_has_taken_its_name()
+    {
+        await using var world = new ArchiveWorld();
+        await world.CatchUpAsync();
+        await world.FlushAsync();
+        long before = world.Progress!.End.Segment;
+        world.Cluster.Stepped.Put(world.Cluster.Leader!, "first", "v");
+        await world.StepAsync(archiver: 1);
+        await world.FlushAsync(archiver: 1);
+        world.Cluster.Stepped.Put(world.Cluster.Leader!, "second", "v");
+        await world.StepAsync();
+        Assert.Equal(before, world.Progress.End.Segment);
+        long stored = (await world.RestoreAsync(new RestoreTarget())).Revision;
+
+        await world.FlushAsync();
+
+        Assert.Equal(stored + 1, (await world.RestoreAsync(new RestoreTarget())).Revision);
+    }
+
+    [Fact]
+    public async Task The_error_for_a_damaged_end_names_a_target_that_restores()
+    {
+        await using var world = new ArchiveWorld();
+        await world.CatchUpAsync();
+        await world.RestoreInPlaceAsync(new RestoreTarget());
+        await world.CatchUpAsync();
+        Write(world.Cluster, 3);
+        await world.CatchUpAsync();
+        string next = world.Folder.SegmentKey(world.Progress!.Timeline.Id, world.Progress.End.Segment + 1);
+        await world.Store.CreateAsync(next, StoredObject.NoMetadata, Stream.Null, CancellationToken.None);
+        long last = world.Cluster.Revision;
+
+        var fault = await Assert.ThrowsAsync<CommandFailedException>(() => world.RestoreAsync(new RestoreTarget()));
+
+        Assert.Contains($"name timeline 2 and revision {last};", fault.Message, StringComparison.Ordinal);
+        Assert.Equal(last, (await world.RestoreAsync(new RestoreTarget { Timeline = 2, Revision = last })).Revision);
     }
 
     [Fact]

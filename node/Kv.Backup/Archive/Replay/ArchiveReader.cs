@@ -137,7 +137,11 @@ public sealed class ArchiveReader
     private void CheckEnd(RestoreTarget target, TimelineWindow window, Action<string> warn)
     {
         if (window.Damage is not null)
-            throw Unreachable("the end of the log is damaged");
+        {
+            string rest = $"timeline {window.Timeline.Number} and revision {window.Until.Revision}";
+            throw Unreachable($"the end of the log is damaged; to restore what is left, name {rest}", window);
+        }
+
         if (!IsBehind(target))
             return;
         string end = DescribeEnd(window, reached: 0);

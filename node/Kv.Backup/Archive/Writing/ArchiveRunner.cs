@@ -55,30 +55,47 @@ public sealed class ArchiveRunner : IAsyncDisposable
     public async Task RunAsync(Func<CancellationToken, Task>? beside, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task archiving = ArchiveAsync(stop.Token);
         Task[] jobs =
         [
-            ArchiveAsync(stop.Token), HoldAsync(stop.Token), KeepUpAsync(stop.Token), ListAsync(stop.Token),
+            archiving, HoldAsync(stop.Token), KeepUpAsync(stop.Token), ListAsync(stop.Token),
             WatchAsync(stop.Token), .. beside is null ? [] : new[] { beside(stop.Token) },
         ];
         Task first = await Task.WhenAny(jobs);
         await stop.CancelAsync();
-        await Task.WhenAll(jobs).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!cancellationToken.IsCancellationRequested)
+        {
+            await Task.WhenAll(jobs).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await first;
-        await FlushAsync();
+        }
+
+        // The last write must not wait for the other jobs. Aborting the upload of a base can take minutes.
+        using var limit = new CancellationTokenSource(FlushLimit);
+        try
+        {
+            await FlushAsync(archiving, limit.Token);
+        }
+        finally
+        {
+            await Task.WhenAll(jobs).WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     public ValueTask DisposeAsync() => _archiver.DisposeAsync();
 
-    private async Task FlushAsync()
+    private async Task FlushAsync(Task archiving, CancellationToken limit)
     {
-        using var limit = new CancellationTokenSource(FlushLimit);
+        await archiving.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        bool hasNews = _archiver.HasNews;
         try
         {
-            await _archiver.FlushAsync(limit.Token);
+            // A write to a hung volume blocks its thread.
+            await Task.Run(() => _archiver.FlushAsync(limit), limit).WaitAsync(limit);
         }
         catch (Exception fault) when (IsExpected(fault) || fault is OperationCanceledException)
         {
+            if (!hasNews)
+                return;
             string cause =
                 limit.IsCancellationRequested ? $"no answer within {GoDuration.Format(FlushLimit)}" : fault.Message;
             throw new CommandFailedException(

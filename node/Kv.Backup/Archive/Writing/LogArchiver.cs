@@ -62,6 +62,9 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     /// <summary>Null if all clocks agree. Thread-safe.</summary>
     public string? ClockProblem => _clockProblem;
 
+    /// <summary>Whether it has read changes that are not stored yet.</summary>
+    public bool HasNews => _progress is not null && (_segment.HasNews || _segment.HasNewSeal);
+
     /// <summary>Does one step: opens the timeline, stores a segment, connects to a member, or reads a batch. After a
     /// failure, call it again.</summary>
     public async Task StepAsync(CancellationToken cancellationToken)
@@ -89,9 +92,23 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         }
     }
 
-    /// <summary>Stores what has been read.</summary>
-    public Task FlushAsync(CancellationToken cancellationToken) =>
-        _timeline is not null && !_segment.IsEmpty ? StoreAsync(cancellationToken) : Task.CompletedTask;
+    /// <summary>Stores what has been read. If another archiver has taken the segment's name for fewer entries, it reads
+    /// the rest again.</summary>
+    public async Task FlushAsync(CancellationToken cancellationToken)
+    {
+        if (!HasNews && (_timeline is null || _segment.IsEmpty))
+            return;
+        (string id, ulong wanted) = (_progress!.Timeline.Id, _segment.Collected.Last);
+        do
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            bool hasAll = _timeline is not null && _segment.Collected.Last >= wanted;
+            await (hasAll ? StoreAsync(cancellationToken) : StepAsync(cancellationToken));
+            if (_progress.Timeline.Id != id)
+                throw new IOException("the timeline has ended");
+        }
+        while (_segment.Stored.Last < wanted);
+    }
 
     /// <summary>Tells the members how much of their log is still needed. Thread-safe.</summary>
     public async Task RenewHoldsAsync(CancellationToken cancellationToken) =>
