@@ -181,10 +181,14 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
         _home.Dispose();
     }
 
-    /// <summary>Keeps only the bucket, the key and the saved values.</summary>
+    /// <summary>Keeps only the bucket, the key and the saved values. The first attempt names a wrong timeline.
+    /// </summary>
     private async Task MustSurviveDisasterAsync()
     {
+        const string Timeline = "--set spec.bootstrap.fromSnapshot.archive.timeline";
         string[] page = DocCommand.On(DisasterTests.Page);
+        string[] helm = [.. page.Where(command => command.Contains(DisasterTests.WithChart, Ordinal))];
+        Assert.Equal(2, helm.Length);
         string output = await RunAsync(
         [
             "last=$(kubectl kv ctl demo -n prod put /last write -w json | jq .header.revision)",
@@ -192,7 +196,9 @@ public sealed class ReleaseFolderTests(BuiltRelease release) : IClassFixture<Bui
             RemoveCluster,
             "IDENTITY_FILE=backup-key.txt",
             .. page.Where(command => command.StartsWith("kubectl create", Ordinal)),
-            page.Single(command => command.StartsWith(DisasterTests.WithChart, Ordinal)),
+            $"{helm[0]} {Timeline}=7",
+            "kubectl wait -n prod --for=condition=Degraded kvc/demo --timeout=3m",
+            $"{helm[1]} {Timeline}=1",
             "kubectl wait -n prod --for=condition=Ready kvc/demo --timeout=5m",
             DocCommand.On(Page)[^1],
             "kubectl get -n prod kvc/demo -o json | jq -e '.spec.bootstrap == null'",

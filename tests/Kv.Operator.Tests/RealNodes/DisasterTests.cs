@@ -14,8 +14,8 @@ public sealed class DisasterTests : IAsyncLifetime
 {
     public const string Page = "docs/backup/disaster.md";
 
-    /// <summary>The page's alternative for the values for production, which ReleaseFolderTests runs.</summary>
-    public const string WithChart = "helm install demo ";
+    /// <summary>Marks the page's commands for the production values, which ReleaseFolderTests runs.</summary>
+    public const string WithChart = " demo kv-cluster-";
 
     private const string ReadAll = "kubectl exec -n prod demo-0 -- etcdctl get '' --prefix";
 
@@ -38,8 +38,7 @@ public sealed class DisasterTests : IAsyncLifetime
         _store = await S3rver.StartAsync(host: RealCluster.Gateway!);
         string[] page =
         [
-            .. DocCommand.On(Page).Where(command => !command.StartsWith(WithChart, Ordinal)).Select(command => command
-
+            .. DocCommand.On(Page).Where(command => !command.Contains(WithChart, Ordinal)).Select(command => command
                 .Replace("REGISTRY", "localhost", Ordinal).Replace("VERSION", Releases.Current, Ordinal)),
         ];
         await RunAsync(
