@@ -18,6 +18,9 @@ public static unsafe class Crc32C
     // Element n moves a checksum past n + 1 words. It is x^(64n + 31), and reducing the product adds the other 33.
     private static readonly uint[] Factors = TabulateFactors();
 
+    // Element 256p + d moves a checksum past d * 256^p bytes.
+    private static readonly uint[] LengthFactors = TabulateLengthFactors();
+
     private interface IProcessor
     {
         static abstract ulong Add(ulong crc, ulong word);
@@ -33,6 +36,15 @@ public static unsafe class Crc32C
     // Use the intrinsics directly: under native AOT, BitOperations checks the CPU's features for every word.
     public static uint Append(uint crc, ReadOnlySpan<byte> data) =>
         Sse42.X64.IsSupported && Pclmulqdq.IsSupported ? Append<X64>(crc, data, Factors) : AppendPortably(crc, data);
+
+    /// <summary>Returns the checksum of two consecutive pieces, from their own checksums. Appending n bytes multiplies
+    /// the first checksum by x^(8n), modulo the polynomial.</summary>
+    public static uint Join(uint first, uint second, long secondBytes)
+    {
+        for (int place = 0; secondBytes != 0; place++, secondBytes >>= 8)
+            first = Multiply(first, LengthFactors[(place << 8) + (secondBytes & 0xFF)]);
+        return first ^ second;
+    }
 
     internal static uint AppendPortably(uint crc, ReadOnlySpan<byte> data) => Append<Portable>(crc, data, Factors);
 
@@ -84,6 +96,37 @@ public static unsafe class Crc32C
         for (int index = 1; index < factors.Length; index++)
             factors[index] = BitOperations.Crc32C(factors[index - 1], 0UL);
         return factors;
+    }
+
+    private static uint[] TabulateLengthFactors()
+    {
+        const uint One = 1u << 31;
+        uint[] factors = new uint[sizeof(long) << 8];
+        uint step = One >> 8;
+        for (int place = 0; place < sizeof(long); place++)
+        {
+            uint factor = One;
+            for (int digit = 0; digit <= byte.MaxValue; digit++)
+            {
+                factors[(place << 8) + digit] = factor;
+                factor = Multiply(factor, step);
+            }
+
+            step = factor;
+        }
+
+        return factors;
+    }
+
+    private static uint Multiply(uint left, uint right) =>
+        Sse42.X64.IsSupported && Pclmulqdq.IsSupported ? Multiply<X64>(left, right) : Multiply<Portable>(left, right);
+
+    // The product's low half holds the powers from x^32 up, which the CRC instruction reduces.
+    private static uint Multiply<T>(uint left, uint right)
+        where T : struct, IProcessor
+    {
+        ulong product = T.Multiply(left, right) << 1;
+        return (uint)(T.Add(0UL, product << 32) ^ (product >> 32));
     }
 
     private readonly struct X64 : IProcessor

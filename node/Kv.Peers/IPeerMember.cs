@@ -56,7 +56,7 @@ public interface IPeerMember
         NodeId id, string token, CancellationToken cancellationToken);
 
     /// <summary>Returns the key hash at a revision. Errors are returned as 400 with the error text.</summary>
-    ValueTask<PeerResult<PeerHash>> HashAsync(long revision, CancellationToken cancellationToken);
+    ValueTask<PeerResult<PeerHash>> HashAsync(long revision, HashSource source, CancellationToken cancellationToken);
 
     /// <summary>Handles a lease renewal forwarded by a follower and returns the TTL in seconds. Errors: 404 <c>lease
     /// not found</c>, 408 <c>waiting for node to catch up its applied index has timed out</c>, otherwise 400.
@@ -100,6 +100,9 @@ public static class PeerResult
 /// <param name="HashRevision">The last revision that the hash covers.</param>
 public readonly record struct PeerHash(long CurrentRevision, uint Hash, long CompactRevision, long HashRevision)
 {
+    /// <summary>The field of a request that asks for <see cref="HashSource.Memory"/>. etcd ignores it.</summary>
+    internal const string SkipFileCheck = "skip_file_check";
+
     /// <summary>Whether the member's database came from a peer, and has not been compared since. etcd never says so.
     /// </summary>
     public bool IsCopy { get; init; }

@@ -44,7 +44,8 @@ public sealed record PeerTransportOptions
     /// waits.</summary>
     public TimeSpan SnapshotStallTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long the peer may take to store a snapshot after the last byte is sent.</summary>
+    /// <summary>How long the peer may take to store and check a snapshot after the last byte is sent, for every
+    /// started GiB.</summary>
     public TimeSpan SnapshotAnswerTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Called with the activity and the exception if a request or a snapshot finds corrupt data.</summary>

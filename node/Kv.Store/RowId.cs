@@ -18,6 +18,10 @@ internal readonly record struct RowId(long Main, int Sub, uint Checksum)
         return new RowId(revision.Main, (int)revision.Sub, ChecksumOf(key, value));
     }
 
+    /// <inheritdoc cref="RowChecksum.AppendRow"/>
+    public uint AppendTo(uint crc, int keyBytes, int valueBytes) =>
+        RowChecksum.AppendRow(crc, Seed, Checksum, keyBytes, valueBytes);
+
     public static uint ChecksumOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         RowChecksum.TermOf(Seed, key, value, isBucket: false);
 }

@@ -47,9 +47,12 @@ internal sealed unsafe class CommittedState
     /// <summary>Sees each page before <see cref="Locate"/> touches it.</summary>
     public Action<PageId>? Probe { get; private init; }
 
+    /// <summary>The same tree without the <see cref="Probe"/>. It is valid while this state is pinned.</summary>
+    public CommittedState Unprobed { get => field ?? this; private init; }
+
     /// <summary>Returns the same tree with a <see cref="Probe"/>. The caller unpins it, and pins this state meanwhile.
     /// </summary>
-    public CommittedState With(Action<PageId> probe) => new(_path, Meta, _view) { Probe = probe };
+    public CommittedState With(Action<PageId> probe) => new(_path, Meta, _view) { Probe = probe, Unprobed = Unprobed };
 
     public bool TryPin()
     {

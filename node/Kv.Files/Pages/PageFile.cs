@@ -20,7 +20,7 @@ public sealed class PageFile : IDisposable
     private readonly Defragmenter _defragmenter;
     private CommittedState _current;
     private WriteTransaction? _writing;
-    private RowCheck? _scrub;
+    private ScrubPass? _scrub;
     private int _newestSlot;
     private long _inUseBytes;
     private int _openReadCount;
@@ -34,12 +34,9 @@ public sealed class PageFile : IDisposable
         _options = options;
         _file = new MappedFile(file, options);
         var stored = new CommittedState(file.Path, meta, _file.View);
-
-        // If the file fits in memory, the kernel's large reads load it with the fewest I/Os.
-        bool isLarge = meta.Length > options.CacheBytes;
-        if (isLarge)
+        if (options.CacheBytes is not null)
             _file.AdviseRandom();
-        _current = PageProbe.Guard(_file, stored, loadsAround: !isLarge);
+        _current = PageProbe.Guard(_file, stored);
         stored.Unpin();
         FreePages free = options.ReadOnly ? new FreePages() : Scan(loader);
         _pool = new PagePool(_current, free);
@@ -137,8 +134,8 @@ public sealed class PageFile : IDisposable
         Invariant.Require(_writing is null);
         ReadTransaction read = BeginRead();
         if (_scrub is null or { HasGap: true })
-            _scrub = new RowCheck(state => BeginRead(PageProbe.Guard(_file, state, loadsAround: false)));
-        var step = new ScrubStep(this, read, _scrub);
+            _scrub = new ScrubPass(read.State.Meta);
+        var step = new ScrubStep(_file, read, _scrub);
         if (step.IsLast)
             _scrub = null;
         return step;
@@ -198,8 +195,6 @@ public sealed class PageFile : IDisposable
 
     internal int ReadRaw(long offset, Span<byte> destination) => _file.Read(offset, destination);
 
-    internal int ReadUncached(long offset, Span<byte> destination) => _file.ReadUncached(offset, destination);
-
     internal void RollBack(WriteTransaction transaction)
     {
         Invariant.Require(_writing == transaction);
@@ -245,7 +240,7 @@ public sealed class PageFile : IDisposable
         _pool.Publish(next, transaction.Freed);
         if (transaction.Ledger.IsCorrected)
             _scrub = null; // the pass may have added up the damage that is gone now
-        _scrub?.Expect(transaction.Ledger.UnreadChange);
+        _scrub?.OnFreed(_current, transaction.Freed);
         _newestSlot = meta.Slot;
         _writing = null;
         Volatile.Write(ref _current, next);
@@ -288,7 +283,7 @@ public sealed class PageFile : IDisposable
         ulong id = _current.Id + 1;
         if ((int)(id % 2) == _newestSlot)
             id++;
-        _writing = new WriteTransaction(this, _current, id, _memory, _scrub)
+        _writing = new WriteTransaction(this, _current, id, _memory)
         {
             IsDefragmenting = isDefragmenting,
             Observer = isDefragmenting ? null : _options.Observer,
@@ -319,10 +314,12 @@ public sealed class PageFile : IDisposable
         CommittedState stored = _current;
         try
         {
-            var scan = new OpeningScan(stored, loader);
-            scan.Run();
-            if (!_options.AcceptsRows && stored.Meta.RowSum is { } expected && expected != scan.Sum)
-                CorruptDataException.Throw(stored.Path, WrongRows);
+            FilePassResult scan = _options.EarlierPass
+                ?? new FilePass(stored, new() { Loader = loader, OnProgress = _options.OnOpening }).Finish();
+            if (scan.Meta != stored.Meta)
+                CorruptDataException.Throw(stored.Path, "the file has changed since it was checked");
+            if (!_options.AcceptsRows)
+                scan.RequireSoundRows();
             FreePages free = scan.Unreachable;
             if (stored.Meta.FreeList != PageId.None)
             {
@@ -330,8 +327,6 @@ public sealed class PageFile : IDisposable
                 StoredFreeList.Load(stored, free.Add);
             }
 
-            if (_options.CacheBytes is not null)
-                _file.AdviseRandom();
             ulong sequence = RowChecksum.Encode(scan.Sum, stored.Id);
             _current = new CommittedState(stored.Path, stored.Meta with { Sequence = sequence }, _file.View);
             return free;

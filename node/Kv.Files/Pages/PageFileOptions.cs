@@ -30,6 +30,13 @@ public sealed record PageFileOptions
 
     public ICommitObserver? Observer { get; init; }
 
+    /// <summary>Called with the size of each page that is checked while the file opens.</summary>
+    public Action<long>? OnOpening { get; init; }
+
+    /// <summary>A pass over this very file, so that opening it needs none, and loads no rows. It can be used once.
+    /// </summary>
+    public FilePassResult? EarlierPass { get; init; }
+
     /// <summary>Takes the rows as they are, even if they do not match the file's checksum.</summary>
     public bool AcceptsRows { get; init; }
 

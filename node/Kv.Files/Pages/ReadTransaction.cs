@@ -5,9 +5,13 @@ namespace Kv.Files.Pages;
 /// </summary>
 public sealed class ReadTransaction : IDisposable
 {
+    // A snapshot's check first falls behind, while it reads the branches. It catches up at a limited pace, because the
+    // receiver gives up on a stream that pauses.
+    private const int BytesPerCheckedPage = 1024;
+
     private readonly PageFile _file;
     private CommittedState? _state;
-    private RowCheck? _snapshotCheck;
+    private FilePass? _snapshotCheck;
 
     internal ReadTransaction(PageFile file, CommittedState state)
     {
@@ -31,12 +35,16 @@ public sealed class ReadTransaction : IDisposable
 
     public bool TryOpenBucket(ReadOnlySpan<byte> name, out Bucket bucket) => Root.TryOpenBucket(name, out bucket);
 
+    /// <summary>Reads all pages once, in the order of the file. The caller judges the rows by the result.</summary>
+    /// <exception cref="CorruptDataException">The structure of the file is damaged.</exception>
+    public FilePassResult RunPass(FilePassOptions options) => new FilePass(State, options).Finish();
+
     /// <summary>Reads all rows, and compares them with the file's checksum. Returns false if that is not known.
     /// </summary>
     /// <exception cref="CorruptDataException">The file is damaged.</exception>
     public bool CheckRows()
     {
-        RowCheck.Run(this);
+        RunPass(new FilePassOptions()).RequireSoundRows();
         return State.Meta.RowSum is not null;
     }
 
@@ -68,9 +76,7 @@ public sealed class ReadTransaction : IDisposable
         if (filled < requested)
             CorruptDataException.Throw($"{State.Path}, offset {offset + filled}", "the file is truncated");
 
-        _snapshotCheck ??= new RowCheck(this);
-        while (!_snapshotCheck.IsComplete && (_snapshotCheck.Bytes < offset || offset + filled == meta.Length))
-            _snapshotCheck.Step(State);
+        CheckSnapshot(offset + filled, pagesMax: 1 + (filled / BytesPerCheckedPage));
         return filled;
     }
 
@@ -79,5 +85,19 @@ public sealed class ReadTransaction : IDisposable
         var state = Interlocked.Exchange(ref _state, null);
         if (state is not null)
             _file.EndRead(state);
+    }
+
+    // The check stays beside the stream, so each page comes from the disk once for both.
+    private void CheckSnapshot(long until, int pagesMax)
+    {
+        _snapshotCheck ??= new FilePass(State, new FilePassOptions());
+        if (until == Bytes)
+        {
+            _snapshotCheck.Finish().RequireSoundRows();
+            return;
+        }
+
+        for (int pages = 0; pages < pagesMax && _snapshotCheck.Position < until; pages++)
+            _snapshotCheck.Step();
     }
 }

@@ -13,6 +13,8 @@ namespace Kv.Files.Pages;
 public static class RowChecksum
 {
     private const uint Format = 0x6B76_0001;
+    private const uint Mixer = 0x9E37_79B1;
+    private const uint MixerInverse = 0x0E8B_2F51;
 
     internal static ulong Encode(uint? sum, ulong transactionId) =>
         sum is { } known ? ((ulong)StampOf(transactionId) << 32) | known : 0;
@@ -32,9 +34,25 @@ public static class RowChecksum
             crc = isBucket ? crc : Crc32C.Append(crc, value);
 
             // A CRC is linear, so the same flipped bit in two rows would cancel out too often without this mixing.
-            crc = (crc ^ (crc >> 16)) * 0x9E37_79B1;
-            crc = (crc ^ (crc >> 15)) * 0x9E37_79B1;
+            crc = (crc ^ (crc >> 16)) * Mixer;
+            crc = (crc ^ (crc >> 15)) * Mixer;
             return crc ^ (crc >> 16);
+        }
+    }
+
+    /// <summary>Continues a <see cref="Crc32C"/> with the key and value of a row, of which only the term and the
+    /// lengths are known. That works because a term is a CRC of the same bytes, and its mixing can be undone.</summary>
+    public static uint AppendRow(uint crc, uint seed, uint term, int keyBytes, int valueBytes)
+    {
+        unchecked
+        {
+            uint ofRow = (term ^ (term >> 16)) * MixerInverse;
+            ofRow = (ofRow ^ (ofRow >> 15) ^ (ofRow >> 30)) * MixerInverse;
+            ofRow ^= ofRow >> 16;
+
+            // The row's CRC began with this value instead of 0. Joining the value in a second time cancels it.
+            uint start = seed ^ (uint)keyBytes;
+            return Crc32C.Join(crc ^ start, ofRow, (long)keyBytes + valueBytes);
         }
     }
 

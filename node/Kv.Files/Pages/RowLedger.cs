@@ -1,14 +1,13 @@
 namespace Kv.Files.Pages;
 
 /// <summary>What a write transaction changes in the file's <see cref="RowChecksum"/>.</summary>
-/// <param name="scrub">The pass that is in progress, if there is one.</param>
-internal sealed class RowLedger(RowCheck? scrub)
+internal sealed class RowLedger
 {
     /// <summary>Null if it is not known.</summary>
     public uint? Change { get; private set; } = 0;
 
-    /// <summary>The part of the change that is in rows that the pass has yet to read.</summary>
-    public uint? UnreadChange { get; private set; } = 0;
+    /// <summary>The term of the row that was put last.</summary>
+    public uint LastAdded { get; private set; }
 
     /// <summary>The sum of the terms of the rows that were deleted or replaced, as they were found.</summary>
     public uint Removed { get; private set; }
@@ -21,35 +20,30 @@ internal sealed class RowLedger(RowCheck? scrub)
         IsCorrected |= difference != 0;
     }
 
-    public Account Open(ReadOnlySpan<byte> bucket) =>
-        new(this, RowChecksum.SeedOf(bucket), scrub?.UnreadOf(bucket), bucket.IsEmpty);
+    public Account Open(ReadOnlySpan<byte> bucket) => new(this, RowChecksum.SeedOf(bucket), bucket.IsEmpty);
 
     /// <summary>The changes of one bucket.</summary>
-    internal sealed class Account(RowLedger ledger, uint seed, RowSlice? unread, bool isRoot)
+    internal sealed class Account(RowLedger ledger, uint seed, bool isRoot)
     {
         /// <summary>Null for a bucket inside a top-level bucket. etcd has none, and their rows are not summed.
         /// </summary>
         public Account? OpenNested(ReadOnlySpan<byte> name) => isRoot ? ledger.Open(name) : null;
 
-        public void OnAdded(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBucket) =>
-            Add(key, RowChecksum.TermOf(seed, key, value, isBucket));
+        public void OnAdded(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBucket)
+        {
+            ledger.LastAdded = RowChecksum.TermOf(seed, key, value, isBucket);
+            ledger.Change = unchecked(ledger.Change + ledger.LastAdded);
+        }
 
         public void OnRemoved(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool isBucket)
         {
             uint term = RowChecksum.TermOf(seed, key, value, isBucket);
             ledger.Removed = unchecked(ledger.Removed + term);
-            Add(key, unchecked(0 - term));
+            ledger.Change = unchecked(ledger.Change - term);
 
             // Only tools delete a bucket. The next open computes the checksum again.
             if (isBucket && isRoot)
-                ledger.Change = ledger.UnreadChange = null;
-        }
-
-        private void Add(ReadOnlySpan<byte> key, uint term)
-        {
-            ledger.Change = unchecked(ledger.Change + term);
-            if (unread?.Contains(key) == true)
-                ledger.UnreadChange = unchecked(ledger.UnreadChange + term);
+                ledger.Change = null;
         }
     }
 }

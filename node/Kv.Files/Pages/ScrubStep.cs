@@ -1,112 +1,57 @@
-using System.Buffers;
-using static Kv.Files.Pages.PageLayout;
-
 namespace Kv.Files.Pages;
 
-/// <summary>A slice of a pass that reads a database file back from the disk. Each page is read past the page cache and
-/// compared with the mapped one, whose rows are then compared with the checksum. Run it once, on any thread, before the
-/// next step is taken.</summary>
+/// <summary>A step of a <see cref="ScrubPass"/>. It reads a slice of the file past the page cache, compares each page
+/// with the mapped one, and checks the rows. Run it once, on any thread, before the next step is taken.</summary>
 public sealed class ScrubStep
 {
-    private const int PieceBytes = 64 * 1024;
-
-    // A read that fails or differs is repeated, because only a result that repeats says something about the file.
-    private const int ReadsMax = 3;
-
-    private readonly PageFile _file;
     private readonly ReadTransaction _read;
-    private readonly RowCheck _check;
-    private readonly RowSlice? _slice;
-    private long _bytes;
+    private readonly ScrubPass _pass;
+    private readonly ScrubSlice? _slice;
+    private readonly DiskReadBack _disk;
 
-    internal ScrubStep(PageFile file, ReadTransaction read, RowCheck check)
+    internal ScrubStep(MappedFile file, ReadTransaction read, ScrubPass pass)
     {
-        (_file, _read, _check) = (file, read, check);
-        _slice = check.IsComplete ? null : check.Take(read.State);
-        IsLast = check.IsComplete;
+        (_read, _pass) = (read, pass);
+        _disk = new DiskReadBack(file, read.State);
+        _slice = pass.Take();
+        IsLast = pass.IsAllTaken;
     }
 
     /// <summary>Whether this step completes the pass.</summary>
     public bool IsLast { get; }
 
+    /// <summary>Ends the first step of a pass, which can be long because it visits all branches.</summary>
+    public CancellationToken Cancellation { get; set; }
+
     /// <returns>The number of bytes read from the disk.</returns>
     /// <exception cref="CorruptDataException">The file is damaged.</exception>
     public long Run()
     {
-        using (_read)
-        {
-            if (IsLast)
-                CheckMetaPages();
-            if (_slice is not null)
-                _check.Read(_read.State, _slice, Compare);
-            return _bytes;
-        }
-    }
-
-    // One valid meta page is enough: a commit may be writing the other, and opening the file needs only one.
-    private void CheckMetaPages()
-    {
-        int pageSize = _read.State.Meta.PageSize;
-        byte[] pages = new byte[pageSize + Meta.Bytes];
-        for (int reads = 0; reads < ReadsMax; reads++)
-        {
-            Read(default, offset: 0, pages);
-            if (Meta.TryRead(pages, out _) || Meta.TryRead(pages.AsSpan(pageSize), out _))
-                return;
-        }
-
-        throw Differs(default, "neither meta page on the disk is valid");
-    }
-
-    private unsafe void Compare(PageId id)
-    {
-        CommittedState state = _read.State;
-        if (id.Value < FirstDataPage || id.Value >= state.Meta.HighWater)
-            return; // the caller reports it
-        byte[] piece = ArrayPool<byte>.Shared.Rent(PieceBytes);
+        CommittedState state = _read.State.With(_disk.Probe);
         try
         {
-            // The disk is read first, because a bad sector under the mapping would kill the process with SIGBUS.
-            long length = state.Meta.PageSize;
-            for (long done = 0; done < length;)
-            {
-                Span<byte> stored = piece.AsSpan(0, (int)Math.Min(PieceBytes, length - done));
-                long offset = ((long)id.Value * state.Meta.PageSize) + done;
-                Read(id, offset, stored);
-                Page page = state.GetPage(id);
-                var cached = new ReadOnlySpan<byte>(page.Start + done, stored.Length);
-                for (int reads = 1; !stored.SequenceEqual(cached); reads++)
-                {
-                    if (reads == ReadsMax)
-                        throw Differs(id, "the page on the disk differs from the one in memory");
-                    Read(id, offset, stored);
-                }
-
-                (length, done) = ((long)page.Bytes, done + stored.Length);
-            }
+            if (IsLast)
+                _disk.CheckMetaPages();
+            _pass.EndStep(state.Path, _slice is null ? _pass.Survey(state, Cancellation) : Check(state, _slice));
+            return _disk.Bytes;
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(piece);
+            state.Unpin();
+            _read.Dispose();
         }
     }
 
-    private void Read(PageId id, long offset, Span<byte> destination, int reads = 1)
+    private uint Check(CommittedState state, ScrubSlice slice)
     {
-        try
+        _disk.Compare(slice);
+        uint sum = 0;
+        foreach ((PageId id, UnreadLeaves? bucket) in slice.Pages)
         {
-            if (_file.ReadUncached(offset, destination) < destination.Length)
-                throw Differs(id, "the file is truncated");
-            _bytes += destination.Length;
+            if (bucket is not null)
+                sum = unchecked(sum + ScrubPass.Check(state, bucket, id));
         }
-        catch (IOException fault) when (LinuxCalls.IsBadSector(fault))
-        {
-            if (reads == ReadsMax)
-                throw new UnreadablePageException(_read.Path, id, fault).Damage;
-            Read(id, offset, destination, reads + 1);
-        }
-    }
 
-    private CorruptDataException Differs(PageId id, string finding) =>
-        new($"{_read.Path}, page {id}", finding) { MayBeCached = true };
+        return sum;
+    }
 }

@@ -16,6 +16,7 @@ internal sealed class Verifier
     private readonly CommittedState _state;
     private readonly Mark[] _marks;
     private readonly List<PageFault> _faults = [];
+    private PageId _lastPassed;
     private long _freeCount;
     private long _bucketCount;
     private long _keyCount;
@@ -36,21 +37,54 @@ internal sealed class Verifier
 
     public static VerifyReport Run(PageFile file, ReadTransaction read, bool knowsFree)
     {
-        CommittedState state = read.State;
-        var verifier = new Verifier(file, state);
-        verifier.CheckMetaPages();
-        verifier.CheckFreeList(knowsFree);
-        verifier.CheckTree(state.Meta.Root, depth: 0, nesting: 0, KeyRange.All);
-        if (knowsFree || state.Meta.FreeList != PageId.None)
-            verifier.CheckLost();
-        if (verifier._faults.Count == 0 && state.Meta.RowSum is not null)
-            verifier.Guard(state.Meta.Root, () => read.CheckRows());
-        return new VerifyReport(
-            verifier._faults,
-            verifier._marks.Length,
-            verifier._freeCount,
-            verifier._bucketCount,
-            verifier._keyCount);
+        try
+        {
+            return new Verifier(file, read.State).Check(knowsFree, firstDamage: null);
+        }
+        catch (CorruptDataException damage)
+        {
+            return new Verifier(file, read.State).Check(knowsFree, damage);
+        }
+    }
+
+    // A pass in the order of the file is quick, but ends at the first damaged page. Only then does a walk of the tree
+    // list all of them.
+    private VerifyReport Check(bool knowsFree, CorruptDataException? firstDamage)
+    {
+        CheckMetaPages();
+        CheckFreeList(knowsFree);
+        FilePassResult? pass = null;
+        if (firstDamage is null)
+            pass = new FilePass(_state, new FilePassOptions { OnPage = CheckPassed }).Finish();
+        else
+            CheckTree(_state.Meta.Root, depth: 0, nesting: 0, KeyRange.All);
+        if (knowsFree || _state.Meta.FreeList != PageId.None)
+            CheckLost();
+
+        if (_faults.Count == 0 && pass is not null)
+            Guard(_state.Meta.Root, pass.RequireSoundRows);
+        if (_faults.Count == 0 && firstDamage is not null)
+            Report(_state.Meta.Root, firstDamage.Finding);
+        return new VerifyReport(_faults, _marks.Length, _freeCount, _bucketCount, _keyCount) { Pass = pass };
+    }
+
+    private void CheckPassed(Page page, bool isInline)
+    {
+        // An inline bucket lies in the page that was passed last.
+        if (!isInline)
+        {
+            _lastPassed = page.Id;
+            Reach(page.Id, page.PageCount);
+        }
+
+        CheckKeys(page, _lastPassed, KeyRange.All);
+        for (int index = 0; page.IsLeaf && index < page.Count; index++)
+        {
+            if (page.IsBucket(index))
+                _bucketCount++;
+            else
+                _keyCount++;
+        }
     }
 
     private void CheckMetaPages()

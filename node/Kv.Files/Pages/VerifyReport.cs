@@ -9,6 +9,9 @@ public sealed record VerifyReport(
     long KeyCount)
 {
     public bool IsClean => Faults.Count == 0;
+
+    /// <summary>For <see cref="PageFileOptions.EarlierPass"/>. Null if the structure is damaged.</summary>
+    public FilePassResult? Pass { get; init; }
 }
 
 /// <summary>A problem with a page, or with a run of pages that starts at <paramref name="Page"/>.</summary>

@@ -13,14 +13,13 @@ public sealed class WriteTransaction : IDisposable
     private readonly List<(PageId Start, int Count)> _taken = [];
     private CommittedState? _flushed;
 
-    internal WriteTransaction(PageFile file, CommittedState state, ulong id, WriteMemory memory, RowCheck? scrub)
+    internal WriteTransaction(PageFile file, CommittedState state, ulong id, WriteMemory memory)
     {
         _file = file;
         _memory = memory;
         State = state;
         Id = id;
         HighWater = state.Meta.HighWater;
-        Ledger = new RowLedger(scrub);
         Root = OpenRoot();
     }
 
@@ -29,13 +28,16 @@ public sealed class WriteTransaction : IDisposable
     /// <summary>The bucket that holds the top-level buckets.</summary>
     public WriteBucket Root { get; private set; }
 
+    /// <inheritdoc cref="RowLedger.LastAdded"/>
+    public uint LastAddedTerm => Ledger.LastAdded;
+
     /// <inheritdoc cref="RowLedger.Removed"/>
     public uint RemovedRowSum => Ledger.Removed;
 
     /// <summary>The committed state on which this transaction is based, or the result of its last flush.</summary>
     internal CommittedState State { get; private set; }
 
-    internal RowLedger Ledger { get; }
+    internal RowLedger Ledger { get; } = new();
 
     internal Arena Memory => _memory.Keys;
 

@@ -46,10 +46,10 @@ internal sealed class PeerMemberHandler(IPeerMember member, TimeProvider time)
         if (cluster.Length > 0 && cluster != PeerHeaders.ToText(member.ClusterId))
             return PlainResponse.Refuse(StatusCodes.Status412PreconditionFailed, PeerHeaders.ClusterMismatch);
         byte[]? body = await call.ReadBodyAsync(BodyBytesMax);
-        if (body is null || !TryReadRevision(body, out long revision))
+        if (body is null || !TryReadHashRequest(body, out long revision, out HashSource source))
             return PlainResponse.Refuse(StatusCodes.Status400BadRequest, "error unmarshalling request");
 
-        PeerResult<PeerHash> answer = await member.HashAsync(revision, call.CancellationToken);
+        PeerResult<PeerHash> answer = await member.HashAsync(revision, source, call.CancellationToken);
         return answer.IsRefused
             ? Refuse(answer)
             : WithCluster(PlainResponse.Of(StatusCodes.Status200OK, Json, ToJson(answer.Value)));
@@ -97,15 +97,19 @@ internal sealed class PeerMemberHandler(IPeerMember member, TimeProvider time)
         return PlainResponse.Of(StatusCodes.Status200OK, Json, text.Append("]\n").ToString());
     }
 
-    private static bool TryReadRevision(byte[] body, out long revision)
+    private static bool TryReadHashRequest(byte[] body, out long revision, out HashSource source)
     {
-        revision = 0;
+        (revision, source) = (0, HashSource.File);
         try
         {
             using var document = JsonDocument.Parse(body);
-            return document.RootElement.ValueKind == JsonValueKind.Object
-                && (!document.RootElement.TryGetProperty("revision", out JsonElement value)
-                    || (value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out revision)));
+            JsonElement root = document.RootElement;
+            if (root.ValueKind != JsonValueKind.Object)
+                return false;
+            if (root.TryGetProperty(PeerHash.SkipFileCheck, out _))
+                source = HashSource.Memory;
+            return !root.TryGetProperty("revision", out JsonElement value)
+                || (value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out revision));
         }
         catch (JsonException)
         {

@@ -21,11 +21,14 @@ public sealed class ReceivedPageFiles(
 {
     private int _last;
 
+    /// <summary>Called with the bytes that have arrived.</summary>
+    public Action<long>? OnProgress { get; init; }
+
     public IIncomingSnapshot Begin(ulong index)
     {
         int number = Interlocked.Increment(ref _last);
         string name = string.Create(CultureInfo.InvariantCulture, $"tmp{index:x16}-{number}");
-        return new Incoming(disk, synced, saved, Path.Combine(files.Snapshots, name));
+        return new Incoming(disk, synced, saved, Path.Combine(files.Snapshots, name)) { OnProgress = OnProgress };
     }
 
     // Uses a dedicated thread, because a sync can be slow and the pool has few threads.
@@ -50,8 +53,11 @@ public sealed class ReceivedPageFiles(
         private Task _writing = Task.CompletedTask;
         private Task _settling = Task.CompletedTask;
 
+        public Action<long>? OnProgress { get; init; }
+
         public async ValueTask WriteAsync(ReadOnlySequence<byte> pieces)
         {
+            OnProgress?.Invoke(pieces.Length);
             while (!pieces.IsEmpty)
             {
                 int count = (int)Math.Min(pieces.Length, BlockBytes - _filled);

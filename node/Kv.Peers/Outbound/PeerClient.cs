@@ -129,10 +129,12 @@ public sealed class PeerClient(TimeSpan dialTimeout, Func<string, Task<SslClient
     /// <summary>Fetches the peer's key hash at a revision. Returns an error if the peer does not have that revision.
     /// </summary>
     public async Task<PeerResult<PeerHash>> GetHashAsync(
-        Uri peer, ulong clusterId, long revision, CancellationToken cancellationToken)
+        Uri peer, ulong clusterId, long revision, HashSource source, CancellationToken cancellationToken)
     {
-        var body = new ByteArrayContent(
-            Encoding.UTF8.GetBytes(new JsonObject { ["revision"] = revision }.ToJsonString()));
+        var request = new JsonObject { ["revision"] = revision };
+        if (source == HashSource.Memory)
+            request[PeerHash.SkipFileCheck] = true;
+        var body = new ByteArrayContent(Encoding.UTF8.GetBytes(request.ToJsonString()));
         body.Headers.ContentType = new MediaTypeHeaderValue("application/json");
         using HttpResponseMessage response =
             await SendInClusterAsync(HttpMethod.Get, peer, "/members/hashkv", clusterId, body, cancellationToken);

@@ -64,6 +64,7 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
         if (peer.Urls.Pick() is not { } url)
             throw new HttpRequestException("the peer has no URL");
         PeerLog.SendingSnapshot(peer.Log, IndexOf(snapshot.Message), peer.Id, snapshot.Bytes);
+        TimeSpan answerTimeout = peer.Options.SnapshotAnswerTimeout * (1 + (snapshot.Bytes >> 30));
         using var stalled = new LinkedTimeout(_time, cancellationToken);
         try
         {
@@ -80,8 +81,8 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
             throw;
         }
 
-        void OnProgress(bool isAllSent) => stalled.CancelAfter(
-            isAllSent ? peer.Options.SnapshotAnswerTimeout : peer.Options.SnapshotStallTimeout);
+        void OnProgress(bool isAllSent) =>
+            stalled.CancelAfter(isAllSent ? answerTimeout : peer.Options.SnapshotStallTimeout);
     }
 
     private void Fail(Message message, string error)

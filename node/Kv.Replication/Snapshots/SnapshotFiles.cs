@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Kv.Files;
 using Kv.Files.Log;
 using Kv.Files.Pages;
@@ -27,6 +28,18 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
     public string LogDirectory => files.Log;
 
     public MemberMarks Marks { get; } = new(disk, files);
+
+    /// <summary>Whether the memory can take more of a second key index.</summary>
+    public Func<bool> HasRoom { get; init; } = static () => true;
+
+    /// <summary>Called with the bytes of a received file that have been checked or loaded.</summary>
+    public Action<long>? OnProgress { get; init; }
+
+    // The check of the file that was admitted last. If Raft ignores its snapshot, the garbage collector drops both.
+    private readonly ConditionalWeakTable<Snapshot, CheckedStore?> _checked = [];
+
+    // A later file can take an earlier one's name, so a name and its check change together.
+    private readonly Lock _naming = new();
 
     // The index of the newest snapshot recorded since startup. Used only on the WAL thread.
     private ulong _recorded;
@@ -106,8 +119,10 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
     {
         admitted = null;
         Snapshot found;
+        CheckedStore? loaded;
         try
         {
+            loaded = StoreSnapshot.Read(disk, received, store => store.CheckAndLoad(HasRoom, OnProgress));
             (found, finding) = StoreSnapshot.Read(disk, received, store => Judge(message, store));
         }
         catch (CorruptDataException damage)
@@ -120,7 +135,13 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
             return false;
         Marks.MarkCopy(found.Id.Index);
         Interlocked.Increment(ref _admitted);
-        disk.Rename(received, files.ReceivedPageFile(found.Id.Index));
+        lock (_naming)
+        {
+            _checked.Clear();
+            disk.Rename(received, files.ReceivedPageFile(found.Id.Index));
+            _checked.Add(found, loaded);
+        }
+
         disk.SyncDirectory(files.Snapshots);
         admitted = message.With(found);
         return true;
@@ -129,7 +150,6 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
     private static (Snapshot Found, string? Finding) Judge(Message message, StoreSnapshot store)
     {
         Snapshot snapshot = message.Snapshot!;
-        store.CheckRows();
         if (store.Index < snapshot.Id.Index)
             return (snapshot, Mismatch(store.Index, snapshot.Id.Index));
         bool isFurther = store.Index > snapshot.Id.Index && store.Term > 0 && store.Term <= message.Term;
@@ -179,8 +199,14 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
     /// apply thread.</summary>
     public void Install(Snapshot snapshot, StoreParts store)
     {
-        PutInPlace(snapshot.Id.Index);
-        store.Restore(disk, files.PageFile, stored => MembershipRecovery.Of(snapshot, stored));
+        CheckedStore? loaded;
+        lock (_naming)
+        {
+            PutInPlace(snapshot.Id.Index);
+            _checked.Remove(snapshot, out loaded);
+        }
+
+        store.Restore(disk, files.PageFile, loaded, OnProgress, stored => MembershipRecovery.Of(snapshot, stored));
     }
 
     /// <summary>Finishes an interrupted snapshot installation and deletes incomplete files. Call at startup, before the

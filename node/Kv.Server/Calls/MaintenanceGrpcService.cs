@@ -31,6 +31,7 @@ internal sealed class MaintenanceGrpcService(
     private const int SnapshotPieceBytes = 64 * 1024;
 
     private readonly OneAtATime _hashes = new();
+    private readonly OneAtATime _hashesFromMemory = new();
     private readonly OneAtATime _defragmentations = new();
 
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
@@ -107,8 +108,11 @@ internal sealed class MaintenanceGrpcService(
     public override async Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context)
     {
         authorizer.RequireRoot(context);
-        using OneAtATime.Exit exit = await _hashes.EnterAsync(context.CancellationToken);
-        KeyValueHash hash = await maintenance.HashKvAsync(request.Revision, context.CancellationToken);
+        bool skipsFile = context.RequestHeaders.GetValue("kv-skip-file-check") == "true";
+        HashSource source = skipsFile ? HashSource.Memory : HashSource.File;
+        OneAtATime queue = skipsFile ? _hashesFromMemory : _hashes;
+        using OneAtATime.Exit exit = await queue.EnterAsync(context.CancellationToken);
+        KeyValueHash hash = await maintenance.HashKvAsync(request.Revision, source, context.CancellationToken);
         return new HashKVResponse
         {
             Header = headers.Now(),

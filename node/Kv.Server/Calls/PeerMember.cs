@@ -107,11 +107,12 @@ internal sealed class PeerMember(
         return await Services.Reconfiguration.PromoteHereAsync(member.Value);
     }
 
-    public async ValueTask<PeerResult<PeerHash>> HashAsync(long revision, CancellationToken cancellationToken)
+    public async ValueTask<PeerResult<PeerHash>> HashAsync(
+        long revision, HashSource source, CancellationToken cancellationToken)
     {
         try
         {
-            KeyValueHash hash = await Services.StoreMaintenance.HashKvAsync(revision, cancellationToken);
+            KeyValueHash hash = await Services.StoreMaintenance.HashKvAsync(revision, source, cancellationToken);
             return PeerResult.Of(new PeerHash(store.Kv.CurrentRevision, hash.Hash, hash.CompactRevision, hash.Revision)
             {
                 IsCopy = snapshots.Marks.IsCopy,

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Kv.Server.Corruption;
 
 /// <summary>Decides when the members' hashes are compared. The leader compares those of compactions, which is nearly
-/// free, because they are already computed. Comparing at the current revision makes every member read all its keys, so
+/// free, because they are already computed. Comparing at the current revision makes etcd's members read all keys, so
 /// each member does that rarely, after its database has come from a peer, and when a CORRUPT alarm comes or goes.
 /// Comparing <see cref="AppliedStates"/> reads nothing, so each member does that every minute.</summary>
 internal sealed class CorruptionMonitor(
@@ -24,6 +24,8 @@ internal sealed class CorruptionMonitor(
 {
     // An incomplete comparison is repeated after at least this many times its duration.
     private const int RestFactor = 20;
+
+    private const int AttemptsMax = 3;
 
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMinutes(1);
@@ -45,15 +47,23 @@ internal sealed class CorruptionMonitor(
     ];
 
     /// <summary>Compares at the current revision, and acts on a difference.</summary>
-    public async Task<HashVote> CompareCurrentAsync(CancellationToken stop)
+    public async Task<HashVote> CompareCurrentAsync(HashSource source, CancellationToken stop)
     {
-        ulong applied = parts.View.Applied;
-        (KvError error, KeyValueHash own) =
-            peers.HasPeers ? await StoreScans.HashAsync(member.Store.Kv, 0, stop) : (KvError.None, default);
-        Invariant.Require(error == KvError.None);
-        HashComparison comparison = await peers.CompareAsync(own, isPatient: true, stop);
-        await ConcludeAsync(comparison, applied, stop);
-        return comparison.Vote;
+        long start = time.GetTimestamp();
+        for (int attempt = 1; ; attempt++)
+        {
+            ulong applied = parts.View.Applied;
+            (KvError error, KeyValueHash own) =
+                peers.HasPeers ? await StoreScans.HashAsync(member.Store.Kv, 0, source, stop) : (KvError.None, default);
+            Invariant.Require(error == KvError.None);
+            HashComparison comparison = await peers.CompareAsync(own, source, isPatient: true, stop);
+
+            bool isCheapToRepeat = attempt < AttemptsMax && time.GetElapsedTime(start) < Look;
+            if (comparison.HasMetCompaction && !comparison.Vote.HasDifference && isCheapToRepeat)
+                continue;
+            await ConcludeAsync(comparison, applied, stop);
+            return comparison.Vote;
+        }
     }
 
     // Counts ticks instead of reading a clock, which may be set.
@@ -81,7 +91,7 @@ internal sealed class CorruptionMonitor(
                 continue;
 
             long start = time.GetTimestamp();
-            HashVote vote = await CompareCurrentAsync(stop);
+            HashVote vote = await CompareCurrentAsync(HashSource.Memory, stop); // the scrubber reads the file
             bool isDone = vote.IsPassed && !member.Marks.IsCopy;
             long rest = Math.Max(2 * retry.Ticks, RestFactor * time.GetElapsedTime(start).Ticks);
             retry = isDone ? Look : TimeSpan.FromTicks(Math.Min(rest, RetryMax.Ticks));
@@ -102,8 +112,9 @@ internal sealed class CorruptionMonitor(
         static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
     }
 
+    // This is etcd's --corrupt-check-time, which people set to have the files read.
     private async Task CheckCurrentAsync(CancellationToken stop) =>
-        CorruptionLog.FinishedPeerCheck(_log, (await CompareCurrentAsync(stop)).Compared.Count() - 1);
+        CorruptionLog.FinishedPeerCheck(_log, (await CompareCurrentAsync(HashSource.File, stop)).Compared.Count() - 1);
 
     // Compares at the newest compaction at which all members have a hash.
     private async Task CheckCompactionsAsync(CancellationToken stop)
@@ -127,7 +138,7 @@ internal sealed class CorruptionMonitor(
     // Returns true if older compactions need not be checked.
     private async Task<bool> CheckCompactionAsync(KeyValueHash own, CancellationToken stop)
     {
-        HashComparison comparison = await peers.CompareAsync(own, isPatient: true, stop);
+        HashComparison comparison = await peers.CompareAsync(own, HashSource.Memory, isPatient: true, stop);
         int count = comparison.Replies.Count;
         foreach (HashReply skipped in comparison.Replies)
         {

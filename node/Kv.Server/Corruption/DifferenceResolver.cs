@@ -104,7 +104,7 @@ internal sealed class DifferenceResolver(
                 check.Damage = await CheckRowsAsync(cancellationToken);
                 break;
             case CheckStep.Compare compare:
-                compare.Vote = (await peers.CompareAsync(own, isPatient: true, cancellationToken)).Vote;
+                compare.Vote = await VoteOnAsync(own, cancellationToken);
                 break;
             case CheckStep.Ask ask:
                 long? revision = ask.Compares ? HashComparison.RevisionToAsk(own) : null;
@@ -124,22 +124,27 @@ internal sealed class DifferenceResolver(
         using OneAtATime.Exit exit = await _comparing.EnterAsync(cancellationToken);
         if (damage.IsFound)
             return null;
-        (KvError error, KeyValueHash own) = await StoreScans.HashAsync(member.Store.Kv, revision, cancellationToken);
-        return error == KvError.None ? (await peers.CompareAsync(own, isPatient: true, cancellationToken)).Vote : null;
+        (KvError error, KeyValueHash own) =
+            await StoreScans.HashAsync(member.Store.Kv, revision, HashSource.Memory, cancellationToken);
+        return error == KvError.None ? await VoteOnAsync(own, cancellationToken) : null;
     }
+
+    // The protocol has steps of its own in which the members check their files.
+    private async Task<HashVote> VoteOnAsync(KeyValueHash own, CancellationToken cancellationToken) =>
+        (await peers.CompareAsync(own, HashSource.Memory, isPatient: true, cancellationToken)).Vote;
 
     private async Task<DatabaseDamage?> CheckRowsAsync(CancellationToken cancellationToken)
     {
         using OneAtATime.Exit exit = await _reading.EnterAsync(cancellationToken);
         await maintenance.CommitAsync().WaitAsync(cancellationToken);
-        return await StoreScans.RunAsync(CheckRows, cancellationToken);
+        return await StoreScans.RunAsync(() => CheckRows(cancellationToken), cancellationToken);
     }
 
-    private DatabaseDamage? CheckRows()
+    private DatabaseDamage? CheckRows(CancellationToken cancellationToken)
     {
         try
         {
-            member.Store.Backend.CheckRows();
+            member.Store.Backend.CheckRows(cancellationToken);
             return null;
         }
         catch (CorruptDataException found)

@@ -9,6 +9,11 @@ internal sealed record HashComparison(KeyValueHash Own, IReadOnlyList<HashReply>
 {
     public int PeersCompared => Vote.Compared.Count() - 1;
 
+    /// <summary>Whether a compaction came between this member's hash and a peer's.</summary>
+    public bool HasMetCompaction => Replies.Any(reply => reply.Hash is { } peer
+        ? peer.CompactRevision != Own.CompactRevision
+        : reply.Error == CorruptionTexts.Compacted);
+
     /// <summary>The revision to request from a peer, so that its hash is comparable. If the own hash is at the
     /// compacted revision, this is 0 (the current one): a peer that is asked for that revision may return the hash that
     /// it computed during the compaction.</summary>

@@ -18,7 +18,8 @@ internal static class InitialCorruptionCheck
         CorruptionLog.StartingInitialCheck(log, self, timeout);
         KvError error = member.Store.Kv.HashKv(0, out KeyValueHash own);
         Invariant.Require(error == KvError.None);
-        HashComparison comparison = await peers.CompareAsync(own, isPatient: false, cancellationToken);
+        HashComparison comparison =
+            await peers.CompareAsync(own, HashSource.Memory, isPatient: false, cancellationToken);
         foreach (HashReply reply in comparison.Replies)
             Tell(self, own, reply, log);
         if (!comparison.Vote.HasDifference)

@@ -1,10 +1,11 @@
 using Kv.Replication;
+using Kv.Store;
 
 namespace Kv.Server.Corruption;
 
-/// <summary>Compares a learner's hash with the voters' before it is promoted. On a large store that outlasts the
-/// request timeout, so the comparison continues in the background, and a later promotion request uses its result.
-/// </summary>
+/// <summary>Compares a learner's hash with the voters' before it is promoted. A peer that must read its store
+/// for that, such as etcd, can outlast the request timeout. The comparison then continues in the background, and a
+/// later promotion request uses its result.</summary>
 /// <param name="onFault">Called if a comparison throws.</param>
 internal sealed class LearnerCheck(
     CorruptionMonitor monitor, TimeProvider time, Action<string, Exception> onFault, CancellationToken stop)
@@ -40,7 +41,7 @@ internal sealed class LearnerCheck(
 
     private async Task<(HashVote? Vote, long EndedAt)> CompareAsync()
     {
-        Task<HashVote> comparing = monitor.CompareCurrentAsync(stop);
+        Task<HashVote> comparing = monitor.CompareCurrentAsync(HashSource.Memory, stop);
         await ((Task)comparing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (comparing.Exception is { } fault)
             onFault("upkeep", fault.GetBaseException());

@@ -26,11 +26,11 @@ internal sealed class PeerHashClient(
 
     /// <param name="isPatient">Whether to wait for peers that are behind, or that have a large store to read.</param>
     public async Task<HashComparison> CompareAsync(
-        KeyValueHash own, bool isPatient, CancellationToken cancellationToken)
+        KeyValueHash own, HashSource source, bool isPatient, CancellationToken cancellationToken)
     {
         IReadOnlyList<ClusterMember> members = member.Store.Members.Members;
         HashReply[] replies = await Task.WhenAll(members.Where(each => each.Id != member.MemberId)
-            .Select(each => AskAsync(each, HashComparison.RevisionToAsk(own), isPatient, cancellationToken)));
+            .Select(each => AskAsync(each, HashComparison.RevisionToAsk(own), source, isPatient, cancellationToken)));
         bool isCopy = member.Marks.IsCopy;
 
         // At a revision without keys, etcd's hash from a compaction differs from its hash on request, and so does ours.
@@ -81,17 +81,17 @@ internal sealed class PeerHashClient(
     }
 
     private async Task<HashReply> AskAsync(
-        ClusterMember peer, long revision, bool isPatient, CancellationToken cancellationToken)
+        ClusterMember peer, long revision, HashSource source, bool isPatient, CancellationToken cancellationToken)
     {
         var reply = new HashReply(peer.Id, peer.PeerUrls, Hash: null);
         foreach (string text in peer.PeerUrls)
         {
             long start = time.GetTimestamp();
-            reply = await AskAsync(reply, text, revision, isPatient ? Patience : timeout, cancellationToken);
+            reply = await AskAsync(reply, text, revision, source, isPatient ? Patience : timeout, cancellationToken);
             while (isPatient && reply.Error == CorruptionTexts.Future && time.GetElapsedTime(start) < timeout)
             {
                 await Task.Delay(BehindPause, time, cancellationToken);
-                reply = await AskAsync(reply, text, revision, Patience, cancellationToken);
+                reply = await AskAsync(reply, text, revision, source, Patience, cancellationToken);
             }
 
             if (reply.Hash is not null)
@@ -103,22 +103,23 @@ internal sealed class PeerHashClient(
     }
 
     private async Task<HashReply> AskAsync(
-        HashReply reply, string text, long revision, TimeSpan allowed, CancellationToken cancellationToken)
+        HashReply reply, string text, long revision, HashSource source, TimeSpan allowed, CancellationToken stop)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(allowed);
         try
         {
             if (!PeerUrl.TryParse(text, out Uri? url))
                 return reply with { Error = "the peer has no URL" };
-            PeerResult<PeerHash> answer = await peers.GetHashAsync(url, member.ClusterId, revision, limit.Token);
+            PeerResult<PeerHash> answer =
+                await peers.GetHashAsync(url, member.ClusterId, revision, source, limit.Token);
             return reply with { Error = answer.Error, Hash = answer.IsRefused ? null : answer.Value };
         }
         catch (HttpRequestException fault)
         {
             return reply with { Error = fault.Message };
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
             return reply with { Error = $"no response within {allowed}" };
         }

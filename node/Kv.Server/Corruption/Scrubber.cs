@@ -21,7 +21,7 @@ internal sealed class Scrubber(
     // 32 pages a second, which the smallest cloud disk does not notice.
     private const double BytesPerSecondMin = 128 * 1024;
 
-    // A pass reads more than the bytes in use, because each step also reads the branch pages above its leaves.
+    // A pass reads more than the file's size, because it reads the start of a very large page twice.
     private const double Margin = 1.25;
 
     private static readonly long SegmentBytes = new LogOptions().SegmentBytes;
@@ -59,11 +59,12 @@ internal sealed class Scrubber(
 
     private async Task<bool> CheckDatabaseAsync(ILane lane, CancellationToken stop)
     {
-        var pace = new Pace(member.Store.Backend.InUseBytes, checkTime, time);
+        var pace = new Pace(member.Store.Backend.FileBytes, checkTime, time);
         for (bool isLast = false; !isLast;)
         {
             // The step must run even if the node stops, because it holds the file open.
             ScrubStep step = await AskAsync<ScrubStep>(member.Store.Backend.TakeScrubStep);
+            step.Cancellation = stop;
             isLast = step.IsLast;
             await pace.AfterAsync(await RunAsync(lane, step, stop), stop);
         }
@@ -88,10 +89,10 @@ internal sealed class Scrubber(
         catch (CorruptDataException damage) when (RepairProtocol.MayBeInSettings(damage))
         {
             StoreParts store = member.Store;
-            await RunOnAsync(lane, store.Kv.CheckEachRow); // throws a finding with the key, if it finds the row
+            await RunOnAsync(lane, () => store.Kv.CheckEachRow(stop)); // throws a finding that names a damaged key
             await AskAsync<bool>(done => member.Lanes.Apply.Post(() => store.RestoreSettings(() => done(true))))
                 .WaitAsync(stop);
-            await RunOnAsync(lane, store.Backend.CheckRows);
+            await RunOnAsync(lane, () => store.Backend.CheckRows(stop));
             DataCheckMetrics.SetToNow(_metrics.Repaired, time);
             ScrubLog.RestoredRows(diagnostics.Log, damage.Cause);
             return 0;

@@ -78,20 +78,20 @@ internal sealed class StoreMaintenance(
     {
         long start = Stopwatch.GetTimestamp();
         using ReadTransaction read = await BeginReadAsync();
-        uint hash = await StoreScans.RunAsync(() => BackendHash.Compute(read), cancellationToken);
+        uint hash = await StoreScans.RunAsync(() => BackendHash.Compute(read, cancellationToken), cancellationToken);
         diagnostics.Metrics.Mvcc.Hash.ObserveSince(start);
         return hash;
     }
 
     /// <summary>Hashes the keys at a revision; 0 means the current revision. Throws with etcd's status on failure.
     /// </summary>
-    public async Task<KeyValueHash> HashKvAsync(long revision, CancellationToken cancellationToken)
+    public async Task<KeyValueHash> HashKvAsync(long revision, HashSource source, CancellationToken cancellationToken)
     {
         if (revision < 0)
             return new KeyValueHash(EmptyHash, store.Kv.CompactRevision, revision); // as in etcd
 
         long start = Stopwatch.GetTimestamp();
-        (KvError error, KeyValueHash hash) = await StoreScans.HashAsync(store.Kv, revision, cancellationToken);
+        (KvError error, KeyValueHash hash) = await StoreScans.HashAsync(store.Kv, revision, source, cancellationToken);
         diagnostics.Metrics.Mvcc.HashOfRevision.ObserveSince(start);
         GrpcErrors.ThrowIfRefused(error);
         return hash;

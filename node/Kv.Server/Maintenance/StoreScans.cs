@@ -13,10 +13,10 @@ internal static class StoreScans
     private static readonly SemaphoreSlim Free = new(ThreadsMax);
 
     public static Task<(KvError Error, KeyValueHash Hash)> HashAsync(
-        MvccStore store, long revision, CancellationToken cancellationToken) =>
-        RunAsync(() => (store.HashKv(revision, out KeyValueHash hash), hash), cancellationToken);
+        MvccStore store, long revision, HashSource source, CancellationToken cancellation) =>
+        RunAsync(() => (store.HashKv(revision, source, out KeyValueHash hash, cancellation), hash), cancellation);
 
-    /// <param name="cancellationToken">Has no effect once the scan has begun.</param>
+    /// <param name="cancellationToken">Once the scan has begun, it must observe this itself.</param>
     public static async Task<T> RunAsync<T>(Func<T> scan, CancellationToken cancellationToken)
     {
         await Free.WaitAsync(cancellationToken);

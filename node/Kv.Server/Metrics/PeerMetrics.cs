@@ -38,6 +38,10 @@ public sealed class PeerMetrics(MetricRegistry registry)
     public SnapshotMetrics SnapshotsSent { get; } = new(registry, "send", To);
 
     public SnapshotMetrics SnapshotsReceived { get; } = new(registry, "receive", From);
+
+    public Counter SnapshotProgress { get; } = registry.Counter(
+        "kv_snapshot_receive_progress_bytes_total",
+        "Bytes of the leader's snapshots that were received, plus those that were checked or loaded.");
 }
 
 /// <summary>Metrics for snapshot transfers between members, in one direction.</summary>

@@ -7,6 +7,7 @@ using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Calls;
 using Kv.Server.Configuration;
+using Kv.Server.Heap;
 using Kv.Server.Leaders;
 using Kv.Server.Maintenance;
 using Kv.Server.Membership;
@@ -42,7 +43,11 @@ internal sealed class PeerNetwork : IAsyncDisposable
         _configuration = configuration;
         _member = member;
         _tls = tls;
-        Snapshots = new SnapshotFiles(disk, member.Files);
+        Snapshots = new SnapshotFiles(disk, member.Files)
+        {
+            HasRoom = static () => GC.GetTotalMemory(forceFullCollection: false) < HeapLimit.Bytes / 2,
+            OnProgress = diagnostics.Metrics.Peers.SnapshotProgress.Add,
+        };
         _self = new PeerMember(
             member.ClusterId,
             new NodeId(member.MemberId),
@@ -73,7 +78,10 @@ internal sealed class PeerNetwork : IAsyncDisposable
             disk,
             member.Files,
             diagnostics.Metrics.Disk.SnapshotFileSync.ObserveSince,
-            diagnostics.Metrics.Disk.SnapshotFileSave.ObserveSince);
+            diagnostics.Metrics.Disk.SnapshotFileSave.ObserveSince)
+        {
+            OnProgress = Snapshots.OnProgress,
+        };
         _createServer = repairs => new PeerServer(_self, Transport, received, diagnostics.Log, repairs);
     }
 

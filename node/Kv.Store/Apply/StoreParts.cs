@@ -16,11 +16,13 @@ public sealed record StoreParts(
     /// <summary>Replaces the store's contents with the database file at <paramref name="path"/> while reads continue.
     /// The components are updated in place, so references to them stay valid and reads need no extra indirection. Call
     /// on the apply thread, between entries.</summary>
+    /// <param name="earlier">The check of this very file, which is then not read again.</param>
     /// <param name="correct">Corrects the membership read from the file.</param>
     /// <exception cref="CorruptDataException">The file is corrupt.</exception>
-    public void Restore(IDisk disk, string path, Func<MemberList, MemberList> correct)
+    public void Restore(
+        IDisk disk, string path, CheckedStore? earlier, Action<long>? onProgress, Func<MemberList, MemberList> correct)
     {
-        OpenedStore next = Backend.OpenOther(disk, path);
+        OpenedStore next = Backend.OpenOther(disk, path, earlier, onProgress);
 
         // Restore auth first. A reader may see new permissions with old keys, but never old permissions with new keys.
         ulong authBefore = Auth.Revision;

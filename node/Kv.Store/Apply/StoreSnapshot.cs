@@ -77,6 +77,10 @@ public sealed class StoreSnapshot : IDisposable
     /// <inheritdoc cref="ReadTransaction.CheckRows"/>
     public bool CheckRows() => _read.CheckRows();
 
+    /// <inheritdoc cref="CheckedStore.Check"/>
+    public CheckedStore? CheckAndLoad(Func<bool> hasRoom, Action<long>? onProgress) =>
+        CheckedStore.Check(_read, hasRoom, onProgress);
+
     /// <summary>Encodes the membership as the v2 store that etcd sends in a snapshot message.</summary>
     public byte[] ToV2StoreJson() => _members.ToV2StoreJson();
 

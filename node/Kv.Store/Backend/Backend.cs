@@ -195,10 +195,13 @@ public sealed class Backend : IBucketReader, IDisposable
 
     /// <summary>Compares all committed rows with the file's checksum, at full speed. Thread-safe.</summary>
     /// <exception cref="CorruptDataException">The file is damaged.</exception>
-    public void CheckRows()
+    public void CheckRows() => CheckRows(CancellationToken.None);
+
+    /// <inheritdoc cref="CheckRows()"/>
+    public void CheckRows(CancellationToken cancellation)
     {
         using ReadTransaction read = BeginRead();
-        read.CheckRows();
+        read.RunPass(new FilePassOptions { Cancellation = cancellation }).RequireSoundRows();
     }
 
     /// <summary>Closes the file without committing pending changes. All reads must have finished.</summary>
@@ -227,7 +230,9 @@ public sealed class Backend : IBucketReader, IDisposable
     }
 
     /// <summary>Opens a second database file without affecting the current one.</summary>
-    internal OpenedStore OpenOther(IDisk disk, string path) => OpenedStore.Open(disk, path, _options.Pages);
+    internal OpenedStore OpenOther(
+        IDisk disk, string path, CheckedStore? earlier = null, Action<long>? onProgress = null) =>
+        OpenedStore.Open(disk, path, _options.Pages with { OnOpening = onProgress }, earlier);
 
     /// <summary>Switches to another store and discards uncommitted changes. Returns the old view, which must be passed
     /// to <see cref="CloseReplaced"/>. Call between entries and under the index lock, because the key index still
@@ -383,8 +388,9 @@ public sealed class Backend : IBucketReader, IDisposable
         if (HasChanges(file, batches, pruned))
         {
             using var write = file.Pages.BeginWrite();
-            BatchWriter.Write(write, file.Settings, batches, pruned);
+            RowList rows = BatchWriter.Write(write, file, batches, pruned);
             write.Commit();
+            file.Rows = rows;
             file.CommittedIndex = batches.Length > 0 ? batches[^1].ConsistentIndex : file.CommittedIndex;
         }
 

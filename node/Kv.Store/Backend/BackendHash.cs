@@ -7,13 +7,19 @@ namespace Kv.Store;
 /// that normally differ between members are skipped.</summary>
 public static class BackendHash
 {
-    public static uint Compute(ReadTransaction read)
+    public static uint Compute(ReadTransaction read, CancellationToken cancellation = default)
     {
         uint hash = 0;
         Cursor buckets = read.Root.OpenCursor();
         for (bool isThere = buckets.SeekFirst(); isThere; isThere = buckets.Next())
         {
             hash = Crc32C.Append(hash, buckets.Key);
+            if (buckets.Key.SequenceEqual(StoreBuckets.Name(StoreBucket.Key)))
+            {
+                hash = FoundRows.Read(read, cancellation).Aggregate(hash, static (crc, row) => row.AppendTo(crc));
+                continue;
+            }
+
             bool isMeta = buckets.Key.SequenceEqual(StoreBuckets.Name(StoreBucket.Meta));
             Cursor pairs = buckets.OpenBucket().OpenCursor();
             for (bool isPair = pairs.SeekFirst(); isPair; isPair = pairs.Next())

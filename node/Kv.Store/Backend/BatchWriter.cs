@@ -15,23 +15,23 @@ internal static class BatchWriter
     private const int PartRowsMax = 1 << 16;
     private const long PartBytesMax = 16 << 20;
 
-    public static void Write(
-        WriteTransaction write,
-        SettingRows settings,
-        ReadOnlySpan<PendingBatch> batches,
-        ReadOnlySpan<PrunedRows> pruned)
+    /// <returns>The rows that the file has after the commit.</returns>
+    public static RowList Write(
+        WriteTransaction write, StoreFile file, ReadOnlySpan<PendingBatch> batches, ReadOnlySpan<PrunedRows> pruned)
     {
+        SettingRows settings = file.Settings;
+        var list = new RowList.Editor(file.Rows);
         bool restores = false;
         foreach (PendingBatch batch in batches)
             restores |= batch.RestoresSettings;
         if (restores)
             settings.Restore(write);
         foreach (PrunedRows rows in pruned)
-            Prune(write, settings, rows);
+            Prune(write, settings, rows, list);
 
         foreach (PendingBatch batch in batches)
         {
-            WriteRows(write, batch);
+            WriteRows(write, batch, list);
             WriteOperations(write, settings, batch);
         }
 
@@ -40,6 +40,8 @@ internal static class BatchWriter
             PutNumber(write, settings, MetaKeys.ConsistentIndex, batches[^1].ConsistentIndex);
             PutNumber(write, settings, MetaKeys.Term, batches[^1].Term);
         }
+
+        return list.ToList();
     }
 
     private static WriteBucket OpenKeys(WriteTransaction write)
@@ -49,7 +51,7 @@ internal static class BatchWriter
         return keys;
     }
 
-    private static void WriteRows(WriteTransaction write, PendingBatch batch)
+    private static void WriteRows(WriteTransaction write, PendingBatch batch, RowList.Editor list)
     {
         WriteBucket keys = OpenKeys(write);
         (int partStart, long partBytes) = (0, 0);
@@ -67,6 +69,7 @@ internal static class BatchWriter
             partBytes += row.Value.Length;
             int length = row.Revision.Encode(key, row.IsDelete);
             keys.Put(key[..length], batch.Arena.Span(row.Value));
+            list.Append(RowSummary.Of(row.Revision, row.IsDelete, row.Value.Length, write.LastAddedTerm));
         }
     }
 
@@ -79,25 +82,32 @@ internal static class BatchWriter
         }
     }
 
-    private static void Prune(WriteTransaction write, SettingRows settings, PrunedRows rows)
+    private static void Prune(WriteTransaction write, SettingRows settings, PrunedRows rows, RowList.Editor list)
     {
         WriteBucket keys = OpenKeys(write);
         uint before = write.RemovedRowSum;
+        uint written = 0;
         Span<byte> key = stackalloc byte[Revision.DeletionBytes];
-        foreach ((Revision revision, bool isDelete) in rows.Rows)
+        foreach (RowSummary row in rows.Rows)
         {
-            int length = revision.Encode(key, isDelete);
+            written = unchecked(written + row.Id.Checksum);
+            int length = row.Revision.Encode(key, row.IsDelete);
 
             // A damaged branch can hide a row. If its tombstone went without it, the key would come back.
             if (!keys.Delete(key[..length]))
                 throw DamagedRow.Of(rows.File.Pages.Path, StoreBucket.Key, key[..length], "a search misses the row");
         }
 
-        rows.Sum?.Found = unchecked(rows.Sum.Found + write.RemovedRowSum - before);
+        list.Remove(rows.Rows);
+        uint found = unchecked(write.RemovedRowSum - before);
+        if (found != written)
+        {
+            write.CorrectRowSum(found, written);
+            rows.OnDamage?.Invoke();
+        }
+
         if (rows.Finished is not { } finished)
             return;
-        if (rows.Sum is { } sum)
-            write.CorrectRowSum(sum.Found, sum.Written);
         int encoded = new Revision(finished, 0).Encode(key, isDelete: false);
         settings.Write(write, StoreBucket.Meta, MetaKeys.FinishedCompaction, key[..encoded], isDelete: false);
     }

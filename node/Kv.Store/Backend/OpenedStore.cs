@@ -11,7 +11,8 @@ internal sealed class OpenedStore : IBucketReader
 
     private OpenedStore(PageFile pages, ulong index, ulong term, IndexLoader? keys)
     {
-        Pages = new PinnedPages(new StoreFile(pages) { CommittedIndex = index, Loaded = keys });
+        RowList rows = keys?.ListRows() ?? RowList.Empty;
+        Pages = new PinnedPages(new StoreFile(pages) { CommittedIndex = index, Loaded = keys, Rows = rows });
         _reader = new PagesReader(Pages.Read);
         Active = new PendingBatch { ConsistentIndex = index, Term = term };
         View = new StoreView(Pages, [Active]);
@@ -29,10 +30,10 @@ internal sealed class OpenedStore : IBucketReader
     private PinnedPages Pages { get; }
 
     /// <summary>Opens or creates the database file.</summary>
-    public static OpenedStore Open(IDisk disk, string path, PageFileOptions options)
+    public static OpenedStore Open(IDisk disk, string path, PageFileOptions options, CheckedStore? earlier = null)
     {
-        IndexLoader? keys = options.ReadOnly ? null : new IndexLoader();
-        var pages = PageFile.Open(disk, path, options, keys);
+        IndexLoader? keys = options.ReadOnly ? null : earlier?.Keys ?? new IndexLoader();
+        var pages = PageFile.Open(disk, path, options with { EarlierPass = earlier?.Pass }, keys);
         try
         {
             CreateBuckets(pages);

@@ -16,6 +16,7 @@ internal sealed class PinnedPages
         bool isThere = _read.TryOpenBucket(StoreBuckets.Name(StoreBucket.Key), out Bucket keys);
         Invariant.Require(isThere);
         Keys = keys;
+        Rows = file.Rows;
     }
 
     public StoreFile File { get; }
@@ -23,6 +24,10 @@ internal sealed class PinnedPages
     public ReadTransaction Read => _read;
 
     public Bucket Keys { get; }
+
+    /// <summary>The rows of <see cref="Keys"/>, as they were written. A read-only file gets them with its index.
+    /// </summary>
+    public RowList Rows { get; set; }
 
     /// <summary>Adds a reference. Returns false if the transaction has ended, in which case a newer one exists.
     /// </summary>

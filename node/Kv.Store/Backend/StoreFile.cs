@@ -11,6 +11,9 @@ internal sealed class StoreFile(PageFile pages)
     /// <summary>The keys that were loaded while the file opened, until the store takes them.</summary>
     public IndexLoader? Loaded { get; set; }
 
+    /// <summary>The rows of the latest commit. The commit thread replaces them, and any thread may read them.</summary>
+    public RowList Rows { get; set; } = RowList.Empty;
+
     /// <summary>Finds the key that changed at a revision, for a message. A damaged row cannot say that itself.
     /// </summary>
     public Func<Revision, byte[]?>? KeyAt { get; set; }

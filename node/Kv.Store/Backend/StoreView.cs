@@ -15,6 +15,20 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
 
     public PendingBatch Active => batches[^1];
 
+    /// <summary>The uncommitted rows up to a revision, which must have been applied.</summary>
+    public IEnumerable<RowSummary> PendingRows(long upTo)
+    {
+        foreach (PendingBatch batch in batches)
+        {
+            for (int index = 0; index < batch.RowCount && batch.Row(index).Revision.Main <= upTo; index++)
+            {
+                PendingRow row = batch.Row(index);
+                var id = RowId.Of(row.Revision, row.IsDelete, batch.Arena.Span(row.Value));
+                yield return new RowSummary(id, row.IsDelete, row.Value.Length);
+            }
+        }
+    }
+
     /// <summary>Finds a KeyValue that the key index refers to.</summary>
     /// <exception cref="CorruptDataException">The row is missing, or is not what was written.</exception>
     public ValueSlice Find(RowId row)
@@ -75,7 +89,7 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
         slice.IsInPages ? slice.Mapped.ToArray() : batches[slice.Batch].Arena.Memory(slice.Place);
 
     // The finding is that of the file's checksum, because that would fail too, and can verify a repair.
-    private CorruptDataException Changed(Revision revision) =>
+    public CorruptDataException Changed(Revision revision) =>
         new($"{pages.Read.Path}, {NameOf(revision)}", PageFile.WrongRows);
 
     private string NameOf(Revision revision) => pages.File.KeyAt?.Invoke(revision) is { } key

@@ -87,27 +87,20 @@ internal sealed class KeyIndex
     {
         ref KeySlot slot = ref leaf.Slots[position];
         Invariant.Require(slot.IsLive);
-        Replace(leaf, ref slot, leaf.Keys.LengthOf(position), Deletion(tombstone));
+        Replace(leaf, ref slot, leaf.Keys.LengthOf(position), KeySlot.OfDeletion(tombstone));
     }
 
     /// <summary>Adds a row. A key's rows must be added in revision order.</summary>
-    public void Put(ReadOnlySpan<byte> key, KeyState state, int valueBytes = 0, long lease = 0)
-    {
-        var slot = new KeySlot
-        {
-            Main = state.Row.Main,
-            Sub = state.Row.Sub,
-            Checksum = state.Row.Checksum,
-            Created = state.Created,
-            Version = state.Version,
-            ValueBytes = valueBytes,
-            Lease = lease,
-        };
-        Set(Descend(key), key, slot);
-    }
+    public void Put(ReadOnlySpan<byte> key, KeyState state, int valueBytes = 0, long lease = 0) =>
+        Set(key, KeySlot.OfPut(state, valueBytes, lease));
 
     /// <inheritdoc cref="Put"/>
-    public void Delete(ReadOnlySpan<byte> key, RowId tombstone) => Set(Descend(key), key, Deletion(tombstone));
+    public void Delete(ReadOnlySpan<byte> key, RowId tombstone) => Set(key, KeySlot.OfDeletion(tombstone));
+
+    /// <summary>Adds a row in any order. The index is unusable until <see cref="FinishLoading"/>.</summary>
+    public void Load(ReadOnlySpan<byte> key, in KeySlot row) => Set(key, row, mayBeOlder: true);
+
+    public void FinishLoading() => _past.SortAll();
 
     /// <summary>Returns the scan's next leaf and the slots of it that are in range.</summary>
     public bool MoveNext(ref IndexScan scan, out IndexLeaf leaf, out int from, out int to)
@@ -169,7 +162,7 @@ internal sealed class KeyIndex
     /// <summary>Continues compacting at <paramref name="revision"/>. For each key it keeps the latest revision at or
     /// before that one, unless that is an earlier tombstone, and drops all older ones. Returns whether any revision up
     /// to the compaction revision was kept.</summary>
-    public bool Compact(ref IndexScan scan, long revision, ref int budget, DroppedRevisions? dropped = null)
+    public bool Compact(ref IndexScan scan, long revision, ref int budget, RowSorter? dropped = null)
     {
         bool isAnyKept = false;
         while (budget > 0 && MoveNext(ref scan, out IndexLeaf leaf, out _, out _))
@@ -195,23 +188,17 @@ internal sealed class KeyIndex
         return isAnyKept;
     }
 
-    /// <summary>Visits the scan's next leaf, and collects the older revisions up to <paramref name="upTo"/> that a read
-    /// at <paramref name="shownAt"/> does not return.</summary>
-    public void CollectHidden(ref IndexScan scan, long upTo, long shownAt, List<Revision> hidden)
+    /// <summary>Collects a key's rows up to <paramref name="upTo"/> that a read at <paramref name="shownAt"/> does not
+    /// return.</summary>
+    public void CollectHidden(in KeySlot slot, long upTo, long shownAt, RowSorter hidden)
     {
-        if (!MoveNext(ref scan, out IndexLeaf leaf, out int from, out int to) || leaf.PastCount == 0)
-            return;
-
-        foreach (ref readonly KeySlot slot in leaf.Slots[from..to])
-        {
-            if (!slot.HasPast)
-                continue;
-            Revision? shown = IsVisible(slot, shownAt, out KeyState state) ? state.Modified : null;
-            if (slot.Past != KeySlot.NoPast)
-                _past[slot.Past].Collect(upTo, except: shown, hidden);
-            if (slot.HoldsPut && slot.HeldPut.State.Modified is var held && held.Main <= upTo && held != shown)
-                hidden.Add(held);
-        }
+        Revision? shown = IsVisible(slot, shownAt, out KeyState state) ? state.Modified : null;
+        if (slot.Past != KeySlot.NoPast)
+            _past[slot.Past].Collect(upTo, except: shown, hidden);
+        if (slot.HoldsPut && slot.HeldPut.Main <= upTo && slot.HeldPut.Row.Revision != shown)
+            hidden.Add(slot.HeldPut.Summary);
+        if (!slot.IsLive && slot.Main <= upTo)
+            hidden.Add(slot.Summary);
     }
 
     /// <summary>The memory used by keys and slots, excluding the table of older revisions.</summary>
@@ -227,9 +214,6 @@ internal sealed class KeyIndex
             bytes += MeasureBytes(child) + IntPtr.Size;
         return bytes;
     }
-
-    private static KeySlot Deletion(RowId row) =>
-        new() { Main = row.Main, Sub = row.Sub, Checksum = row.Checksum, Version = KeySlot.DeletedVersion };
 
     private bool WasVisible(in KeySlot slot, long atRevision, out KeyState state)
     {
@@ -275,15 +259,19 @@ internal sealed class KeyIndex
         return (IndexLeaf)node;
     }
 
-    private void Set(IndexLeaf leaf, ReadOnlySpan<byte> key, KeySlot slot)
+    private void Set(ReadOnlySpan<byte> key, in KeySlot slot, bool mayBeOlder = false)
     {
+        IndexLeaf leaf = Descend(key);
         if (leaf.Keys.Find(key, out int position))
         {
-            Replace(leaf, ref leaf.Slots[position], key.Length, slot);
+            ref KeySlot latest = ref leaf.Slots[position];
+            if (mayBeOlder && slot.Row.Revision <= latest.Row.Revision)
+                AddOlder(leaf, ref latest, key.Length, slot);
+            else
+                Replace(leaf, ref latest, key.Length, slot);
             return;
         }
 
-        slot.Past = KeySlot.NoPast;
         leaf.Insert(position, key, slot);
         leaf.PastCount += slot.HasPast ? 1 : 0;
         Summarize(leaf, slot.Main, UsageOfNew(slot, key.Length));
@@ -312,6 +300,29 @@ internal sealed class KeyIndex
         }
 
         Summarize(leaf, slot.Main, change);
+    }
+
+    private void AddOlder(IndexLeaf leaf, ref KeySlot latest, int keyBytes, KeySlot older)
+    {
+        leaf.PastCount += latest.HasPast ? 0 : 1;
+        Summarize(leaf, main: 0, new(0, 0, OldRevisions: 1, keyBytes + older.ValueBytes));
+        bool isLoneTombstone = !latest.IsLive && !latest.HoldsPut && latest.Past == KeySlot.NoPast;
+        if (isLoneTombstone && older.TryDelete(latest.Row))
+        {
+            latest = older;
+            return;
+        }
+
+        if (latest.Past == KeySlot.NoPast)
+            latest.Past = _past.Add();
+        _past[latest.Past].AddUnsorted(older);
+
+        // A tombstone may hold only the row directly before it.
+        if (latest.HoldsPut && latest.HeldPut.Row.Revision < older.Row.Revision)
+        {
+            _past[latest.Past].AddUnsorted(latest.HeldPut);
+            latest.DropHeldPut();
+        }
     }
 
     private void Summarize(IndexLeaf leaf, long main, in KeyUsage change)
@@ -388,12 +399,12 @@ internal sealed class KeyIndex
         return false;
     }
 
-    private void CompactAt(IndexLeaf leaf, int position, long revision, DroppedRevisions? dropped)
+    private void CompactAt(IndexLeaf leaf, int position, long revision, RowSorter? dropped)
     {
         ref KeySlot slot = ref leaf.Slots[position];
         if (slot.HoldsPut && slot.Main <= revision)
         {
-            dropped?.Add(slot.HeldPut.Row);
+            dropped?.Add(slot.HeldPut.Summary);
             slot.DropHeldPut();
         }
 
@@ -405,7 +416,7 @@ internal sealed class KeyIndex
                 _past.Remove(slot.Past);
             }
 
-            dropped?.Add(slot.Row);
+            dropped?.Add(slot.Summary);
             leaf.RemoveAt(position);
             leaf.PastCount--;
             return;

@@ -50,6 +50,8 @@ internal struct KeySlot
 
     public readonly RowId Row => new(Main, Sub, Checksum);
 
+    public readonly RowSummary Summary => new(Row, IsDelete: !IsLive);
+
     public readonly KeyState State => new(Row, Created, Version);
 
     /// <summary>The put that this tombstone holds. It is newer than all revisions in <see cref="Past"/>.</summary>
@@ -70,6 +72,21 @@ internal struct KeySlot
             };
         }
     }
+
+    public static KeySlot OfPut(KeyState state, int valueBytes, long lease) => new()
+    {
+        Main = state.Row.Main,
+        Sub = state.Row.Sub,
+        Checksum = state.Row.Checksum,
+        Created = state.Created,
+        Version = state.Version,
+        ValueBytes = valueBytes,
+        Lease = lease,
+        Past = NoPast,
+    };
+
+    public static KeySlot OfDeletion(RowId row) =>
+        new() { Main = row.Main, Sub = row.Sub, Checksum = row.Checksum, Version = DeletedVersion, Past = NoPast };
 
     /// <summary>Turns a put into a tombstone that holds it. Returns false if its numbers are too large.</summary>
     public bool TryDelete(RowId tombstone)

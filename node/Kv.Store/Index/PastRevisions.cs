@@ -30,7 +30,7 @@ internal sealed class PastRevisions
         if (_count == _entries.Length)
             Array.Resize(ref _entries, _count + Math.Max(FirstCapacity, _count >> 1));
 
-        int place = _count == 0 || _entries[_count - 1].IsDelete ? 0 : _entries[_count - 1].Place + 1;
+        int place = PlaceAt(_count);
         if (_count == 0)
         {
             _firstCreated = slot.Created;
@@ -40,6 +40,25 @@ internal sealed class PastRevisions
         int valueBytes = slot.IsLive ? slot.ValueBytes : 0;
         _entries[_count++] = new Entry(slot.Row, place, !slot.IsLive, valueBytes);
         ValueBytes += valueBytes;
+    }
+
+    /// <summary>Adds a revision of any age. The list is unusable until <see cref="Sort"/>.</summary>
+    public void AddUnsorted(in KeySlot slot)
+    {
+        Append(slot);
+        if (slot.Row.Revision >= _entries[0].Row.Revision)
+            return;
+
+        // The oldest stays in front, because only its create revision and version are stored.
+        (_entries[0], _entries[_count - 1]) = (_entries[_count - 1], _entries[0]);
+        (_firstCreated, _firstVersion) = (slot.Created, slot.Version);
+    }
+
+    public void Sort()
+    {
+        _entries.AsSpan(0, _count).Sort(static (one, other) => one.Row.Revision.CompareTo(other.Row.Revision));
+        for (int index = 0; index < _count; index++)
+            _entries[index].Place = PlaceAt(index);
     }
 
     /// <summary>The state as of <paramref name="atRevision"/>; false if the key did not exist then.</summary>
@@ -68,13 +87,12 @@ internal sealed class PastRevisions
         return null;
     }
 
-    public void Collect(long upTo, Revision? except, List<Revision> found)
+    public void Collect(long upTo, Revision? except, RowSorter found)
     {
         for (int index = 0; index < _count && _entries[index].Main <= upTo; index++)
         {
-            var revision = new Revision(_entries[index].Main, _entries[index].Sub);
-            if (revision != except)
-                found.Add(revision);
+            if (_entries[index].Row.Revision != except)
+                found.Add(_entries[index].Summary);
         }
     }
 
@@ -86,7 +104,7 @@ internal sealed class PastRevisions
 
     /// <summary>Drops the revisions that a compaction at <paramref name="revision"/> makes unreadable. The key's latest
     /// revision must be after it.</summary>
-    public void Compact(long revision, DroppedRevisions? noted)
+    public void Compact(long revision, RowSorter? noted)
     {
         int keep = LastUpTo(revision);
         if (keep < 0)
@@ -101,7 +119,7 @@ internal sealed class PastRevisions
         DropFirst(keep, noted);
     }
 
-    public void DropFirst(int dropped, DroppedRevisions? noted)
+    public void DropFirst(int dropped, RowSorter? noted)
     {
         if (dropped == 0)
             return;
@@ -109,7 +127,7 @@ internal sealed class PastRevisions
         for (int index = 0; index < dropped; index++)
         {
             ValueBytes -= _entries[index].ValueBytes;
-            noted?.Add(_entries[index].Row);
+            noted?.Add(_entries[index].Summary);
         }
 
         int left = _count - dropped;
@@ -133,6 +151,8 @@ internal sealed class PastRevisions
             _entries = target;
         _count = left;
     }
+
+    private int PlaceAt(int index) => index == 0 || _entries[index - 1].IsDelete ? 0 : _entries[index - 1].Place + 1;
 
     private KeyState StateOf(int index)
     {
@@ -170,6 +190,8 @@ internal sealed class PastRevisions
         private int _place = isDelete ? ~place : place;
 
         public readonly RowId Row => new(Main, Sub, Checksum);
+
+        public readonly RowSummary Summary => new(Row, IsDelete);
 
         public readonly bool IsDelete => _place < 0;
 

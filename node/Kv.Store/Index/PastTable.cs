@@ -38,6 +38,12 @@ internal sealed class PastTable
         return number;
     }
 
+    public void SortAll()
+    {
+        foreach (PastRevisions? revisions in _blocks.SelectMany(static block => block))
+            revisions?.Sort();
+    }
+
     public void Remove(int number)
     {
         _blocks[number >> BlockBits][number & BlockMask] = null;

@@ -55,7 +55,9 @@ internal ref struct HistoryCursor
     {
         while (_rows.MoveNext())
         {
-            Key = RowGroup.KeyOf(View, _rows.Value);
+            // If the row is damaged, the index may not have it under this key.
+            _ = KeyValueView.TryRead(View.Read(_rows.Value), out KeyValueView keyValue);
+            Key = keyValue.Key;
             if (_rows.Revision >= _next && FindRow() is { } row)
             {
                 _row = row;

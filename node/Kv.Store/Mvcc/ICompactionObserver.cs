@@ -8,7 +8,7 @@ public interface ICompactionObserver
     /// <summary>Called after the key index has been compacted, before the rows are deleted.</summary>
     void OnIndexCompacted();
 
-    /// <summary>Called before each step of the row scan.</summary>
+    /// <summary>Called before each step that loads rows for deletion.</summary>
     void OnStepping();
 
     void OnStepped();

@@ -304,9 +304,13 @@ public sealed class MvccStore : IHistory
     public RangeStream OpenStream(ReadOnlySpan<byte> request, int messageBytes) =>
         new(_space, request, messageBytes);
 
-    /// <summary>Computes the hash of the keys at a revision (0 means current). Thread-safe, but it reads the whole
-    /// store, so do not call it on a latency-sensitive thread.</summary>
-    public KvError HashKv(long revision, out KeyValueHash hash)
+    /// <summary>Computes the hash of the keys from <see cref="HashSource.Memory"/>.</summary>
+    public KvError HashKv(long revision, out KeyValueHash hash) =>
+        HashKv(revision, HashSource.Memory, out hash, CancellationToken.None);
+
+    /// <summary>Computes the hash of the keys at a revision (0 means current). Thread-safe, but it walks the whole
+    /// index, so do not call it on a latency-sensitive thread.</summary>
+    public KvError HashKv(long revision, HashSource source, out KeyValueHash hash, CancellationToken cancellation)
     {
         // A new store accepts a compaction at revision 0, whose hash must not stand for the current one.
         hash = default;
@@ -314,17 +318,26 @@ public sealed class MvccStore : IHistory
             return KvError.None;
 
         ReadPoint point = _space.BeginRead();
+        bool isInIndex = true;
         try
         {
             long at = revision > 0 ? revision : point.Current;
             KvError error = point.CheckReadable(at);
-            if (error == KvError.None)
-                hash = StoreHash.Compute(_space, point, at);
-            return error;
+            if (error != KvError.None)
+                return error;
+            var prepared = new StoreHash(_space, point, at);
+
+            // No compaction should wait for a pass over the file.
+            isInIndex = false;
+            point.LeaveIndex();
+            hash = prepared.Compute(source, cancellation);
+            return KvError.None;
         }
         finally
         {
-            KeySpace.EndRead(point);
+            if (isInIndex)
+                point.LeaveIndex();
+            Backend.Release(point.View);
         }
     }
 
@@ -356,7 +369,7 @@ public sealed class MvccStore : IHistory
     /// <summary>Looks for the row that makes the file's checksum fail. Thread-safe, but it reads the whole store.
     /// </summary>
     /// <exception cref="CorruptDataException">Names a damaged key.</exception>
-    public void CheckEachRow() => StoreHistory.Check(_space);
+    public void CheckEachRow(CancellationToken cancellation) => StoreHistory.Check(_space, cancellation);
 
     /// <summary>Gets a key's encoded KeyValue at a revision. Returns false if the key did not exist or the revision is
     /// not readable. Thread-safe.</summary>

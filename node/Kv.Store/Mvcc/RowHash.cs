@@ -4,18 +4,11 @@ namespace Kv.Store;
 
 /// <summary>The checksum over rows that members compare: CRC-32C over the bucket's name, then key and value of each
 /// row.</summary>
-internal struct RowHash()
+internal readonly struct RowHash()
 {
-    public uint Value { get; private set; } = Crc32C.Compute(StoreBuckets.Name(StoreBucket.Key));
+    public uint Value { get; } = Crc32C.Compute(StoreBuckets.Name(StoreBucket.Key));
 
     /// <summary>The checksum of one row, which a <see cref="CrcChain"/> can join to the hash.</summary>
     public static uint ChecksumOf(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         Crc32C.Append(Crc32C.Compute(key), value);
-
-    public void Add(Revision revision, bool isDelete, ReadOnlySpan<byte> value)
-    {
-        Span<byte> key = stackalloc byte[Revision.DeletionBytes];
-        Value = Crc32C.Append(Value, key[..revision.Encode(key, isDelete)]);
-        Value = Crc32C.Append(Value, value);
-    }
 }

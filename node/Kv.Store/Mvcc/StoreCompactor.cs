@@ -1,38 +1,22 @@
 using Kv.Files;
-using Kv.Files.Pages;
 
 namespace Kv.Store;
 
 /// <summary>Runs compactions one at a time, in short steps on the compaction thread. Each waits for older reads,
-/// compacts the key index, then deletes the rows that are no longer indexed, one batch per commit. The same row scan
-/// computes the hash that members compare.
+/// compacts the key index, computes the hash that members compare, and then deletes the rows that the index has
+/// dropped, one batch per commit. It reads no other rows. Compactions that have had to wait run as one.
 /// <para>If a snapshot replaces the store, this instance stops at its next step, and a new one resumes any unfinished
 /// compaction of the new store.</para></summary>
 internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptions options)
 {
     private const int IndexStepSlots = 256;
-    private const int PrunedPerCommit = 10_000;
-
-    // A commit rewrites the rows that share a page with a deleted one, and the WAL's fsync waits behind that write.
-    private const long RewrittenBytesMax = 1 << 20;
 
     private readonly KeyIndex _index = space.Index;
     private readonly ReadEpochs _epochs = space.Epochs;
     private readonly StoreFile _file = space.Backend.File;
-    private readonly Queue<CompactionJob> _waiting = new();
-    private readonly RowGroup _group = new();
-    private readonly DroppedRevisions _dropped = new();
-    private readonly CompactionHasher _hash = new();
-
-    // Reused, because allocating a list of this size for each commit triggers full garbage collections.
-    private readonly List<(Revision Revision, bool IsDelete)> _dead = [];
-    private CompactionJob? _current;
-    private PrunedSum? _sum;
-    private byte[] _nextKey = [];
-    private Revision _nextRow;
-    private bool _isAnyKept;
-    private long _deleted;
-    private long _rewrittenBytes;
+    private readonly List<CompactionJob> _waiting = [];
+    private readonly DeletionBatch _batch = new();
+    private bool _isRunning;
     private int _unfinished;
 
     public CompactionHashes Hashes { get; } = new();
@@ -47,164 +31,119 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
     /// <summary>Starts a compaction that was announced. Thread-safe.</summary>
     public void Begin(CompactionJob job) => lane.Post(() =>
     {
-        _waiting.Enqueue(job);
-        if (_current is null)
+        _waiting.Add(job);
+        if (!_isRunning)
             StartNext();
     });
 
-    private bool IsCommitFull => _dead.Count >= PrunedPerCommit || _rewrittenBytes >= RewrittenBytesMax;
-
     private void StartNext()
     {
-        if (!_waiting.TryDequeue(out _current))
+        _isRunning = _waiting.Count > 0;
+        if (!_isRunning)
             return;
+        var run = new Run([.. _waiting]);
+        _waiting.Clear();
+        options.Observer?.OnStarting(run.Job.Revision);
 
-        _nextKey = [];
-        _nextRow = default;
-        _hash.Begin();
-        _isAnyKept = false;
-        _deleted = 0;
-        _sum = null;
-        _dropped.Begin(_current.Revision);
-        options.Observer?.OnStarting(_current.Revision);
         bool isDrained;
         lock (space.IndexLock)
-            isDrained = _epochs.Drain(() => lane.Post(IndexStep));
+            isDrained = _epochs.Drain(() => lane.Post(() => IndexStep(run, from: [])));
         if (isDrained)
-            IndexStep();
+            IndexStep(run, from: []);
     }
 
-    private void IndexStep()
+    private void IndexStep(Run run, byte[] from)
     {
-        var scan = new IndexScan(new KeyRange(_nextKey, KeyRange.All.End));
+        var scan = new IndexScan(new KeyRange(from, KeyRange.All.End));
         int budget = IndexStepSlots;
         lock (space.IndexLock)
-            _isAnyKept |= _index.Compact(ref scan, _current!.Revision, ref budget, _dropped);
-
-        bool isDone = scan.IsDone;
-        _nextKey = isDone ? [] : scan.Next.ToArray();
+            run.IsAnyKept |= _index.Compact(ref scan, run.Job.Revision, ref budget, run.Dropped);
+        byte[]? next = scan.IsDone ? null : scan.Next.ToArray();
         scan.Dispose();
-        if (isDone)
-            options.Observer?.OnIndexCompacted();
-        lane.Post(isDone ? RowStep : IndexStep);
+        if (next is not null)
+        {
+            lane.Post(() => IndexStep(run, next));
+            return;
+        }
+
+        options.Observer?.OnIndexCompacted();
+        if (run.Job.KeepsHash)
+            run.Hash = StoreHash.OfCompaction(_file.Rows, run.Job, run.Dropped, run.IsAnyKept);
+        lane.Post(() => RowStep(run, run.Dropped.Sorted().GetEnumerator()));
     }
 
-    private void RowStep()
+    private void RowStep(Run run, IEnumerator<RowSummary> dropped)
     {
-        CompactionJob job = _current!;
         options.Observer?.OnStepping();
         StoreView view = space.Backend.Hold();
-        if (view.Pages.File != _file)
+        bool isMore;
+        try
+        {
+            if (view.Pages.File != _file)
+                return;
+            isMore = _batch.Fill(view, dropped, options.StepRows);
+        }
+        finally
         {
             Backend.Release(view);
-            return;
         }
 
-        var cursor = new RowCursor(view, _nextRow);
-        bool isMore = true;
-        for (long rows = 0; rows < options.StepRows && isMore && !IsCommitFull; rows += RowGroup.RowsMax)
-        {
-            isMore = _group.Fill(ref cursor, view, job.Revision);
-            if (isMore)
-                Sort(view, job);
-        }
-
-        Backend.Release(view);
         options.Observer?.OnStepped();
         if (!isMore)
-            Prune(job.Revision, Finish);
-        else if (IsCommitFull)
-            Prune(finished: null, RowStep);
+            Prune(run, finished: run.Job.Revision, () => Finish(run));
+        else if (_batch.IsFull)
+            Prune(run, finished: null, () => RowStep(run, dropped));
         else
-            lane.Post(RowStep);
+            lane.Post(() => RowStep(run, dropped));
     }
 
-    // Decides which rows of the group to keep and which to delete. It also computes the hash that StoreHash would have
-    // returned just before this compaction.
-    private void Sort(StoreView view, CompactionJob job)
+    private void Prune(Run run, long? finished, Action next)
     {
-        Span<bool> isKept = stackalloc bool[RowGroup.RowsMax];
-        FindKept(view, isKept[.._group.Count]);
-        bool isAnyDead = isKept[.._group.Count].Contains(false);
-        for (int index = 0; index < _group.Count; index++)
+        run.DeletedCount += _batch.Rows.Count;
+        var rows = new PrunedRows(_file, _batch.Rows, finished, () => lane.Post(Resume))
         {
-            (Revision revision, bool isDelete, ValueSlice row) = _group.Rows[index];
-            bool isOld = revision.Main <= job.Previous;
-            bool isPassed = isOld && ((_isAnyKept && !isKept[index]) || (isDelete && revision.Main == job.Previous));
-            if (job.KeepsHash)
-                _hash.Add(revision, isDelete, view.Read(row), isHashed: !isPassed, isKept[index]);
-            if (!isKept[index])
-                _dead.Add((revision, isDelete));
-            else if (isAnyDead)
-                _rewrittenBytes += row.Length;
-        }
+            OnDamage = () => run.HasDeletedDamage = true,
+        };
 
-        Revision last = _group.Rows[_group.Count - 1].Revision;
-        _nextRow = last with { Sub = last.Sub + 1 };
-    }
-
-    // The index has had every row since it was written or loaded, so only those that it has just dropped are missing.
-    private void FindKept(StoreView view, Span<bool> isKept)
-    {
-        bool isKnown = true;
-        for (int index = 0; index < isKept.Length; index++)
-        {
-            bool? isDropped = _dropped.Contains(_group.Rows[index].Revision);
-            isKept[index] = isDropped == false;
-            isKnown &= isDropped is not null;
-        }
-
-        if (isKnown)
-            return;
-        lock (space.IndexLock)
-        {
-            for (int index = 0; index < isKept.Length; index++)
-            {
-                (Revision revision, _, ValueSlice row) = _group.Rows[index];
-                if (_dropped.Contains(revision) is null)
-                    isKept[index] = _index.FindRow(RowGroup.KeyOf(view, row), revision) is not null;
-            }
-        }
-    }
-
-    private void Prune(long? finished, Action next)
-    {
-        _deleted += _dead.Count;
-        _sum ??= new PrunedSum(_dropped.Sum);
-
-        // A row with a damaged key or revision can be taken for a dead one, or the reverse.
-        if (finished is not null && _deleted != _dropped.Count)
-            CorruptDataException.Throw($"{_file.Pages.Path}, revisions up to {finished}", PageFile.WrongRows);
-
-        // Small commits would be too slow at one per batch interval.
-        bool commitsNow = _rewrittenBytes >= RewrittenBytesMax;
-        _rewrittenBytes = 0;
-        space.Backend.Prune(new PrunedRows(_file, _dead, finished, () => lane.Post(Resume)) { Sum = _sum }, commitsNow);
+        // Commits of few rows would be too slow at one per batch interval.
+        space.Backend.Prune(rows, commitsNow: _batch.IsHeavy);
 
         void Resume()
         {
-            _dead.Clear();
+            _batch.Clear();
             next();
         }
     }
 
-    private void Finish()
+    private void Finish(Run run)
     {
-        CompactionJob job = _current!;
-        _current = null;
-        bool wasDamaged = _sum!.Found != _sum.Written;
-        if (wasDamaged)
-            options.Observer?.OnDamageDeleted(job.Revision);
-
-        // The hash includes the deleted rows. With their damage, it would get a member with sound data outvoted.
-        bool keepsHash = job.KeepsHash && !wasDamaged;
-        uint hash = keepsHash ? _hash.Value : 0;
-        _hash.End(job.Revision);
-        if (keepsHash)
-            Hashes.Add(new KeyValueHash(hash, job.Previous, job.Revision));
-        Interlocked.Decrement(ref _unfinished);
-        options.Observer?.OnFinished(job.Revision, _deleted, hash);
-        job.Finished?.Invoke();
+        if (run.HasDeletedDamage)
+            options.Observer?.OnDamageDeleted(run.Job.Revision);
+        if (run.Hash is { } hash)
+            Hashes.Add(hash);
+        Interlocked.Add(ref _unfinished, -run.Jobs.Length);
+        options.Observer?.OnFinished(run.Job.Revision, run.DeletedCount, run.Hash?.Hash ?? 0);
+        foreach (CompactionJob job in run.Jobs)
+            job.Finished?.Invoke();
         StartNext();
+    }
+
+    /// <summary>The state of one or more merged compactions.</summary>
+    private sealed class Run(CompactionJob[] jobs)
+    {
+        public CompactionJob[] Jobs => jobs;
+
+        /// <summary>The newest one, which drops all that the others would.</summary>
+        public CompactionJob Job => jobs[^1];
+
+        public RowSorter Dropped { get; } = new();
+
+        public bool IsAnyKept { get; set; }
+
+        public KeyValueHash? Hash { get; set; }
+
+        public long DeletedCount { get; set; }
+
+        public bool HasDeletedDamage { get; set; }
     }
 }

@@ -5,30 +5,39 @@ namespace Kv.Store;
 /// <summary>Computes HashKV exactly as etcd does, so that members of a mixed cluster agree. The hash includes all rows
 /// after the last compaction, and those older rows that are visible at the requested revision. If no key is visible
 /// there, it includes all rows that the compaction keeps, which is a quirk of etcd.</summary>
-internal static class StoreHash
+internal sealed class StoreHash
 {
     private const int StepBudget = 512;
 
-    public static KeyValueHash Compute(KeySpace space, in ReadPoint point, long revision)
-    {
-        var hash = new RowHash();
-        long shownAt = HasVisibleKey(space, point.Index, revision) ? revision : point.Compacted;
-        if (IsCompactionFinished(point))
-        {
-            AddOldExcept(ref hash, point, FindHidden(space, point, shownAt));
-        }
-        else
-        {
-            var group = new RowGroup();
-            var old = new RowCursor(point.View, from: default);
-            while (group.Fill(ref old, point.View, point.Compacted))
-                AddOld(ref hash, space, point, group, shownAt);
-        }
+    private readonly ReadPoint _point;
+    private readonly long _revision;
+    private readonly IEnumerable<RowSummary> _hidden;
 
-        var cursor = new RowCursor(point.View, new Revision(Math.Max(point.Compacted + 1, 0), 0));
-        while (cursor.MoveNext() && cursor.Revision.Main <= revision)
-            hash.Add(cursor.Revision, cursor.IsDelete, point.View.Read(cursor.Value));
-        return new KeyValueHash(hash.Value, point.Compacted, revision);
+    /// <summary>Takes from the index all that the hash at a readable revision needs.</summary>
+    public StoreHash(KeySpace space, in ReadPoint point, long revision)
+    {
+        (_point, _revision) = (point, revision);
+        _hidden = FindHidden(space, point, revision);
+    }
+
+    /// <summary>Needs the read point's view, but no longer its index.</summary>
+    public KeyValueHash Compute(HashSource source, CancellationToken cancellation)
+    {
+        PinnedPages pages = _point.View.Pages;
+        RowList committed = source == HashSource.File ? FoundRows.List(pages, cancellation) : pages.Rows;
+        RowList rows = committed.Append(_point.View.PendingRows(_revision));
+        return new KeyValueHash(rows.AppendTo(new RowHash().Value, _revision, _hidden), _point.Compacted, _revision);
+    }
+
+    /// <summary>The hash that etcd computes during a compaction. The previous compaction must have finished.</summary>
+    /// <param name="rows">The rows before any of the dropped ones is deleted.</param>
+    /// <param name="isAnyKept">Whether the compaction keeps any row up to its revision.</param>
+    public static KeyValueHash OfCompaction(RowList rows, CompactionJob job, RowSorter dropped, bool isAnyKept)
+    {
+        IEnumerable<RowSummary> skipped = dropped.Sorted().TakeWhile(row => row.Id.Main <= job.Previous);
+        if (!isAnyKept)
+            skipped = skipped.Where(row => row.IsDelete && row.Id.Main == job.Previous);
+        return new KeyValueHash(rows.AppendTo(new RowHash().Value, job.Revision, skipped), job.Previous, job.Revision);
     }
 
     private static bool IsCompactionFinished(in ReadPoint point) =>
@@ -37,58 +46,65 @@ internal static class StoreHash
         Revision.TryDecode(value, out Revision finished, out _) &&
         finished.Main == point.Compacted;
 
-    // After a compaction has finished, the index has every row of the file. One pass over the keys that have older
-    // revisions then finds all rows to skip, which is much cheaper than a lookup for each row.
-    private static List<Revision> FindHidden(KeySpace space, in ReadPoint point, long shownAt)
+    // Returns the rows up to the compaction revision that are not hashed, in revision order. They include all
+    // tombstones, because older etcd versions do not keep the one at that revision.
+    private static IEnumerable<RowSummary> FindHidden(KeySpace space, ReadPoint point, long revision)
     {
-        var hidden = new List<Revision>();
+        if (point.Compacted < 0)
+            return [];
+        long shownAt = HasVisibleKey(space, point.Index, revision) ? revision : point.Compacted;
+
+        // Once a compaction has finished, the index has every row of the file, and only keys with older revisions hide
+        // any. Until then, the file has further rows, which are found as those that the index does not show.
+        bool knowsAll = IsCompactionFinished(point);
+        var found = new RowSorter();
         var scan = new IndexScan(KeyRange.All);
         while (!scan.IsDone)
         {
             lock (space.IndexLock)
-                point.Index.CollectHidden(ref scan, point.Compacted, shownAt, hidden);
-        }
-
-        scan.Dispose();
-        hidden.Sort();
-        return hidden;
-    }
-
-    private static void AddOldExcept(ref RowHash hash, in ReadPoint point, List<Revision> hidden)
-    {
-        int next = 0;
-        var cursor = new RowCursor(point.View, from: default);
-        while (cursor.MoveNext() && cursor.Revision.Main <= point.Compacted)
-        {
-            if (next < hidden.Count && hidden[next] == cursor.Revision)
-                next++;
-            else if (!cursor.IsDelete)
-                hash.Add(cursor.Revision, isDelete: false, point.View.Read(cursor.Value));
-        }
-    }
-
-    // Hashes rows up to the compaction revision. Tombstones are skipped, because older etcd versions do not keep the
-    // one at that revision.
-    private static void AddOld(ref RowHash hash, KeySpace space, in ReadPoint point, RowGroup group, long shownAt)
-    {
-        StoreView view = point.View;
-        Span<bool> isShown = stackalloc bool[RowGroup.RowsMax];
-        lock (space.IndexLock)
-        {
-            for (int index = 0; index < group.Count; index++)
             {
-                (Revision revision, bool isDelete, ValueSlice row) = group.Rows[index];
-                isShown[index] = !isDelete &&
-                    point.Index.TryGet(RowGroup.KeyOf(view, row), shownAt, out KeyState state) &&
-                    state.Modified == revision;
+                point.Index.MoveNext(ref scan, out IndexLeaf leaf, out int from, out int to);
+                if (!knowsAll)
+                    CollectShown(point, leaf.Slots[from..to], shownAt, found);
+                else if (leaf.PastCount > 0)
+                    CollectHidden(point, leaf.Slots[from..to], shownAt, found);
             }
         }
 
-        for (int index = 0; index < group.Count; index++)
+        scan.Dispose();
+        return knowsAll ? found.Sorted() : OldRowsExcept(point, found.Sorted());
+    }
+
+    private static void CollectShown(in ReadPoint point, ReadOnlySpan<KeySlot> slots, long shownAt, RowSorter shown)
+    {
+        foreach (ref readonly KeySlot slot in slots)
         {
-            (Revision revision, bool isDelete, ValueSlice row) = group.Rows[index];
-            if (isShown[index])
-                hash.Add(revision, isDelete, view.Read(row));
+            if (point.Index.IsVisible(slot, shownAt, out KeyState state) && state.Row.Main <= point.Compacted)
+                shown.Add(new RowSummary(state.Row, IsDelete: false));
+        }
+    }
+
+    private static void CollectHidden(in ReadPoint point, ReadOnlySpan<KeySlot> slots, long shownAt, RowSorter hidden)
+    {
+        foreach (ref readonly KeySlot slot in slots)
+        {
+            if (slot.HasPast)
+                point.Index.CollectHidden(slot, point.Compacted, shownAt, hidden);
+        }
+    }
+
+    private static IEnumerable<RowSummary> OldRowsExcept(ReadPoint point, IEnumerable<RowSummary> shownRows)
+    {
+        using IEnumerator<RowSummary> shown = shownRows.GetEnumerator();
+        bool hasShown = shown.MoveNext();
+        foreach (RowSummary row in point.View.Pages.Rows.Read().Concat(point.View.PendingRows(point.Compacted)))
+        {
+            if (row.Id.Main > point.Compacted)
+                yield break;
+            if (hasShown && shown.Current.Revision == row.Revision)
+                hasShown = shown.MoveNext();
+            else
+                yield return row;
         }
     }
 

@@ -42,11 +42,24 @@ internal static class StoreHistory
     }
 
     /// <inheritdoc cref="MvccStore.CheckEachRow"/>
-    public static void Check(KeySpace space)
+    public static void Check(KeySpace space, CancellationToken cancellation)
     {
-        using var cursor = new HistoryCursor(space, from: default);
-        while (cursor.MoveNext())
-            _ = cursor.ReadValue();
+        StoreView view = space.Backend.Hold();
+        try
+        {
+            using IEnumerator<RowSummary> found = FoundRows.Read(view.Pages.Read, cancellation).GetEnumerator();
+            foreach (RowSummary written in view.Pages.Rows.Read())
+            {
+                if (!found.MoveNext() || found.Current.Revision > written.Revision)
+                    throw view.Missing(written.Revision);
+                if (found.Current != written)
+                    throw view.Changed(written.Revision);
+            }
+        }
+        finally
+        {
+            Backend.Release(view);
+        }
     }
 
     private static Change Make(in HistoryCursor row)

@@ -14,7 +14,7 @@ internal static class StoreRestore
         Attach(index, leases);
         return new RestoredKeys(
             index,
-            Current: Math.Max(Math.Max(loaded.LastRevision, 1), Math.Max(scheduled, finished)),
+            Current: Math.Max(Math.Max(view.Pages.Rows.Last.Main, 1), Math.Max(scheduled, finished)),
             Compacted: Math.Max(scheduled, finished),
             scheduled > finished ? new CompactionJob(scheduled, finished, KeepsHash: false, Finished: null) : null);
     }
@@ -23,15 +23,8 @@ internal static class StoreRestore
     private static IndexLoader Load(StoreView view)
     {
         var loader = new IndexLoader();
-        Span<byte> room = stackalloc byte[Revision.DeletionBytes];
-        var cursor = new RowCursor(view, from: default);
-        while (cursor.MoveNext())
-        {
-            ReadOnlySpan<byte> value = view.Read(cursor.Value);
-            ReadOnlySpan<byte> key = room[..cursor.Revision.Encode(room, cursor.IsDelete)];
-            loader.Add(key, value, RowId.ChecksumOf(key, value));
-        }
-
+        view.Pages.Read.RunPass(new() { Loader = loader });
+        view.Pages.Rows = view.Pages.File.Rows = loader.ListRows();
         return loader;
     }
 

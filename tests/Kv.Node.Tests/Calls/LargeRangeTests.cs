@@ -58,7 +58,7 @@ public sealed class LargeRangeTests
         await using CallServer server = await CallServer.StartAsync();
         Fill(server);
         Backend backend = server.World.Store.Backend;
-        backend.Prune(new PrunedRows(backend.File, [(new Revision(2, 0), false)], Finished: null, static () => { }));
+        backend.Prune(new PrunedRows(backend.File, [backend.File.Rows.Read().First()], Finished: null, static () => { }));
         server.World.Put("a");
         backend.ForceCommit();
 

@@ -45,7 +45,7 @@ public sealed class DamagedValueTests : IDisposable
         ["event"] = store => Events.Of(store, ""),
         ["event of a large revision"] = store => store.Store.ReadRevision(new Revision(2, 0), new Events("")),
         ["previous value of an event"] = store => store.Store.TryGetAt("account"u8, 2, out _),
-        ["check"] = store => store.Store.CheckEachRow(),
+        ["check"] = store => store.Store.CheckEachRow(default),
     };
 
     private readonly SimulatedDisk _disk = StoreHarness.MakeDisk(1);
@@ -88,6 +88,22 @@ public sealed class DamagedValueTests : IDisposable
         var damage = Assert.Throws<CorruptDataException>(() => Events.Of(_store, "account"));
 
         Assert.Contains("of key account", damage.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Damage_changes_the_hash_of_the_file_as_in_etcd_but_not_that_from_memory()
+    {
+        using var twin = new StoreHarness();
+        twin.Put("account", False);
+        twin.Put("other", "0");
+        twin.Store.HashKv(0, out KeyValueHash damaged);
+        _store.Store.HashKv(0, HashSource.File, out KeyValueHash sound, default);
+
+        Replace(True, False);
+
+        _store.Store.HashKv(0, HashSource.File, out KeyValueHash ofFile, default);
+        _store.Store.HashKv(0, HashSource.Memory, out KeyValueHash ofMemory, default);
+        Assert.Equal((damaged, sound), (ofFile, ofMemory));
     }
 
     [Fact]
@@ -149,12 +165,13 @@ public sealed class DamagedValueTests : IDisposable
         _store.Apply(Some.Txn([change]));
         _store.Put("other");
         _store.Settle();
+        _store.Store.HashKv(0, out KeyValueHash sound);
         Replace(before, after);
 
         Compact();
 
         _store.Backend.CheckRows();
-        Assert.Empty(_store.Store.CompactionHashes);
+        Assert.Equal(sound, Assert.Single(_store.Store.CompactionHashes));
         _store.Restart();
     }
 
@@ -178,8 +195,7 @@ public sealed class DamagedValueTests : IDisposable
         _store.Settle();
         Replace(True, False);
         PageFile pages = _store.Backend.File.Pages;
-        pages.TakeScrubStep().Run(); // the list of buckets
-        pages.TakeScrubStep().Run(); // the keys
+        pages.TakeScrubStep().Run(); // the survey, which reads all rows of so small a store
 
         Compact();
 

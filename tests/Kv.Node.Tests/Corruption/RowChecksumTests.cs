@@ -133,6 +133,28 @@ public sealed class RowChecksumTests : IDisposable
     }
 
     [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_pass_judges_a_leaf_that_moves_before_it_is_read(bool movesDuringSurvey, bool isDamaged)
+    {
+        using PageFile file = Fill();
+        if (isDamaged)
+            Replace("value-0500", "value-9500");
+        ScrubStep survey = file.TakeScrubStep();
+        if (!movesDuringSurvey)
+            survey.Run();
+        Change(file, keys => keys.Put(KeyOf(500), "new"u8));
+        if (movesDuringSurvey)
+            survey.Run();
+
+        Exception? fault = Record.Exception(() => Scrub(file));
+
+        Assert.Equal(isDamaged ? $"{Path}: {PageFile.WrongRows}" : null, fault?.Message);
+    }
+
+    [Theory]
     [InlineData(false, "the page on the disk differs from the one in memory")]
     [InlineData(true, "the disk cannot read the page")]
     public void A_pass_reads_the_disk_and_not_the_cache(bool isUnreadable, string finding)

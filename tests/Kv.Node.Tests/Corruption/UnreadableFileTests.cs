@@ -10,7 +10,7 @@ public sealed class UnreadableFileTests
     /// <summary>Touching a mapped page after the end of the file raises SIGBUS, as a bad sector does.</summary>
     [Theory]
     [InlineData(0)]
-    [InlineData(2)]
+    [InlineData(1)]
     public void A_step_touches_no_page_before_it_has_read_it(int stepsBefore)
     {
         using var folder = new TempDirectory();

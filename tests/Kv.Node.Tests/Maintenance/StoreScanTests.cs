@@ -32,8 +32,9 @@ public sealed class StoreScanTests
         var maintenance = new StoreMaintenance(world.Store, new InlineLane(), TimeProvider.System, diagnostics);
         Task flood = Task.WhenAll(Enumerable.Range(0, StoreScans.ThreadsMax)
             .Select(_ => StoreScans.RunAsync(() => release.Wait(Eventually.Deadline), default)));
-        Task[] abandoned = [maintenance.HashKvAsync(0, leaving.Token), maintenance.HashAsync(leaving.Token)];
-        Task<KeyValueHash> patient = maintenance.HashKvAsync(0, default);
+        Task[] abandoned =
+            [maintenance.HashKvAsync(0, HashSource.File, leaving.Token), maintenance.HashAsync(leaving.Token)];
+        Task<KeyValueHash> patient = maintenance.HashKvAsync(0, HashSource.File, default);
 
         await leaving.CancelAsync();
         foreach (Task each in abandoned)

@@ -32,19 +32,16 @@ public sealed class ReadAheadTests
     [InlineData("cursor", 1000)]
     [InlineData("cursor", 5000)]
     [InlineData("lookups", 1000)]
-    [InlineData("check", 1000)]
     public void A_scan_of_scattered_leaves_loads_them_ahead_and_little_else(string scan, int valueBytes)
     {
         using var cold = new ColdFile(Rows, valueBytes);
         Cursor cursor = cold.Bucket.OpenCursor();
         var hint = default(BucketSeekHint);
-        for (int row = 0; row < Rows && scan != "check"; row++)
+        for (int row = 0; row < Rows; row++)
         {
             Assert.True(scan == "lookups" ? cold.Bucket.TryGet(Key(row), ref hint, out _)
                 : row == 0 ? cursor.SeekFirst() : cursor.Next());
         }
-
-        Assert.True(scan != "check" || cold.Read.CheckRows());
 
         Assert.InRange(cold.Faults, 1, cold.UsedPages / 8);
         Assert.InRange(cold.Loaded.Count, cold.UsedPages * 0.95, cold.UsedPages * 1.05);

@@ -52,7 +52,7 @@ public sealed class PeerClientTests
 
         await Assert.ThrowsAsync<HttpRequestException>(() => client.GetVersionsAsync(url, CancellationToken.None));
         await Assert.ThrowsAsync<HttpRequestException>(
-            () => client.GetHashAsync(url, clusterId: 1, revision: 1, CancellationToken.None));
+            () => client.GetHashAsync(url, clusterId: 1, revision: 1, source: default, default));
         Assert.Null(await PeerClient.TryEachUrlAsync<int>(
             [peer.Url],
             PeerNode.WaitTimeout,
@@ -67,6 +67,6 @@ public sealed class PeerClientTests
         using var client = new PeerClient(PeerNode.WaitTimeout, tls: null);
 
         await Assert.ThrowsAsync<HttpRequestException>(
-            () => client.GetHashAsync(new Uri(peer.Url), clusterId: 1, revision: 1, CancellationToken.None));
+            () => client.GetHashAsync(new Uri(peer.Url), clusterId: 1, revision: 1, source: default, default));
     }
 }

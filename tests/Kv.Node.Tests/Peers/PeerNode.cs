@@ -211,7 +211,8 @@ internal sealed class PeerNode : IPeerMember, IPeerObserver, IAsyncDisposable
     ValueTask<PeerResult<IReadOnlyList<ClusterMember>>> IPeerMember.PromoteAsync(
         NodeId id, string token, CancellationToken cancellationToken) => ValueTask.FromResult(Promote(id, token));
 
-    ValueTask<PeerResult<PeerHash>> IPeerMember.HashAsync(long revision, CancellationToken cancellationToken) =>
+    ValueTask<PeerResult<PeerHash>> IPeerMember.HashAsync(
+        long revision, HashSource source, CancellationToken cancellationToken) =>
         ValueTask.FromResult(Hash(revision));
 
     ValueTask<PeerResult<long>> IPeerMember.KeepAliveAsync(long lease, CancellationToken cancellationToken) =>

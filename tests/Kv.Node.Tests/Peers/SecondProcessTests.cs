@@ -54,7 +54,8 @@ public sealed class SecondProcessTests
         await Assert.ThrowsAsync<HttpRequestException>(() => client.KeepAliveAsync(url, 7, default));
         await Assert.ThrowsAsync<HttpRequestException>(() => client.TimeToLiveAsync(url, new(), default));
         await Assert.ThrowsAsync<HttpRequestException>(() => client.PromoteAsync(url, 3, "", default));
-        await Assert.ThrowsAsync<HttpRequestException>(() => client.GetHashAsync(url, node.ClusterId, 1, default));
+        await Assert.ThrowsAsync<HttpRequestException>(
+            () => client.GetHashAsync(url, node.ClusterId, 1, source: default, default));
     }
 
     [Theory]

@@ -93,6 +93,24 @@ public sealed class CompactionTests
         Assert.True(isFinished);
     }
 
+    [Fact]
+    public void Waiting_compactions_run_as_one_and_each_hears_of_its_end()
+    {
+        using var harness = new StoreHarness();
+        var ends = new List<string>();
+        for (int revision = 2; revision <= 6; revision++)
+        {
+            harness.Put("a");
+            harness.Store.Compact(revision, () => ends.Add(Finished(harness)));
+        }
+
+        harness.Backend.ForceCommit();
+        harness.Settle();
+
+        Assert.Equal(["2", "6", "6", "6", "6"], ends);
+        Assert.Equal("6.0", Rows(harness));
+    }
+
     /// <summary>Compaction deletes 10,000 rows at a time, to keep commits small.</summary>
     [Fact]
     public void A_large_compaction_uses_several_commits()

@@ -30,7 +30,8 @@ public sealed class FailedReadTests
         harness.Put("a"); // revision 2
         harness.Put("b"); // revision 3
         harness.Settle();
-        var row = new PrunedRows(harness.Backend.File, [(new Revision(2, 0), false)], Finished: null, static () => { });
+        StoreFile file = harness.Backend.File;
+        var row = new PrunedRows(file, [file.Rows.Read().First()], Finished: null, static () => { });
         harness.Backend.Prune(row);
         harness.Settle();
 

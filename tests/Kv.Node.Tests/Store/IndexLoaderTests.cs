@@ -6,6 +6,39 @@ namespace Kv.Node.Tests.Store;
 
 public sealed class IndexLoaderTests
 {
+    [Theory]
+    [Seeds(50)]
+    public void Rows_in_any_order_give_the_same_index(int seed)
+    {
+        const int Revisions = 60;
+        var random = new Random(seed);
+        (KeyIndex applied, KeyIndex loaded) = (new(), new());
+        var rows = new List<(byte[] Key, KeySlot Slot)>();
+        for (int main = 2; main < Revisions; main++)
+        {
+            byte[] key = [(byte)random.Next(12)];
+            KeyState state = applied.StateAfterPut(key, new Revision(main, 0));
+            bool deletes = state.Version > 1 && random.Next(2) == 0;
+            rows.Add((key, deletes ? KeySlot.OfDeletion(state.Row) : KeySlot.OfPut(state, main, lease: 0)));
+            applied.Load(key, rows[^1].Slot);
+        }
+
+        int compacted = random.Next(Revisions / 2);
+        RowSummary[] gone = Compact(applied, compacted);
+        rows.RemoveAll(row => gone.Contains(row.Slot.Summary));
+        foreach ((byte[] key, KeySlot slot) in rows.OrderBy(_ => random.Next()))
+            loaded.Load(key, slot);
+        loaded.FinishLoading();
+
+        for (int main = compacted; main <= Revisions; main++)
+        {
+            Assert.Equal(applied.Measure([], []), loaded.Measure([], []));
+            Assert.All(rows, row => Assert.Equal(Get(applied, row.Key, main), Get(loaded, row.Key, main)));
+            if (main % 10 == 0)
+                Assert.Equal(Compact(applied, main), Compact(loaded, main));
+        }
+    }
+
     [Fact]
     public void The_index_comes_from_the_pass_that_verified_the_file()
     {
@@ -25,5 +58,18 @@ public sealed class IndexLoaderTests
         // A second pass would take the checksum of the damaged value.
         var store = MvccStore.Open(backend, new FakeLeases(), new ManualLane());
         Assert.Throws<CorruptDataException>(() => store.TryGetAt("a"u8, store.CurrentRevision, out _));
+    }
+
+    private static KeyState? Get(KeyIndex index, byte[] key, long revision) =>
+        index.TryGet(key, revision, out KeyState state) ? state : null;
+
+    private static RowSummary[] Compact(KeyIndex index, long revision)
+    {
+        var dropped = new RowSorter();
+        var scan = new IndexScan(KeyRange.All);
+        int budget = int.MaxValue;
+        index.Compact(ref scan, revision, ref budget, dropped);
+        scan.Dispose();
+        return [.. dropped.Sorted()];
     }
 }

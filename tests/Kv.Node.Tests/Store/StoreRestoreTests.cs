@@ -154,7 +154,8 @@ public sealed class StoreRestoreTests
     // Describes the results of every kind of read at one read point.
     private static string Picture(KeySpace space, ReadPoint point)
     {
-        var text = new StringBuilder($"{StoreHash.Compute(space, point, point.Current)}\n");
+        KeyValueHash hash = new StoreHash(space, point, point.Current).Compute(HashSource.File, default);
+        var text = new StringBuilder($"{hash}\n");
         foreach (var order in Enum.GetValues<RangeRequest.Types.SortTarget>())
         {
             RangeRequest request = Some.Range("key", "kez");

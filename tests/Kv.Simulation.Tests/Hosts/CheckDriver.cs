@@ -87,7 +87,7 @@ internal sealed class CheckDriver(SimulatedWorld world)
         catch (CorruptDataException damage) when (RepairProtocol.MayBeInSettings(damage))
         {
             StoreParts store = process.Member.Store;
-            store.Kv.CheckEachRow();
+            store.Kv.CheckEachRow(CancellationToken.None);
             process.After(TimeSpan.Zero, () => store.RestoreSettings(() => Insists(process, revision: null)));
         }
     }

@@ -224,7 +224,7 @@ internal sealed class Host
         process.Do(() =>
         {
             string received = Save(message.Snapshot!.Id.Index, pages);
-            isTaken = new SnapshotFiles(Disk, Files).TryAdmit(message, received, out Message? admitted, out _);
+            isTaken = process.Member.Snapshots.TryAdmit(message, received, out Message? admitted, out _);
             process.Note(TraceKind.Received, (long)message.Type, (long)message.Snapshot.Id.Index, isTaken);
             if (!isTaken)
                 return;

@@ -29,9 +29,9 @@ public sealed class AssembledMember : IDisposable
         Store.Kv.Changes = Watches;
         LeaseExpiryTracker = new LeaseExpiryTracker(Store.Leases, plan.Time, new LeaseExpiryOptions());
 
-        var snapshots = new SnapshotFiles(disk, plan.Files);
-        ILog log = plan.Lanes.Log(new RaftBatchWriter(opened.Writer, snapshots), Inbox);
-        var checkpoints = new Checkpoints(snapshots, Store, log, Inbox, plan.Checkpoints);
+        Snapshots = new SnapshotFiles(disk, plan.Files);
+        ILog log = plan.Lanes.Log(new RaftBatchWriter(opened.Writer, Snapshots), Inbox);
+        var checkpoints = new Checkpoints(Snapshots, Store, log, Inbox, plan.Checkpoints);
         checkpoints.StartFrom(opened.Contents.From.Index);
         var store = new EntryApplier(
             plan.Lanes.Apply,
@@ -40,7 +40,7 @@ public sealed class AssembledMember : IDisposable
             new Applier(Store, MemberPlan.ClusterId, Id.Value),
             opened.State.Conf,
             checkpoints,
-            snapshots);
+            Snapshots);
         States = store.States;
         var raft = new RaftNode(plan.Raft with { Id = Id, Random = plan.Random }, opened.State);
         Ids = new RequestIds(Id.Value, plan.Time.GetUtcNow());
@@ -62,6 +62,8 @@ public sealed class AssembledMember : IDisposable
     public ReplicaView View => Replica.View;
 
     public StoreParts Store { get; }
+
+    public SnapshotFiles Snapshots { get; }
 
     public AppliedStates States { get; }
 

@@ -5,7 +5,7 @@ using Kv.Testing;
 
 namespace Kv.Node.Tests.Store;
 
-public sealed class CompactionHasherTests
+public sealed class CompactionHashTests
 {
     [Theory]
     [Seeds(12)]
@@ -14,7 +14,7 @@ public sealed class CompactionHasherTests
         var random = new Random(seed);
         using var harness = new StoreHarness(seed);
         var model = new NaiveStore();
-        for (int round = 0; round < 2 * CompactionHasher.RereadPeriod; round++)
+        for (int round = 0; round < 32; round++)
         {
             for (int writes = random.Next(1, 12); writes > 0; writes--)
                 Apply(RandomWrite(random));
@@ -38,38 +38,10 @@ public sealed class CompactionHasherTests
         void Apply(IMessage request) => Assert.Equal(model.Apply(request).Error, harness.Apply(request).Error);
     }
 
-    [Fact]
-    public void A_compaction_reads_a_sixteenth_of_the_old_rows_so_that_all_damage_shows_in_the_end()
-    {
-        var hasher = new CompactionHasher();
-        byte[][] rows = [.. Enumerable.Range(0, 4 * CompactionHasher.RereadPeriod).Select(_ => new byte[1000])];
-        uint sound = Compact(hasher, rows);
-        Assert.Equal(sound, Compact(hasher, rows));
-
-        foreach (byte[] row in rows)
-            row[^1] = 1;
-        uint damaged = Compact(new CompactionHasher(), rows);
-        uint[] hashes = [.. Enumerable.Range(0, CompactionHasher.RereadPeriod).Select(_ => Compact(hasher, rows))];
-
-        Assert.DoesNotContain(sound, hashes);
-        Assert.Equal(hashes.Length - 1, Array.IndexOf(hashes, damaged));
-    }
-
-    private static uint Compact(CompactionHasher hasher, byte[][] rows)
-    {
-        hasher.Begin();
-        for (int index = 0; index < rows.Length; index++)
-            hasher.Add(new Revision(index + 1, 0), isDelete: false, rows[index], isHashed: true, isKept: true);
-        uint hash = hasher.Value;
-        hasher.End(rows.Length);
-        return hash;
-    }
-
-    // The tombstones of the long keys are large rows too.
     private static IMessage RandomWrite(Random random)
     {
         string key = $"{random.Next(12)}".PadRight(random.Next(4) == 0 ? 600 : 2, 'k');
-        int bytes = random.Next(3) == 0 ? 20_000 : random.Next(2 * CompactionHasher.RowBytesMin);
+        int bytes = random.Next(3) == 0 ? 20_000 : random.Next(1000);
         return random.Next(4) == 0 ? Some.Delete(key) : Some.Put(key, new string((char)random.Next('a', 'z'), bytes));
     }
 }

@@ -1,0 +1,80 @@
+using Kv.Files;
+using Kv.Store;
+using Kv.Testing;
+
+namespace Kv.Node.Tests.Store;
+
+public sealed class RowListTests
+{
+    [Theory]
+    [Seeds(10)]
+    public void The_list_gives_the_checksum_of_its_rows_after_any_changes(int seed)
+    {
+        var random = new Random(seed);
+        var model = new List<(RowSummary Summary, byte[] Bytes)>();
+        RowList list = RowList.Empty;
+        var last = new Revision(random.NextInt64(1L << 50), 0);
+        for (int commit = 0; commit < 30; commit++)
+        {
+            var editor = new RowList.Editor(list);
+            HashSet<RowSummary> removed = Pick(share: random.NextDouble() * random.NextDouble());
+            editor.Remove([.. removed.Order()]);
+            model.RemoveAll(row => removed.Contains(row.Summary));
+            for (int count = random.Next(500); count > 0; count--)
+            {
+                last = random.Next(3) == 0 ? last with { Sub = last.Sub + 1 } : new(last.Main + random.Next(1, 300), 0);
+                model.Add(RandomRow(random, last));
+                editor.Append(model[^1].Summary);
+            }
+
+            list = editor.ToList();
+            HashSet<RowSummary> skipped = Pick(share: 0.005);
+            long upTo = last.Main - random.Next(20_000);
+            uint expected = model.Where(row => row.Summary.Id.Main <= upTo && !skipped.Contains(row.Summary))
+                .Aggregate(7u, static (crc, row) => Crc32C.Append(crc, row.Bytes));
+            Assert.Equal(expected, list.AppendTo(7, upTo, skipped.Order()));
+            Assert.True(list.Read().SequenceEqual(model.Select(static row => row.Summary)));
+            Assert.InRange(list.BlockCount, 0, 2 + (model.Count / 40));
+        }
+
+        HashSet<RowSummary> Pick(double share) =>
+            [.. model.Where(_ => random.NextDouble() < share).Select(static row => row.Summary)];
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2048)]
+    [InlineData(10_000)]
+    public void The_sorter_returns_shuffled_rows_in_order_each_time(int count)
+    {
+        var random = new Random(1);
+        RowSummary[] rows = [.. Enumerable.Range(0, count).Select(at => RandomRow(random, new(at / 3, at)).Summary)];
+        var sorter = new RowSorter();
+        foreach (RowSummary row in rows.OrderBy(_ => random.Next()))
+            sorter.Add(row);
+
+        Assert.True(rows.SequenceEqual(sorter.Sorted()));
+        Assert.True(rows.SequenceEqual(sorter.Sorted()));
+    }
+
+    [Fact]
+    public void Joining_a_piece_of_gigabytes_equals_joining_its_parts()
+    {
+        const int PartBytes = 40_001;
+        const int Parts = 200_000;
+        uint stepwise = Enumerable.Range(0, Parts).Aggregate(7u, static (crc, _) => Crc32C.Join(crc, 0, PartBytes));
+
+        Assert.Equal(stepwise, Crc32C.Join(7, 0, (long)Parts * PartBytes));
+    }
+
+    private static (RowSummary Summary, byte[] Bytes) RandomRow(Random random, Revision revision)
+    {
+        bool isDelete = random.Next(4) == 0;
+        byte[] value = new byte[random.Next(random.Next(500) == 0 ? 100_000 : 300)];
+        random.NextBytes(value);
+        byte[] key = new byte[Revision.DeletionBytes];
+        int keyBytes = revision.Encode(key, isDelete);
+        var summary = new RowSummary(RowId.Of(revision, isDelete, value), isDelete, value.Length);
+        return (summary, [.. key[..keyBytes], .. value]);
+    }
+}
