@@ -8,10 +8,13 @@ namespace Kv.Store;
 internal sealed class IndexLoader : IRowLoader
 {
     private const string OutOfOrder = "the revision is out of order";
+    private const int RowsBetweenLooks = 16_384;
 
     private readonly KeyIndex _index = new();
     private readonly RowSorter _rows = new();
     private (byte[] Key, string Finding)? _damage;
+    private long _count;
+    private bool _isFrugal;
 
     public ReadOnlySpan<byte> Bucket => StoreBuckets.Name(StoreBucket.Key);
 
@@ -19,6 +22,8 @@ internal sealed class IndexLoader : IRowLoader
     {
         if (_damage is null && AddOrReject(key, value, term) is { } finding)
             _damage = (key.ToArray(), finding);
+        if (++_count % RowsBetweenLooks == 0 && !_isFrugal)
+            SaveMemoryIfShort();
     }
 
     /// <summary>Call it after the last row, and before <see cref="Finish"/>.</summary>
@@ -50,6 +55,14 @@ internal sealed class IndexLoader : IRowLoader
             throw view.Damage(damage.Key, damage.Finding);
         _index.FinishLoading();
         return _index;
+    }
+
+    // A member whose memory was nearly full must fit into it again, although the rows now come in another order.
+    private void SaveMemoryIfShort()
+    {
+        _isFrugal = GC.GetTotalMemory(forceFullCollection: false) > GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2;
+        if (_isFrugal)
+            _index.BecomeFrugal();
     }
 
     private string? AddOrReject(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, uint term)

@@ -60,14 +60,14 @@ internal sealed class IndexLeaf : IndexNode
         var right = new IndexLeaf
         {
             Keys = Keys.Slice(cut, Count, leavesRoom: !_isAscending),
-            _slots = new KeySlot[isAppending ? Count : GrownCapacity(Count - cut)],
+            _slots = new KeySlot[isAppending && !Keys.IsFrugal ? Count : GrownCapacity(Count - cut)],
             _lastInsert = isAppending ? 0 : -1,
         };
         Slots[cut..].CopyTo(right._slots);
 
         // Both parts keep room to grow. In a large index, every replaced array is old garbage, which only a full
         // collection frees.
-        if (cut < _slots.Length / 2)
+        if (cut < _slots.Length / 2 || Keys.IsFrugal)
             _slots = Slots[..cut].ToArray();
         Keys = Keys.Slice(0, cut, leavesRoom: !_isAscending);
         _lastInsert = cut - 1;
@@ -76,6 +76,14 @@ internal sealed class IndexLeaf : IndexNode
         right.Usage = usage.Of(right, 0, right.Count);
         Usage = Usage.Minus(right.Usage);
         return right;
+    }
+
+    /// <summary>Frees the spare room. This leaf, and those that split from it, then take little more.</summary>
+    public void BecomeFrugal()
+    {
+        Keys.IsFrugal = true;
+        if (Count > 0)
+            (_slots, Keys) = (Slots.ToArray(), Keys.Slice(0, Count));
     }
 
     public bool CanAbsorb(IndexLeaf right) =>
@@ -104,5 +112,5 @@ internal sealed class IndexLeaf : IndexNode
     }
 
     // A leaf has one key too many just before it splits.
-    private static int GrownCapacity(int count) => Math.Min(count + (count >> 2) + 4, Math.Max(KeysMax, count) + 1);
+    private int GrownCapacity(int count) => Math.Min(Keys.GrownCapacity(count), Math.Max(KeysMax, count) + 1);
 }

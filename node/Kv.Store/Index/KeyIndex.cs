@@ -100,6 +100,16 @@ internal sealed class KeyIndex
     /// <summary>Adds a row in any order. The index is unusable until <see cref="FinishLoading"/>.</summary>
     public void Load(ReadOnlySpan<byte> key, in KeySlot row) => Set(key, row, mayBeOlder: true);
 
+    /// <summary>Rows that arrive out of order leave up to a quarter of the index unused. This gives that memory back,
+    /// at the price of slower inserts.</summary>
+    public void BecomeFrugal()
+    {
+        var scan = new IndexScan(KeyRange.All);
+        while (MoveNext(ref scan, out IndexLeaf leaf, out _, out _))
+            leaf.BecomeFrugal();
+        scan.Dispose();
+    }
+
     public void FinishLoading() => _past.SortAll();
 
     /// <summary>Returns the scan's next leaf and the slots of it that are in range.</summary>

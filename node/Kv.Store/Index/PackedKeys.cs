@@ -29,6 +29,9 @@ internal struct PackedKeys
         _heads = [];
     }
 
+    /// <summary>Whether the arrays grow in small steps, which saves memory and makes more garbage.</summary>
+    public bool IsFrugal { get; set; }
+
     public readonly int Count => _count;
 
     /// <summary>Bytes taken by the prefix and all suffixes.</summary>
@@ -157,6 +160,7 @@ internal struct PackedKeys
             _heads = new uint[capacity],
             _prefixLength = prefixLength,
             _count = end - first,
+            IsFrugal = IsFrugal,
         };
         Prefix.CopyTo(slice._bytes);
         Suffix(first)[..longer].CopyTo(slice._bytes.AsSpan(_prefixLength));
@@ -248,7 +252,6 @@ internal struct PackedKeys
         }
     }
 
-    // Grow by a quarter. Blocks eventually fill up, and copying on every insert would cost more than the spare
-    // capacity.
-    private static int GrownCapacity(int needed) => needed + (needed >> 2) + 4;
+    // Blocks eventually fill up, and copying on every insert would cost more than the spare capacity.
+    public readonly int GrownCapacity(int needed) => needed + (needed / (IsFrugal ? 32 : 4)) + 4;
 }

@@ -20,8 +20,9 @@ public readonly record struct RequestCost(
     // The state and the rank of a key, in a list that grows by doubling.
     private const int SortedKeyBytes = 128;
 
-    // A tombstone's row in the batch, besides its key. The batch leaves up to an eighth of its chunks unused.
-    private const int TombstoneBytes = 40;
+    // A tombstone's row in the batch and in the list of rows, besides its key. The batch leaves up to an eighth of its
+    // chunks unused.
+    private const int TombstoneBytes = 50;
     private const int UnusedPart = 8;
 
     // The revision of a previous value, in a list that grows by doubling.

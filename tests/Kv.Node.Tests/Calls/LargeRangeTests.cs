@@ -58,7 +58,8 @@ public sealed class LargeRangeTests
         await using CallServer server = await CallServer.StartAsync();
         Fill(server);
         Backend backend = server.World.Store.Backend;
-        backend.Prune(new PrunedRows(backend.File, [backend.File.Rows.Read().First()], Finished: null, static () => { }));
+        RowSummary first = backend.File.Rows.Read().First();
+        backend.Prune(new PrunedRows(backend.File, [first], Finished: null, static () => { }));
         server.World.Put("a");
         backend.ForceCommit();
 

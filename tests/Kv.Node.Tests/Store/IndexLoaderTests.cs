@@ -39,6 +39,36 @@ public sealed class IndexLoaderTests
         }
     }
 
+    /// <summary>A member whose memory is nearly full must still fit into it after a restart.</summary>
+    [Theory]
+    [InlineData(2)]
+    [InlineData(30)]
+    [InlineData(300)]
+    public void Ascending_keys_from_scattered_leaves_take_little_more_memory(int rowsPerRun)
+    {
+        var random = new Random(1);
+        int[][] runs = [.. Enumerable.Range(2, 50_000).Chunk(rowsPerRun)];
+
+        long scattered = BytesOf(runs.OrderBy(_ => random.Next()), frugalFrom: 30_000);
+
+        Assert.InRange((double)scattered / BytesOf(runs, frugalFrom: null), 0, 1.07);
+
+        static long BytesOf(IEnumerable<int[]> order, int? frugalFrom)
+        {
+            var index = new KeyIndex();
+            foreach (int main in order.SelectMany(static run => run))
+            {
+                if (index.LiveCount == frugalFrom)
+                    index.BecomeFrugal();
+                var state = new KeyState(new Revision(main, 0), created: main, version: 1);
+                index.Load($"/queue/{main:d9}".Bytes().Span, KeySlot.OfPut(state, valueBytes: 0, lease: 0));
+            }
+
+            index.FinishLoading();
+            return index.MeasureBytes();
+        }
+    }
+
     [Fact]
     public void The_index_comes_from_the_pass_that_verified_the_file()
     {

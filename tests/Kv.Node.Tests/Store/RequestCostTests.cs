@@ -28,7 +28,7 @@ public sealed class RequestCostTests
         var txn = new TxnRequest { Success = { Delete("1500", "") }, Failure = { Delete("1", "2"), nested } };
 
         var cost = RequestCost.OfTxn(store.Store, txn.ToByteArray(), RequestCost.AllKeys);
-        Assert.Equal((600, 600 * 89 / 2), (cost.DeletedKeys, cost.DeletionBytes));
+        Assert.Equal((600, 600 * 109 / 2), (cost.DeletedKeys, cost.DeletionBytes));
         Assert.InRange(RequestCost.OfTxn(store.Store, txn.ToByteArray(), keysMax: 2).DeletedKeys, 3, 599);
     }
 
