@@ -40,7 +40,7 @@ public sealed class PeerMetrics(MetricRegistry registry)
     public SnapshotMetrics SnapshotsReceived { get; } = new(registry, "receive", From);
 
     public Counter SnapshotProgress { get; } = registry.Counter(
-        "kv_snapshot_receive_progress_bytes_total",
+        "kv_node_snapshot_progress_bytes_total",
         "Bytes of the leader's snapshots that were received, plus those that were checked or loaded.");
 }
 
