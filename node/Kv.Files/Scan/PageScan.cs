@@ -19,14 +19,14 @@ public sealed class PageScan(string name, ScanLog log, ValueDigest digest)
     private const int RunBytesMax = 256 << 20;
 
     private readonly OutlineWriter _writer = new(digest);
-    private readonly List<ScanRecord> _outlines = [];
+    private readonly OutlineStore _outlines = new(log);
     private byte[] _window = new byte[256 << 10];
     private int _start; // where the next page begins in the window
     private int _end;
     private Meta _meta;
     private BitArray? _unused; // the pages of the free list, and those that it lists
 
-    private ulong NextPage => (ulong)_outlines.Count;
+    private ulong NextPage => (ulong)_outlines.PageCount;
 
     private bool IsComplete => NextPage >= FirstDataPage && NextPage >= _meta.HighWater;
 
@@ -38,7 +38,7 @@ public sealed class PageScan(string name, ScanLog log, ValueDigest digest)
         MakeRoom(bytes.Length);
         bytes.CopyTo(_window.AsSpan(_end));
         _end += bytes.Length;
-        while (!IsComplete && TryScan(_window.AsSpan(_start.._end)) is { } outline)
+        while (!IsComplete && TryScan(_window.AsSpan(_start.._end), out ReadOnlySpan<byte> outline))
         {
             _outlines.Add(outline);
             _start += _meta.PageSize;
@@ -51,6 +51,7 @@ public sealed class PageScan(string name, ScanLog log, ValueDigest digest)
         if (!IsComplete)
             Damaged(NextPage, "the file is truncated");
         _window = [];
+        _outlines.Complete();
         return ScannedTree.Check(name, _meta.Root, _outlines, log, _unused);
     }
 
@@ -64,13 +65,14 @@ public sealed class PageScan(string name, ScanLog log, ValueDigest digest)
         (_window, _start, _end) = (target, 0, held);
     }
 
-    /// <summary>Returns null if more bytes are needed.</summary>
-    private ScanRecord? TryScan(ReadOnlySpan<byte> bytes)
+    /// <summary>Returns false if more bytes are needed.</summary>
+    private bool TryScan(ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> outline)
     {
+        outline = [];
         if (NextPage < FirstDataPage)
-            return TryReadMeta(bytes) ? default(ScanRecord) : null;
+            return TryReadMeta(bytes);
         if (bytes.Length < _meta.PageSize)
-            return null;
+            return false;
 
         int flags = BinaryPrimitives.ReadUInt16LittleEndian(bytes[FlagsOffset..]);
         ulong pages = BinaryPrimitives.ReadUInt32LittleEndian(bytes[OverflowOffset..]) + 1UL;
@@ -81,15 +83,16 @@ public sealed class PageScan(string name, ScanLog log, ValueDigest digest)
         if (isFreeList && (!isPlausible || flags != FreeListFlag || length > RunBytesMax))
             Damaged(NextPage, "the page should hold the free list, but has an invalid header");
         if (!isFreeList && (!isPlausible || flags is not (LeafFlag or BranchFlag)))
-            return default(ScanRecord);
+            return true;
         if (length > RunBytesMax)
-            return log.Append(_writer.WriteFault($"the page is larger than {RunBytesMax >> 20} MiB"));
-        if ((ulong)bytes.Length < length)
-            return null;
-        if (!isFreeList)
-            return log.Append(_writer.Write(bytes[..(int)length], (int)pages));
-        ReadFreeList(bytes[..(int)length], (int)pages);
-        return default(ScanRecord);
+            outline = _writer.WriteFault($"the page is larger than {RunBytesMax >> 20} MiB");
+        else if ((ulong)bytes.Length < length)
+            return false;
+        else if (isFreeList)
+            ReadFreeList(bytes[..(int)length], (int)pages);
+        else
+            outline = _writer.Write(bytes[..(int)length], (int)pages);
+        return true;
     }
 
     private bool TryReadMeta(ReadOnlySpan<byte> bytes)

@@ -7,6 +7,9 @@ public sealed class ScanLog(IDisk disk, string path, long memoryBytesMax) : IDis
 {
     private const int ChunkBytes = 256 << 10;
 
+    // Unwritten pages count towards a container's memory limit, and cannot be reclaimed.
+    private const long UnsyncedBytesMax = 8 << 20;
+
     private readonly List<(byte[]? Bytes, long Offset)> _full = [];
     private byte[] _current = new byte[ChunkBytes];
     private int _filled;
@@ -16,7 +19,7 @@ public sealed class ScanLog(IDisk disk, string path, long memoryBytesMax) : IDis
 
     public void Dispose() => _file?.Dispose();
 
-    internal ScanRecord Append(ReadOnlySpan<byte> record)
+    public ScanRecord Append(ReadOnlySpan<byte> record)
     {
         if (_filled + record.Length > _current.Length)
             StartChunk(record.Length);
@@ -25,13 +28,15 @@ public sealed class ScanLog(IDisk disk, string path, long memoryBytesMax) : IDis
         return new ScanRecord(_full.Count, _filled - record.Length, record.Length);
     }
 
-    internal ReadOnlyMemory<byte> Read(ScanRecord record)
+    /// <param name="buffer">Receives a record from the file, if it is large enough.</param>
+    public ReadOnlyMemory<byte> Read(ScanRecord record, byte[]? buffer = null)
     {
         (byte[]? bytes, long offset) = record.Chunk == _full.Count ? (_current, 0) : _full[record.Chunk];
         if (bytes is not null)
             return bytes.AsMemory(record.Start, record.Length);
-        byte[] read = new byte[record.Length];
-        return _file!.Read(offset + record.Start, read) == read.Length
+        Memory<byte> read =
+            buffer?.Length >= record.Length ? buffer.AsMemory(0, record.Length) : new byte[record.Length];
+        return _file!.Read(offset + record.Start, read.Span) == read.Length
             ? read
             : throw new IOException($"the scratch file {path} is truncated");
     }
@@ -48,6 +53,8 @@ public sealed class ScanLog(IDisk disk, string path, long memoryBytesMax) : IDis
         {
             (_file ??= CreateFile()).Write(_inFile, _current.AsSpan(0, _filled));
             _full.Add((null, _inFile));
+            if (_inFile / UnsyncedBytesMax != (_inFile + _filled) / UnsyncedBytesMax)
+                _file.Sync();
             _inFile += _filled;
         }
 
@@ -64,5 +71,5 @@ public sealed class ScanLog(IDisk disk, string path, long memoryBytesMax) : IDis
     }
 }
 
-/// <summary>The position of a record in a <see cref="ScanLog"/>. The default stands for no record.</summary>
-internal readonly record struct ScanRecord(int Chunk, int Start, int Length);
+/// <summary>The position of a record in a <see cref="ScanLog"/>.</summary>
+public readonly record struct ScanRecord(int Chunk, int Start, int Length);

@@ -13,23 +13,25 @@ public sealed class ScannedTree
 {
     private readonly string _name;
     private readonly ulong _root;
-    private readonly List<ScanRecord> _outlines;
-    private readonly ScanLog _log;
+    private readonly OutlineStore _outlines;
     private readonly BitArray _accounted;
 
-    private ScannedTree(string name, PageId root, List<ScanRecord> outlines, ScanLog log, BitArray accounted) =>
-        (_name, _root, _outlines, _log, _accounted) = (name, root.Value, outlines, log, accounted);
+    private ScannedTree(string name, PageId root, OutlineStore outlines, ScanLog log, BitArray accounted) =>
+        (_name, _root, _outlines, Log, _accounted) = (name, root.Value, outlines, log, accounted);
+
+    /// <summary>Has room for a visitor's own notes.</summary>
+    public ScanLog Log { get; }
 
     /// <summary>Visits the values of a top-level bucket in order. A missing bucket has none.</summary>
     public void Visit(ReadOnlySpan<byte> bucket, DigestVisitor visitor) => Visit(OutlineOf(_root), bucket, visitor);
 
     /// <param name="unused">The pages that the free list accounts for; null if the file has none.</param>
     internal static ScannedTree Check(
-        string name, PageId root, List<ScanRecord> outlines, ScanLog log, BitArray? unused)
+        string name, PageId root, OutlineStore outlines, ScanLog log, BitArray? unused)
     {
-        var tree = new ScannedTree(name, root, outlines, log, unused ?? new BitArray(outlines.Count));
+        var tree = new ScannedTree(name, root, outlines, log, unused ?? new BitArray(outlines.PageCount));
         tree.CheckPage(root.Value, depth: 0, nesting: 0, KeyRange.All);
-        for (int page = (int)FirstDataPage; unused is not null && page < outlines.Count; page++)
+        for (int page = (int)FirstDataPage; unused is not null && page < outlines.PageCount; page++)
         {
             if (!unused[page])
                 tree.Damaged((ulong)page, "the page is neither in use nor free");
@@ -40,11 +42,12 @@ public sealed class ScannedTree
 
     private void CheckPage(ulong page, int depth, int nesting, KeyRange range)
     {
-        if (page >= (ulong)_outlines.Count || _outlines[(int)page].Length == 0)
+        ReadOnlySpan<byte> stored = OutlineOf(page);
+        if (stored.IsEmpty)
             Damaged(page, "the page is out of range, or its header is invalid");
         if (depth > DepthMax || nesting > NestingMax)
             Damaged(page, "the B+tree is too deep");
-        var outline = new OutlineReader(OutlineOf(page));
+        var outline = new OutlineReader(stored);
         for (int own = (int)page; own < (int)page + outline.PageCount; own++)
         {
             if (_accounted[own])
@@ -96,7 +99,7 @@ public sealed class ScannedTree
         }
     }
 
-    private ReadOnlySpan<byte> OutlineOf(ulong page) => _log.Read(_outlines[(int)page]).Span;
+    private ReadOnlySpan<byte> OutlineOf(ulong page) => _outlines.Read(page);
 
     private void Damaged(ulong page, string finding) => CorruptDataException.Throw($"{_name}, page {page}", finding);
 }

@@ -21,16 +21,27 @@ public sealed class ScannedHistory
     private readonly ScannedTree _tree;
     private readonly long _finished;
     private readonly long _compacted;
+    private readonly BitArray _replaced;
+    private readonly ScannedKeys? _keys;
     private long _last;
     private int _rows;
     private int _oldRows; // at or before the compacted revision
     private int _recentRows; // after the last finished compaction
 
-    private ScannedHistory(ScannedTree tree)
+    /// <param name="keysMax">About how many keys are held in memory at a time.</param>
+    /// <exception cref="CorruptDataException">A row or a compaction revision is invalid.</exception>
+    public ScannedHistory(ScannedTree tree, int keysMax = 500_000)
     {
         _tree = tree;
         _finished = ReadRevision(MetaKeys.FinishedCompaction.ToArray());
         _compacted = Math.Max(_finished, ReadRevision(MetaKeys.ScheduledCompaction.ToArray()));
+        Count();
+        _replaced = new BitArray(_rows);
+        if (_oldRows == 0 || _recentRows == 0)
+            return; // No row can hide one that was compacted.
+        var keys = new ScannedKeys(tree.Log, (_recentRows / keysMax) + 1);
+        Visit((number, _, _, digest) => keys.Add(number, KeyOf(digest)));
+        _keys = keys;
     }
 
     private delegate void RowVisitor(int number, Revision revision, bool isDelete, ReadOnlySpan<byte> digest);
@@ -58,18 +69,14 @@ public sealed class ScannedHistory
     }
 
     /// <param name="revision">0 for the latest. A later revision than that counts as the latest.</param>
-    /// <param name="keysMax">How many keys are held in memory at a time. More keys take more passes.</param>
-    /// <exception cref="CorruptDataException">A row or a compaction revision is invalid.</exception>
-    public static KeyValueHash Compute(ScannedTree tree, long revision = 0, int keysMax = 500_000)
+    public KeyValueHash HashAt(long revision)
     {
-        var history = new ScannedHistory(tree);
-        history.Count();
-        long current = Math.Max(Math.Max(history._last, 1), history._compacted);
+        long current = Math.Max(Math.Max(_last, 1), _compacted);
         long at = revision > 0 ? Math.Min(revision, current) : current;
-        (uint hash, bool hasKeys) = history.Hash(at, shownAt: at, keysMax);
-        if (!hasKeys && history._oldRows > 0)
-            hash = history.Hash(at, shownAt: history._compacted, keysMax).Hash;
-        return new KeyValueHash(hash, history._compacted, at);
+        (uint hash, bool hasKeys) = Hash(at, shownAt: at);
+        if (!hasKeys && _oldRows > 0)
+            hash = Hash(at, shownAt: _compacted).Hash;
+        return new KeyValueHash(hash, _compacted, at);
     }
 
     /// <summary>The index and term of the last applied entry; 0 for a value that is missing or invalid.</summary>
@@ -93,16 +100,17 @@ public sealed class ScannedHistory
         _recentRows += revision.Main > _finished ? 1 : 0;
     });
 
-    private (uint Hash, bool HasKeys) Hash(long at, long shownAt, int keysMax)
+    private (uint Hash, bool HasKeys) Hash(long at, long shownAt)
     {
-        BitArray replaced = FindReplaced(shownAt, keysMax);
+        // A finished compaction leaves one row per key, so only later rows can replace another.
+        _keys?.MarkReplaced(_replaced, _rows - _recentRows, CountUntil(shownAt));
         var joined = new CrcChain(new RowHash().Value);
         bool hasKeys = false;
         Visit((number, revision, isDelete, digest) =>
         {
             if (revision.Main > at)
                 return;
-            bool isShown = !isDelete && !replaced[number];
+            bool isShown = !isDelete && !_replaced[number];
             hasKeys |= isShown;
             if (!isShown && revision.Main <= _compacted)
                 return;
@@ -112,27 +120,13 @@ public sealed class ScannedHistory
         return (joined.Value, hasKeys);
     }
 
-    // A finished compaction leaves one row per key, so only later rows can replace another.
-    private BitArray FindReplaced(long until, int keysMax)
+    private int CountUntil(long until)
     {
-        var replaced = new BitArray(_rows);
-        if (_oldRows == 0)
-            return replaced; // All rows are hashed.
-        uint passes = (uint)(_recentRows / keysMax) + 1;
-        var lastRows = new Dictionary<ulong, int>(Math.Min(_recentRows, keysMax + (keysMax / 16)));
-        for (uint pass = 0; pass < passes; pass++)
-        {
-            lastRows.Clear();
-            Visit((number, revision, _, digest) =>
-            {
-                if (revision.Main > _finished && revision.Main <= until && (KeyOf(digest) >> 32) % passes == pass)
-                    lastRows[KeyOf(digest)] = number;
-            });
-            Visit((number, _, _, digest) =>
-                replaced[number] |= lastRows.TryGetValue(KeyOf(digest), out int last) && last > number);
-        }
-
-        return replaced;
+        if (until >= _last)
+            return _rows;
+        int count = 0;
+        Visit((_, revision, _, _) => count += revision.Main <= until ? 1 : 0);
+        return count;
     }
 
     private static ulong KeyOf(ReadOnlySpan<byte> digest) =>

@@ -89,6 +89,41 @@ public sealed class PageScanTests
         Assert.Empty(Directory.EnumerateFiles(folder.Path));
     }
 
+    [Theory]
+    [InlineData(140_000, 3000)]
+    [InlineData(20_000, 130)]
+    public void The_notes_on_a_scattered_file_are_read_in_blocks(int leafCount, int valueBytes)
+    {
+        int reads = 0;
+        using var disk = new SimulatedDisk(new Random(1)) { BeforeRead = (_, _, _) => reads++ };
+        using var log = new ScanLog(disk, "/scratch", memoryBytesMax: 0);
+        var scan = new PageScan("file", log, ScannedHistory.Digest);
+        var file = new ScatteredFile(leafCount, valueBytes);
+
+        file.AppendTo(scan);
+
+        Assert.Equal(file.ComputeHash(), new ScannedHistory(scan.Finish(), keysMax: 10_000).HashAt(0));
+        Assert.InRange(reads, 1, 5000);
+    }
+
+    [Fact]
+    public void A_page_costs_two_bytes_of_memory()
+    {
+        const int Pages = 1 << 20;
+        using var folder = new TempDirectory();
+        using var log = new ScanLog(new RealDisk(skipsSyncs: true), folder["scratch"], memoryBytesMax: 0);
+        var outlines = new OutlineStore(log);
+        long before = 0;
+        for (int page = -Pages; page < Pages; page++)
+        {
+            if (page == 0)
+                before = GC.GetAllocatedBytesForCurrentThread();
+            outlines.Add([(byte)OutlineKind.Leaf, 1, 0]);
+        }
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 3 * Pages);
+    }
+
     /// <summary>Writes, deletes and compacts at random, and returns a snapshot.</summary>
     private static byte[] Advance(SteppedMember member, Random random)
     {
@@ -148,6 +183,6 @@ public sealed class PageScanTests
             scan.Append(file.AsSpan(offset, length));
         }
 
-        return ScannedHistory.Compute(scan.Finish(), revision, keysMax: 100);
+        return new ScannedHistory(scan.Finish(), keysMax: 100).HashAt(revision);
     }
 }

@@ -17,6 +17,7 @@ internal sealed class SnapshotScan : IDisposable
     private readonly ScanLog _log;
     private readonly PageScan _pages;
     private ScannedTree? _tree;
+    private ScannedHistory? _history;
 
     public SnapshotScan(string scratchFolder, long memoryBytesMax)
     {
@@ -60,7 +61,7 @@ internal sealed class SnapshotScan : IDisposable
     }
 
     /// <param name="revision">0 for the latest.</param>
-    public KeyValueHash HashAt(long revision) => ScannedHistory.Compute(_tree!, revision);
+    public KeyValueHash HashAt(long revision) => (_history ??= new ScannedHistory(_tree!)).HashAt(revision);
 
     /// <summary>The last entry of the log that the snapshot contains. Its parts are 0 if they are not recorded.
     /// </summary>
