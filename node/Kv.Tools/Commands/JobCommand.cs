@@ -22,6 +22,11 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
         DefineWithExit(command, async (parsed, cancellationToken) =>
             await ReportAsync(parsed, await run(parsed, cancellationToken)));
 
+    /// <summary>Defines a command whose duration grows with the data; see <see cref="WorkWatch"/>.</summary>
+    public Command DefineWatched(Command command, Func<ParseResult, CancellationToken, Task<string>> run) =>
+        Define(command, (parsed, cancellationToken) =>
+            new WorkWatch(error, TimeProvider.System).RunAsync(token => run(parsed, token), cancellationToken));
+
     /// <param name="run">Reports its own result, and returns the exit code.</param>
     public Command DefineWithExit(Command command, Func<ParseResult, CancellationToken, Task<int>> run)
     {

@@ -94,9 +94,11 @@ internal sealed class RestoreCommand
 
         RestoreOptions options = _member.Read(parsed) with { SkipsHashCheck = parsed.GetValue(_skip) };
         SnapshotDecoding decoding = _encoding.CreateDecoding(parsed);
-        string? restored = file is null
-            ? await FetchAsync(parsed, options, decoding, cancellationToken)
-            : await RestoreFileAsync(file, options, decoding, cancellationToken);
+        string? restored = await new WorkWatch(_error, TimeProvider.System).RunAsync(
+            async token => file is null
+                ? await FetchAsync(parsed, options, decoding, token)
+                : await RestoreFileAsync(file, options, decoding, token),
+            cancellationToken);
         _error.WriteLine(restored is null
             ? $"{options.DataDirectory} already exists: nothing to restore"
             : $"restored {restored} into {options.DataDirectory}");

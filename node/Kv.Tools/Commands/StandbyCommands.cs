@@ -99,7 +99,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
             Description = "promote without a seal, and lose what was not replayed (requires --bump-revision)",
         };
         var command = new Command("promote", "Turns a stopped standby into a data directory") { seal, force };
-        return job.Define(member.AddTo(command), async (parsed, token) =>
+        return job.DefineWatched(member.AddTo(command), async (parsed, token) =>
         {
             RestoreOptions options = member.Read(parsed);
             bool raises = options.BumpRevision > 0 || options.MinRevision > 0;

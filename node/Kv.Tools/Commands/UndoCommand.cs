@@ -43,7 +43,8 @@ internal sealed class UndoCommand(JobCommand job, ArchiveSource source, TextWrit
         {
             _prefix, _match, _deletes, _apply,
         };
-        return job.DefineWithExit(source.AddTo(_cluster.AddTo(_targets.AddTo(command))), RunAsync);
+        return job.DefineWithExit(source.AddTo(_cluster.AddTo(_targets.AddTo(command))), (parsed, stop) =>
+            new WorkWatch(job.Error, TimeProvider.System).RunAsync(token => RunAsync(parsed, token), stop));
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken token)

@@ -17,6 +17,7 @@ public static class ArchiveWait
         ArchiveReader archive = await ArchiveReader.OpenAsync(folder, cancellationToken);
         for (int look = 1; isBehind(archive) && TimeProvider.System.GetElapsedTime(start) < limit; look++)
         {
+            WorkWatch.Note(WorkUnit.Request);
             await Task.Delay(Pause, cancellationToken);
             archive = look % LooksPerListing == 0
                 ? await ArchiveReader.OpenAsync(folder, cancellationToken)

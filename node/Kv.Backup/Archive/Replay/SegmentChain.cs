@@ -75,6 +75,7 @@ internal sealed class SegmentChain(ArchiveFolder folder, SnapshotDecoding decodi
 
     private async Task<SealedFile<SegmentHeader>> ReadOneAsync(BaseRecord start, long sequence, CancellationToken token)
     {
+        WorkWatch.Note(WorkUnit.Request);
         await Task.Yield(); // Checksums and decoding then run beside the replay.
         return await DecodeAsync(await folder.ReadSegmentAsync(start.Timeline, sequence, token), start.Index, token);
     }

@@ -97,7 +97,8 @@ public sealed class RemoteCluster(TakeOptions options, ulong holder, long heldBy
     {
         Uri[] endpoints = [.. _members.Values.Select(each => each.Endpoint)];
         TakeOptions taking = options with { Endpoints = endpoints, OwnerUid = owner, ClusterId = clusterId };
-        return new SnapshotTaker(storage, taking).RunAsync(cancellationToken);
+        return new WorkWatch(options.Log, TimeProvider.System)
+            .RunAsync(new SnapshotTaker(storage, taking).RunAsync, cancellationToken);
     }
 
     public void Dispose()

@@ -23,6 +23,7 @@ internal sealed class HashedStream(Stream content, Func<string, long, Task> atEn
         int count = _ending is null ? await content.ReadAsync(buffer, cancellationToken) : 0;
         _hash.AppendData(buffer.Span[..count]);
         _length += count;
+        WorkWatch.Note(WorkUnit.TransferredByte, count);
         if (count == 0)
             await (_ending ??= EndAsync());
         return count;

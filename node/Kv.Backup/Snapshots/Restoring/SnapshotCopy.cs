@@ -89,6 +89,7 @@ internal static class SnapshotCopy
             if (offset / UnsyncedBytesMax != (offset + bytes.Length) / UnsyncedBytesMax)
                 pages.Sync();
             offset += bytes.Length;
+            WorkWatch.Note(WorkUnit.WrittenByte, bytes.Length);
         }
     }
 
@@ -120,7 +121,10 @@ internal static class SnapshotCopy
                 CorruptDataException.Throw($"{source.Path} at offset {offset}", "the file is truncated");
             hash.AppendData(chunk, 0, count);
             target.Write(offset, chunk.AsSpan(0, count));
+            if (offset / UnsyncedBytesMax != (offset + count) / UnsyncedBytesMax)
+                target.Sync();
             offset += count;
+            WorkWatch.Note(WorkUnit.WrittenByte, count);
         }
 
         return hash.GetHashAndReset();

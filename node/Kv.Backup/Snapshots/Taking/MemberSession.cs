@@ -73,9 +73,14 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
     };
 
     /// <summary>Makes a call, after a login if one is due. If the token lapses in between, it tries again.</summary>
+    internal Task<T> CallAsync<T>(
+        Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan limit, CancellationToken cancellationToken) =>
+        CallAsync(options => call(options).ResponseAsync, limit, cancellationToken);
+
     internal async Task<T> CallAsync<T>(
-        Func<CallOptions, AsyncUnaryCall<T>> call, TimeSpan limit, CancellationToken cancellationToken)
+        Func<CallOptions, Task<T>> call, TimeSpan limit, CancellationToken cancellationToken)
     {
+        WorkWatch.Note(WorkUnit.Request);
         CallOptions Options() => new(_headers, TimeProvider.System.GetUtcNow().UtcDateTime + limit, cancellationToken);
         if (access.Login is not null &&
             await LoginCheck.AskAsync(Channel.CreateCallInvoker(), Options()) is { Answer: LoginCheck.Due })
