@@ -13,6 +13,9 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
     /// <summary>A variable, because the operator also runs earlier images, which would reject a flag.</summary>
     private const string LockIsResult = "KV_SNAPSHOT_LOCK_IS_RESULT";
 
+    /// <summary>Scripts and earlier operators take every success for a verified snapshot.</summary>
+    private const string UnconfirmedIsResult = "KV_SNAPSHOT_UNCONFIRMED_IS_RESULT";
+
     private readonly StoreOptions _store = new();
 
     private readonly Option<string> _to = new("--to")
@@ -40,7 +43,7 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
         {
             _to, _owner, scratch, encoding.Compress, encoding.Recipients,
         };
-        return job.Define(_store.AddTo(cluster.AddTo(command)), async (parsed, cancellationToken) =>
+        return job.DefineWatched(_store.AddTo(cluster.AddTo(command)), async (parsed, cancellationToken) =>
         {
             // Lower the CPU priority, because a latency-sensitive member may run on the same machine.
             if (lowersPriority)
@@ -60,7 +63,7 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
             }
 
             using IObjectStore store = Open(parsed, _to, _store, out SnapshotStorage storage);
-            return SnapshotJson.Of(await new SnapshotTaker(storage, options).RunAsync(cancellationToken));
+            return ResultOf(await new SnapshotTaker(storage, options).RunAsync(cancellationToken));
         });
     }
 
@@ -72,11 +75,11 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
         {
             from, _to, _owner,
         };
-        return job.Define(sourceOptions.AddTo(_store.AddTo(command)), async (parsed, cancellationToken) =>
+        return job.DefineWatched(sourceOptions.AddTo(_store.AddTo(command)), async (parsed, cancellationToken) =>
         {
             using IObjectStore first = Open(parsed, from, sourceOptions, out SnapshotStorage source);
             using IObjectStore second = Open(parsed, _to, _store, out SnapshotStorage target);
-            return SnapshotJson.Of(await SnapshotCopier.RunAsync(source, target, ReadOwner(parsed), cancellationToken));
+            return ResultOf(await SnapshotCopier.RunAsync(source, target, ReadOwner(parsed), cancellationToken));
         });
     }
 
@@ -99,6 +102,13 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
             }
         });
     }
+
+    private static string ResultOf(TakenSnapshot taken) =>
+        taken.Verified || Environment.GetEnvironmentVariable(UnconfirmedIsResult) == "true"
+            ? SnapshotJson.Of(taken)
+            : throw new CommandFailedException(
+                $"{taken.Location} is whole and was kept, but no member has confirmed its hash; take another "
+                + "snapshot under a new name");
 
     private IObjectStore Open(ParseResult parsed, Option<string> url, StoreOptions options, out SnapshotStorage storage)
     {

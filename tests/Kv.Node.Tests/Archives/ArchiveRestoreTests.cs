@@ -11,6 +11,18 @@ namespace Kv.Node.Tests.Archives;
 public sealed class ArchiveRestoreTests
 {
     [Fact]
+    public async Task A_restore_from_an_unconfirmed_base_warns()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Cluster.ConfirmsSnapshots = false;
+        await world.CatchUpAsync();
+
+        RestorePoint point = await world.RestoreAsync(new RestoreTarget());
+
+        Assert.Contains("No member has confirmed", point.Warning, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_time_has_every_write_before_it_and_none_after_it_even_if_the_archiver_was_down()
     {
         await using ArchiveWorld world = await StartAsync();

@@ -50,6 +50,8 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
 
     public Action<MemberFacts>? Falsify { get; set; }
 
+    public bool ConfirmsSnapshots { get; set; } = true;
+
     public long HeldBytes { get; set; } = 1 << 30;
 
     /// <summary>The members that the archiver cannot reach.</summary>
@@ -211,6 +213,7 @@ internal sealed class ArchivedCluster : IArchiveSource, IDisposable
             label = new(owner, "", member.Store.Kv.CurrentRevision, 0) { Index = snapshot.Index, Term = snapshot.Term };
         }
 
+        label = label with { IsUnconfirmed = !ConfirmsSnapshots };
         using var content = new MemoryStream([.. pages, .. SHA256.HashData(pages)]);
         await storage.PutAsync(
             owner, content, (sha256, size) => label with { Sha256 = sha256, Size = size }, cancellationToken);

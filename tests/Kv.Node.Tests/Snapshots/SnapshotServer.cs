@@ -26,6 +26,14 @@ internal sealed class SnapshotServer : Etcdserverpb.Maintenance.MaintenanceBase,
 
     public HashKVResponse? HashAnswer { get; set; }
 
+    /// <summary>Hashes are returned once this has completed.</summary>
+    public Task Hashing { get; set; } = Task.CompletedTask;
+
+    public bool HasCheckedFile { get; private set; }
+
+    /// <summary>Is called when a transfer begins.</summary>
+    public Action? Sending { get; set; }
+
     /// <summary>If set, only the latest revision can be hashed, as if a compaction followed every request.</summary>
     public bool IsAlwaysCompacting { get; set; }
 
@@ -52,14 +60,19 @@ internal sealed class SnapshotServer : Etcdserverpb.Maintenance.MaintenanceBase,
             ? new TaskCompletionSource<StatusResponse>().Task.WaitAsync(context.CancellationToken)
             : Task.FromResult(Told);
 
-    public override Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context) =>
-        HashAnswer is null || (IsAlwaysCompacting && request.Revision > 0)
+    public override async Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context)
+    {
+        HasCheckedFile |= context.RequestHeaders.GetValue("kv-skip-file-check") != "true";
+        await Hashing.WaitAsync(context.CancellationToken);
+        return HashAnswer is null || (IsAlwaysCompacting && request.Revision > 0)
             ? throw new RpcException(new Status(StatusCode.OutOfRange, "required revision has been compacted"))
-            : Task.FromResult(HashAnswer);
+            : HashAnswer;
+    }
 
     public override async Task Snapshot(
         SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {
+        Sending?.Invoke();
         bool isBroken = SnapshotCount++ < BreakCount;
         for (int offset = 0; offset < File.Length; offset += PieceBytes)
         {

@@ -1,7 +1,9 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using Etcdserverpb;
+using Grpc.Core;
 using Kv.Backup;
+using Kv.Client;
 using Kv.Files;
 using Kv.Node.Tests.Cli;
 using Kv.Store;
@@ -181,7 +183,7 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Without_a_comparable_hash_the_snapshot_is_retried_and_then_fails()
+    public void Without_a_comparable_hash_the_snapshot_is_kept_but_is_no_success()
     {
         _member.HashAnswer = null;
         _other.HashAnswer = null;
@@ -189,9 +191,49 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
         (int exit, _, string error) = Take("me");
 
         Assert.Equal(1, exit);
-        Assert.Equal(5, _member.SnapshotCount + _other.SnapshotCount);
+        Assert.InRange(_member.SnapshotCount + _other.SnapshotCount, 2, 5);
         Assert.Contains("no member returned a comparable hash", error, StringComparison.Ordinal);
-        Assert.False(File.Exists(Target));
+        Assert.Equal(_member.File, File.ReadAllBytes(Target));
+        Assert.Contains("is whole and was kept", Take("me").Error, StringComparison.Ordinal);
+        string list = NodeCommandsTests.Run("snapshot", "list", "--in", $"file://{_folder["kept"]}").Output;
+        Assert.Contains(" unconfirmed,", list, StringComparison.Ordinal);
+
+        // Earlier releases ignore a label without this field.
+        using var label = JsonDocument.Parse(File.ReadAllText(Target + ".label"));
+        Assert.False(label.RootElement.TryGetProperty("Sha256", out _));
+        Delete("me");
+        Assert.Empty(Directory.EnumerateFiles(_folder["kept"]));
+    }
+
+    [Fact]
+    public async Task A_long_transfer_is_not_repeated_for_a_confirmation()
+    {
+        _member.HashAnswer = null;
+
+        Assert.False((await TakeLongAsync()).Verified);
+        Assert.Equal(1, _member.SnapshotCount);
+    }
+
+    [Fact]
+    public async Task A_slow_hash_runs_beside_the_transfer_and_survives_a_compaction()
+    {
+        var hashed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        (_member.Hashing, _member.Sending, _member.IsAlwaysCompacting) = (hashed.Task, hashed.SetResult, true);
+
+        Assert.True((await TakeLongAsync()).Verified);
+        Assert.Equal((1, false), (_member.SnapshotCount, _member.HasCheckedFile));
+    }
+
+    [Fact]
+    public async Task The_wait_for_a_hash_ends_when_the_member_stops_responding()
+    {
+        (_member.Hashing, _member.SilenceCount) = (new TaskCompletionSource().Task, 1);
+        using var channel = new ClientChannel(_member.Address);
+
+        Task asking = MemberHash.AskAsync(new(channel), 0, 0, TimeSpan.FromMilliseconds(100), default);
+
+        await Assert.ThrowsAsync<RpcException>(
+            () => asking.WaitAsync(Eventually.Deadline, TestContext.Current.CancellationToken));
     }
 
     [Theory]
@@ -207,7 +249,7 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
         }
 
         Assert.Equal(exit, Take("me").Exit);
-        Assert.Equal((2, exit == 0), (_member.SnapshotCount + _other.SnapshotCount, File.Exists(Target)));
+        Assert.Equal((1, exit == 0), (_member.SnapshotCount + _other.SnapshotCount, File.Exists(Target)));
     }
 
     [Fact]
@@ -295,6 +337,21 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
     private (int Exit, string Output, string Error) Take(string owner) => NodeCommandsTests.Run(
         "snapshot", "take", "--endpoints", $"{_member.Address},{_other.Address}", "--to", $"file://{Target}",
         "--owner", owner, "--scratch", _folder.Path, "--message-file", _folder["message"]);
+
+    private async Task<TakenSnapshot> TakeLongAsync()
+    {
+        var options = new TakeOptions
+        {
+            Endpoints = [_member.Address],
+            RetakeWithin = TimeSpan.Zero,
+            OwnerUid = "me",
+            ScratchFolder = _folder.Path,
+            Log = TextWriter.Null,
+        };
+        using var store = new VolumeStore();
+        return await new SnapshotTaker(new SnapshotStorage(store, Target[1..]), options)
+            .RunAsync(TestContext.Current.CancellationToken);
+    }
 
     private void Delete(string owner) => Assert.Equal(0, NodeCommandsTests.Run(
         "snapshot", "delete", "--at", $"file://{Target}", "--owner", owner).Exit);

@@ -87,6 +87,10 @@ public sealed record BaseRecord(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RecipientChange? Change { get; init; }
 
+    /// <inheritdoc cref="SnapshotLabel.IsUnconfirmed"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsUnconfirmed { get; init; }
+
     [JsonIgnore]
     public TimeMark Mark => new(Index, Revision, ArchiveTime.ToMark(Time));
 }

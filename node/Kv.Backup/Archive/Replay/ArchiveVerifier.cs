@@ -1,4 +1,5 @@
 using Etcdserverpb;
+using Grpc.Core;
 using Kv.Primitives;
 
 namespace Kv.Backup;
@@ -7,7 +8,7 @@ namespace Kv.Backup;
 /// revision, replays the log up to it, and compares.</summary>
 public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
 {
-    private static readonly TimeSpan HashLimit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
 
     /// <summary>How long to wait for the archiver.</summary>
     public TimeSpan WaitLimit { get; init; } = TimeSpan.FromMinutes(2);
@@ -56,14 +57,30 @@ public sealed class ArchiveVerifier(ArchiveFolder folder, ClusterAccess cluster)
         (MemberSession used, _) = await MemberSession.OpenAsync(cluster, cancellationToken, async session =>
         {
             var maintenance = new Maintenance.MaintenanceClient(session.Channel);
-            HashKVResponse hash = await session.CallAsync(
-                call => maintenance.HashKVAsync(new HashKVRequest(), call), HashLimit, cancellationToken);
-            StatusResponse status = await session.CallAsync(
-                call => maintenance.StatusAsync(new StatusRequest(), call), HashLimit, cancellationToken);
-            answer = (hash, status.RaftIndex);
+            Task<StatusResponse> StatusAsync() => session.CallAsync(
+                call => maintenance.StatusAsync(new StatusRequest(), call), SilenceLimit, cancellationToken);
+            long dbBytes = (await StatusAsync()).DbSize;
+            HashKVResponse hash = await HashAsync(session, dbBytes, cancellationToken);
+            answer = (hash, (await StatusAsync()).RaftIndex);
         });
         used.Dispose();
         return answer;
+    }
+
+    private static async Task<HashKVResponse> HashAsync(MemberSession session, long dbBytes, CancellationToken token)
+    {
+        try
+        {
+            return await session.CallAsync(
+                call => MemberHash.AskAsync(new(session.Channel), revision: 0, dbBytes, SilenceLimit, call),
+                SilenceLimit,
+                token);
+        }
+        catch (RpcException late) when (late.StatusCode == StatusCode.DeadlineExceeded)
+        {
+            // The session does not retry this code. Another call would only begin the same pass again.
+            throw new RpcException(new Status(StatusCode.Aborted, "the member did not finish its hash in time"));
+        }
     }
 
     private async Task<TimelineWindow> WaitAsync(string clusterId, ulong applied, CancellationToken cancellationToken)

@@ -38,6 +38,8 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
                 await BeginAsync(timeline, start, cancellationToken);
                 if (first is not null)
                     warn($"An older base was used, because {first.SourceException.Message}.");
+                if (start.IsUnconfirmed)
+                    warn($"No member has confirmed the hash of the base {start.Name}.");
                 return start;
             }
             catch (Exception fault) when (fault is IOException or CommandFailedException or CorruptDataException)

@@ -35,6 +35,7 @@ internal sealed class BaseTaker(ArchiveFolder folder, IArchiveSource source, Arc
                 label.PlainSize ?? label.Size, segment)
             {
                 Size = label.Size,
+                IsUnconfirmed = label.IsUnconfirmed,
                 Recipients = options.Recipients,
             }
             : throw new IOException($"{storage.Location} does not say which entry of the log it ends with");

@@ -20,6 +20,6 @@ public interface IArchiveSource
     /// member sends nothing for too long, and ends if a new login is needed.</summary>
     IAsyncEnumerable<LogBatch> FollowAsync(HoldResponse member, ulong index, CancellationToken cancellationToken);
 
-    /// <summary>Stores a verified snapshot, with a label that has its index and term.</summary>
+    /// <summary>Stores a whole snapshot, with a label that has its index and term.</summary>
     Task TakeSnapshotAsync(SnapshotStorage storage, string owner, ulong clusterId, CancellationToken cancellationToken);
 }

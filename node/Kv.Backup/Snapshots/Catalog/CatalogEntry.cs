@@ -8,6 +8,9 @@ public sealed record CatalogEntry(string Path, string State, DateTime Time, long
     /// <summary>It passed all checks when it was taken, and still has its size.</summary>
     public const string Verified = "verified";
 
+    /// <summary>It is whole, but no member had a hash to compare when it was taken.</summary>
+    public const string Unconfirmed = "unconfirmed";
+
     /// <summary>Another tool wrote it.</summary>
     public const string Unlabeled = "unlabeled";
 

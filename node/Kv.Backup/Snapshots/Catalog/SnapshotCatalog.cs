@@ -89,10 +89,12 @@ public sealed class SnapshotCatalog(IObjectStore store, string folder)
     private async Task<CatalogEntry?> ReadAsync(
         string key, IEnumerable<string> labels, CancellationToken cancellationToken)
     {
+        WorkWatch.Note(WorkUnit.Request);
         if (await new SnapshotStorage(store, key).FindAsync(cancellationToken, labels) is not { } info)
             return null; // It was deleted in the meantime.
         string state = info switch
         {
+            { Label.IsUnconfirmed: true } => CatalogEntry.Unconfirmed,
             { Label: not null } => CatalogEntry.Verified,
             { OwnerUid: null } when !labels.Any() => CatalogEntry.Unlabeled,
             _ => CatalogEntry.Changed,

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Kv.Backup;
 
-/// <summary>The catalog's entry for a verified snapshot, stored as JSON beside it. Labels of earlier releases have only
+/// <summary>The catalog's entry for a whole snapshot, stored as JSON beside it. Labels of earlier releases have only
 /// the first four fields, and readers ignore fields that they do not know.</summary>
 /// <param name="OwnerUid">The UID of the Kubernetes object that the snapshot was taken for.</param>
 /// <param name="Sha256">The hash of the file as it is stored, in lower-case hex.</param>
@@ -33,4 +33,8 @@ public sealed record SnapshotLabel(string OwnerUid, string Sha256, long Revision
     /// <summary>The public keys for which the file is encrypted.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? Recipients { get; init; }
+
+    /// <summary>Whether no member had a hash to compare. The snapshot has passed all other checks.</summary>
+    [JsonIgnore]
+    public bool IsUnconfirmed { get; init; }
 }

@@ -189,7 +189,7 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
         // This process is the only writer of the file, so an existing label is that of an interrupted attempt.
         if (!store.KeepsMetadata && await store.FindAsync(name, cancellationToken) is { } stale)
             await store.DeleteAsync(stale, cancellationToken);
-        using var json = new MemoryStream(JsonSerializer.SerializeToUtf8Bytes(label, LabelJson.Default.SnapshotLabel));
+        using var json = new MemoryStream(LabelJson.Write(label));
         await store.CreateAsync(name, StoredObject.NoMetadata, json, cancellationToken);
     }
 
@@ -202,9 +202,7 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
         {
             if (await store.TryReadAsync(file, cancellationToken) is not { } bytes)
                 return default;
-            using var json = new MemoryStream([.. bytes]);
-            SnapshotLabel? label =
-                await JsonSerializer.DeserializeAsync(json, LabelJson.Default.SnapshotLabel, cancellationToken);
+            SnapshotLabel? label = LabelJson.Read(bytes);
             return (file, label is { OwnerUid: not null, Sha256: not null } ? label : null);
         }
         catch (Exception fault) when (fault is JsonException || (fault is StoreDeniedException && !store.KeepsMetadata))

@@ -13,7 +13,7 @@ public sealed record TakenSnapshot
 
     public required string Location { get; init; }
 
-    /// <summary>Always true: a snapshot that cannot be verified is discarded and reported as an error.</summary>
+    /// <summary>False if the snapshot is whole, but no member had a hash to compare.</summary>
     public bool Verified { get; init; } = true;
 
     /// <summary>The member that provided the snapshot. Null if an earlier attempt had already stored it.</summary>
@@ -27,6 +27,7 @@ public sealed record TakenSnapshot
         Revision = info.Label!.Revision,
         Size = info.File.Size,
         Sha256 = info.Label.Sha256,
+        Verified = !info.Label.IsUnconfirmed,
         Location = location,
         LockedUntil = info.File.LockedUntil,
     };

@@ -1,6 +1,7 @@
 using Etcdserverpb;
 using Grpc.Core;
 using Kv.Client;
+using Kv.Store;
 
 namespace Kv.Backup;
 
@@ -68,6 +69,18 @@ internal sealed class SnapshotSourceMember(
 
     public Task<global::Grpc.Core.Metadata?> LogInAsync(CancellationToken cancellationToken) =>
         UserLogin.HeadersAsync(options.Login, channel, options.WaitTimeout, cancellationToken);
+
+    /// <param name="revision">0 for the latest.</param>
+    public async Task<KeyValueHash> HashAsync(long revision, CancellationToken cancellationToken)
+    {
+        var call = new CallOptions(await LogInAsync(cancellationToken), cancellationToken: cancellationToken);
+        HashKVResponse answer =
+            await MemberHash.AskAsync(Maintenance, revision, status.DbSize, options.WaitTimeout, call);
+
+        // Before 3.6, etcd has no HashRevision, and its header has the revision that it hashed.
+        long latest = answer.HashRevision > 0 ? answer.HashRevision : answer.Header?.Revision ?? 0;
+        return new KeyValueHash(answer.Hash, answer.CompactRevision, revision > 0 ? revision : latest);
+    }
 
     public void Dispose() => channel.Dispose();
 }

@@ -4,6 +4,7 @@ using Grpc.Core;
 using Kv.Client;
 using Kv.Files;
 using Kv.Primitives;
+using Kv.Store;
 
 namespace Kv.Backup;
 
@@ -11,8 +12,8 @@ namespace Kv.Backup;
 /// <code>
 /// member ──► scan ──► compress ──► encrypt ──► pipe ──► store
 /// </code>
-/// The pipe ends only after the snapshot has been verified, and the store needs that end to make it appear. A stored
-/// snapshot with this owner is therefore always valid, so a retry that finds one is done.</summary>
+/// The pipe ends only after the snapshot has been checked, and the store needs that end to make it appear. A stored
+/// snapshot with this owner is therefore always whole, so a retry that finds one is done.</summary>
 public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
 {
     // The next part is prepared while one is uploaded.
@@ -25,7 +26,7 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
     private long _plainBytes;
 
     /// <exception cref="CommandFailedException">No member is a suitable source.</exception>
-    /// <exception cref="IOException">The snapshot could not be downloaded, verified or stored.</exception>
+    /// <exception cref="IOException">The snapshot is damaged, or could not be downloaded or stored.</exception>
     public async Task<TakenSnapshot> RunAsync(CancellationToken cancellationToken)
     {
         (StoredSnapshotInfo info, Uri? source) =
@@ -38,21 +39,19 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
 
     private async Task<(StoredSnapshotInfo, Uri?)> TakeAsync(CancellationToken cancellationToken)
     {
-        bool wasCompacted = false;
         for (int attempt = 1; ; attempt++)
         {
             using SnapshotSourceSelector choice = await SnapshotSourceSelector.AskAsync(options, cancellationToken);
             SnapshotSourceMember source = choice.Fit[(attempt - 1) % choice.Fit.Count];
             var verifier = new SnapshotVerifier([.. choice.Fit.OrderBy(member => member == source)]);
-            if (wasCompacted)
-                await verifier.AskEarlyAsync(cancellationToken);
+            await verifier.AskEarlyAsync(cancellationToken);
             try
             {
-                return (await StoreAsync(source, verifier, cancellationToken), source.Endpoint);
+                var current = new Attempt(source, verifier, IsLast: attempt >= options.AttemptsMax);
+                return (await StoreAsync(current, cancellationToken), source.Endpoint);
             }
             catch (Exception fault) when (IsTransient(fault) && attempt < options.AttemptsMax)
             {
-                wasCompacted |= fault is HistoryCompactedException;
                 await options.Log.WriteLineAsync(
                     $"attempt {attempt} of {options.AttemptsMax} with {source.Endpoint} failed: {fault.Message}");
             }
@@ -61,10 +60,9 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
 
     /// <summary>Whether a retry, possibly with another member, could succeed. Storage errors are excluded, because the
     /// storage does its own retries.</summary>
-    private static bool IsTransient(Exception fault) => fault is HistoryCompactedException or DownloadException;
+    private static bool IsTransient(Exception fault) => fault is UnconfirmedException or DownloadException;
 
-    private async Task<StoredSnapshotInfo> StoreAsync(
-        SnapshotSourceMember source, SnapshotVerifier verifier, CancellationToken cancellationToken)
+    private async Task<StoredSnapshotInfo> StoreAsync(Attempt attempt, CancellationToken cancellationToken)
     {
         var pipe = new Pipe(Buffering);
         using var stored = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -91,7 +89,7 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
             Exception? failure = null;
             try
             {
-                facts = await VerifyIntoAsync(pipe.Writer.AsStream(leaveOpen: true), source, verifier, stored.Token);
+                facts = await VerifyIntoAsync(pipe.Writer.AsStream(leaveOpen: true), attempt, stored.Token);
             }
             catch (Exception fault)
             {
@@ -107,20 +105,28 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
 
     /// <returns>The label, without the hash and size of the stored file.</returns>
     private async Task<SnapshotLabel> VerifyIntoAsync(
-        Stream output, SnapshotSourceMember source, SnapshotVerifier verifier, CancellationToken cancellationToken)
+        Stream output, Attempt attempt, CancellationToken cancellationToken)
     {
         DateTime began = TimeProvider.System.GetUtcNow().UtcDateTime;
+        long start = TimeProvider.System.GetTimestamp();
         using var scan = new SnapshotScan(options.ScratchFolder, options.NoteBytesMax);
         await using (Stream encoded = options.Encoder?.Invoke(output) ?? output)
-            await DownloadAsync(source, scan, encoded, cancellationToken);
+            await DownloadAsync(attempt.Source, scan, encoded, cancellationToken);
         scan.Finish();
         (ulong index, ulong term) = scan.ReadLastEntry();
-        return new SnapshotLabel(options.OwnerUid, "", await verifier.CompareAsync(scan, cancellationToken), 0)
+        KeyValueHash latest = scan.HashAt(0);
+        string? doubt = await attempt.Verifier.CompareAsync(scan, latest, cancellationToken);
+        if (doubt is not null && !attempt.IsLast && TimeProvider.System.GetElapsedTime(start) < options.RetakeWithin)
+            throw new UnconfirmedException(doubt);
+        if (doubt is not null)
+            await options.Log.WriteLineAsync($"the snapshot is kept as unconfirmed: {doubt}");
+        return new SnapshotLabel(options.OwnerUid, "", latest.Revision, 0)
         {
+            IsUnconfirmed = doubt is not null,
             Time = began,
             Index = index,
             Term = term,
-            ClusterId = $"{source.ClusterId:x}",
+            ClusterId = $"{attempt.Source.ClusterId:x}",
             PlainSize = options.Encoder is null ? null : scan.Length,
             Recipients = options.Recipients.Count > 0 ? options.Recipients : null,
         };
@@ -167,4 +173,6 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
                 fault);
         }
     }
+
+    private sealed record Attempt(SnapshotSourceMember Source, SnapshotVerifier Verifier, bool IsLast);
 }

@@ -1,4 +1,3 @@
-using Etcdserverpb;
 using Grpc.Core;
 using Kv.Store;
 
@@ -9,82 +8,91 @@ namespace Kv.Backup;
 /// <param name="members">Tried in order. The member that sends the snapshot comes last.</param>
 internal sealed class SnapshotVerifier(IReadOnlyList<SnapshotSourceMember> members)
 {
-    private static readonly TimeSpan HashLimit = TimeSpan.FromMinutes(2);
+    /// <summary>A slow member has chosen its revision by then, and hashes it during the transfer.</summary>
+    private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(2);
 
-    private readonly List<string> _answers = [];
-    private string? _difference;
-    private (Uri Endpoint, KeyValueHash Hash)? _early;
+    private readonly List<string> _reasons = [];
+    private readonly Dictionary<SnapshotSourceMember, Task<Answer>> _early = [];
 
-    /// <summary>Gets a member's hash just before the transfer begins. If the cluster compacts during every transfer, no
-    /// later hash can be compared. This hash misses only the writes between it and the snapshot.</summary>
+    /// <summary>Asks for hashes just before the transfer, because a compaction during it makes later ones incomparable.
+    /// They miss only the writes between them and the snapshot. Disposing a member ends its call.</summary>
     public async Task AskEarlyAsync(CancellationToken cancellationToken)
     {
-        if (await AskAsync(members[0], revision: 0, cancellationToken) is { } hash)
-            _early = (members[0].Endpoint, hash);
+        foreach (SnapshotSourceMember member in members)
+        {
+            Task asking = _early[member] = AskAsync(member, revision: 0, cancellationToken);
+            await asking.WaitAsync(HeadStart, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!asking.IsCompleted)
+                return; // This member reads its whole database. The others are spared that.
+        }
     }
 
-    /// <returns>The snapshot's revision.</returns>
-    /// <exception cref="HistoryCompactedException">No member still has that history. Retry with a new
-    /// snapshot.</exception>
+    /// <param name="latest">The snapshot's hash at its last revision.</param>
+    /// <returns>Why no member could confirm the snapshot; null if it is confirmed.</returns>
     /// <exception cref="IOException">The hashes differ.</exception>
-    public async Task<long> CompareAsync(SnapshotScan scan, CancellationToken cancellationToken)
+    public async Task<string?> CompareAsync(SnapshotScan scan, KeyValueHash latest, CancellationToken cancellationToken)
     {
-        KeyValueHash history = scan.HashAt(0);
+        string? difference = null;
         int agreeing = 0;
         foreach (SnapshotSourceMember member in members)
         {
-            if (await AskAsync(member, history.Revision, cancellationToken) is { } hash
-                && Confirms(member.Endpoint, hash, history) && (++agreeing > members.Count / 2 || _difference is null))
+            if (await FindComparableAsync(member, latest, cancellationToken) is not { } theirs)
+                continue;
+            KeyValueHash ours = theirs.Revision == latest.Revision ? latest : scan.HashAt(theirs.Revision);
+            if (ours != theirs)
             {
-                return history.Revision;
+                difference ??= $"the snapshot has hash {ours.Hash} at revision {ours.Revision} (compacted at "
+                    + $"{ours.CompactRevision}), but {member.Endpoint} has hash {theirs.Hash}: either the snapshot or "
+                    + "that member is damaged";
+            }
+            else if (++agreeing > members.Count / 2 || difference is null)
+            {
+                return null;
             }
         }
 
-        if (_difference is null && _early is var (endpoint, early)
-            && Confirms(endpoint, early, scan.HashAt(early.Revision)))
-        {
-            return history.Revision;
-        }
-
-        throw _difference is null ? new HistoryCompactedException(history, _answers) : new IOException(_difference);
+        return difference is not null
+            ? throw new IOException(difference)
+            : $"no member returned a comparable hash for revision {latest.Revision} (compacted at "
+                + $"{latest.CompactRevision}): {string.Join("; ", _reasons)}";
     }
 
-    private bool Confirms(Uri endpoint, KeyValueHash theirs, KeyValueHash ours)
+    private async Task<KeyValueHash?> FindComparableAsync(
+        SnapshotSourceMember member, KeyValueHash latest, CancellationToken cancellationToken)
     {
-        if ((theirs.CompactRevision, theirs.Revision) != (ours.CompactRevision, ours.Revision))
-        {
-            _answers.Add($"{endpoint} has compacted at revision {theirs.CompactRevision}");
-            return false;
-        }
+        Task<Answer>? early = _early.GetValueOrDefault(member);
+        if (early is { IsCompleted: true } && (await early).Hash == latest)
+            return latest;
 
-        if (theirs.Hash == ours.Hash)
-            return true;
-        _difference ??=
-            $"the snapshot has hash {ours.Hash} at revision {ours.Revision} (compacted at {ours.CompactRevision}), "
-            + $"but {endpoint} has hash {theirs.Hash}: either the snapshot or that member is damaged";
-        return false;
+        Answer exact = await AskAsync(member, latest.Revision, cancellationToken);
+        if (exact.IsComparableTo(latest))
+            return exact.Hash;
+        _reasons.Add(exact.Hash is { } other
+            ? $"{member.Endpoint} has compacted at revision {other.CompactRevision}"
+            : $"{member.Endpoint}: {exact.Refusal}");
+        if (early is null)
+            return null;
+        Answer before = await early;
+        return before.IsComparableTo(latest) ? before.Hash : null;
     }
 
-    private async Task<KeyValueHash?> AskAsync(
+    private static async Task<Answer> AskAsync(
         SnapshotSourceMember member, long revision, CancellationToken cancellationToken)
     {
         try
         {
-            HashKVResponse answer = await member.Maintenance.HashKVAsync(
-                new HashKVRequest { Revision = revision },
-                new CallOptions(
-                    await member.LogInAsync(cancellationToken),
-                    TimeProvider.System.GetUtcNow().UtcDateTime + HashLimit,
-                    cancellationToken));
-
-            // Before 3.6, etcd has no HashRevision, and its header has the revision that it hashed.
-            long latest = answer.HashRevision > 0 ? answer.HashRevision : answer.Header?.Revision ?? 0;
-            return new KeyValueHash(answer.Hash, answer.CompactRevision, revision > 0 ? revision : latest);
+            return new Answer(await member.HashAsync(revision, cancellationToken), Refusal: null);
         }
-        catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
+        catch (RpcException refused)
         {
-            _answers.Add($"{member.Endpoint}: {refused.Status.Detail}");
-            return null;
+            cancellationToken.ThrowIfCancellationRequested();
+            return new Answer(Hash: null, refused.Status.Detail);
         }
+    }
+
+    private sealed record Answer(KeyValueHash? Hash, string? Refusal)
+    {
+        public bool IsComparableTo(KeyValueHash latest) => Hash is { Revision: > 0 } hash
+            && hash.CompactRevision == latest.CompactRevision && hash.Revision <= latest.Revision;
     }
 }

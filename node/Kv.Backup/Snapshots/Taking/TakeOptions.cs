@@ -30,10 +30,12 @@ public sealed record TakeOptions : ClusterAccess
     /// <summary>The download fails if the member sends nothing for this long.</summary>
     public TimeSpan WaitTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>The limit on attempts. A snapshot is retried if the download fails or a compaction prevents
-    /// verification.</summary>
+    /// <summary>An unconfirmed snapshot is taken again if it took less than this, and is kept otherwise.</summary>
+    public TimeSpan RetakeWithin { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The limit on attempts, after failed downloads and unconfirmed snapshots.</summary>
     public int AttemptsMax { get; init; } = 5;
 
-    /// <summary>Receives a line for each attempt that is repeated.</summary>
+    /// <summary>Receives a line for each attempt that is repeated or stays unconfirmed.</summary>
     public required TextWriter Log { get; init; }
 }
