@@ -55,7 +55,7 @@ public sealed record StandbyStatus
 
     public DateTime? VerifiedAt { get; init; }
 
-    /// <summary>The bytes in use.</summary>
+    /// <summary>The size of the database with its free pages, as the quota counts it.</summary>
     public long DbSize { get; init; }
 
     /// <summary>Whether the volume lacks room for a member's log.</summary>

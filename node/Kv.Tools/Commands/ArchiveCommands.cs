@@ -72,7 +72,7 @@ public sealed class ArchiveCommands
             dry,
         };
         _source.AddTo(cluster.AddTo(_member.AddTo(targets.AddTo(command))));
-        return _job.Define(command, async (parsed, token) =>
+        return _job.DefineWatched(command, async (parsed, token) =>
         {
             ClusterAccess access = cluster.Read(parsed);
             RestoreTarget target = await ArchiveSource.AskAsync(access, targets.Read(parsed, access.ClusterId), token);
@@ -88,7 +88,7 @@ public sealed class ArchiveCommands
     {
         var cluster = new ClusterOptions();
         var command = new Command("verify", "Restores an archive and compares its hash with the running cluster's");
-        return _job.Define(_source.AddTo(cluster.AddTo(command)), async (parsed, token) =>
+        return _job.DefineWatched(_source.AddTo(cluster.AddTo(command)), async (parsed, token) =>
         {
             ThreadPriorities.LowerProcessPriority();
             ClusterAccess access = cluster.Read(parsed);
@@ -115,7 +115,8 @@ public sealed class ArchiveCommands
             {
                 using var replay = new Replay(folder, decoding, _disk, file) { Fetching = staged.RequireSpace };
                 point = await archive.ReplayAsync(target, replay, token);
-                return Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
+                long skipped = Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
+                return new ReplayedFile(skipped, replay.SourceSize);
             });
             string name = $"{folder.Url}, timeline {point!.Timeline}, entry {point.Index}";
             return (name, "", (string?)SnapshotJson.Of(point));

@@ -132,7 +132,8 @@ internal sealed class ArchiveWorld : IAsyncDisposable
         {
             using var replay = new Replay(Folder, Plain, Disk, file);
             RestorePoint point = await archive.ReplayAsync(target, replay, Token);
-            return Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
+            long skipped = Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
+            return new ReplayedFile(skipped, replay.SourceSize);
         });
         Cluster.StartFrom(options.DataDirectory);
     }

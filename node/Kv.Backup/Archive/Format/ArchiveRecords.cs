@@ -112,6 +112,9 @@ public sealed record SourceFacts(string Release, KeyValueHash? Hash, string? Sea
 {
     public int IntervalSeconds { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public SourceSize Size { get; init; }
+
     /// <inheritdoc cref="StandbyStatus.Authorities"/>
     public string? Authorities { get; init; }
 }

@@ -22,6 +22,9 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
     /// <summary>Is called before each entry is applied.</summary>
     public EntryObserver? Applying { get; set; }
 
+    /// <summary>As of the last replayed segment; null if the file is still the source's own.</summary>
+    public SourceSize? SourceSize { get; private set; }
+
     public ReplayStore Store => _store ?? throw new InvalidOperationException("Nothing has been replayed.");
 
     /// <summary>Opens the newest usable base. Falling back to an older base is safe, because replaying the log from it
@@ -72,7 +75,7 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
             await SnapshotCopy.ExtractAsync(disk, plain, url, pageFile, skipsHashCheck: false, cancellationToken);
         }
 
-        (_timeline, _time) = (timeline.Record!, start.Mark.Time);
+        (_timeline, _time, SourceSize) = (timeline.Record!, start.Mark.Time, null);
         _store = new ReplayStore(disk, pageFile, _timeline.ParseClusterId());
         if ((Store.Index, Store.Revision) != (start.Index, start.Revision))
             throw folder.Damage(key, $"is foreign: it ends with entry {Store.Index} instead of {start.Index}");
@@ -114,6 +117,7 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
     /// <param name="time">The time that was asked for, if any.</param>
     public RestorePoint Finish(DateTime? time = null)
     {
+        Store.FinishCompactions();
         Store.Commit();
         _ = Store.Parts.Kv.HashKv(0, out Kv.Store.KeyValueHash hash);
         return new RestorePoint(
@@ -134,6 +138,7 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
     internal bool Apply(SealedFile<SegmentHeader> segment, Func<ReplayStore, bool> isReached)
     {
         ReplayStore store = Store;
+        SourceSize = segment.Header.Source?.Size ?? default;
         IReadOnlyList<TimeMark> marks = segment.Header.Marks;
         var entry = new PackedEntries(segment.Payload);
         (ulong index, int mark) = (segment.Header.First - 1, 0);

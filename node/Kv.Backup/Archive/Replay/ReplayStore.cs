@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using Kv.Files;
+using Kv.Files.Pages;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Store;
@@ -10,15 +12,24 @@ namespace Kv.Backup;
 /// while the previous batch is written. Changes of the membership are skipped, because a restore replaces it.</summary>
 public sealed class ReplayStore : IDisposable
 {
-    private readonly Queue<Action> _compactionSteps = new();
+    // Compactions wait until the log has added this part of the database, which bounds the growth of the file and of
+    // the index. Each run passes over the index, so their total cost follows the size of the log.
+    private const int MergedPart = 128;
+    private const long MergedBytesMin = 256 << 10;
+    private const int RowOverheadBytes = 64;
+
+    private const int ShrinkStepPages = 1024;
+
+    private readonly ConcurrentQueue<Action> _compactionSteps = new();
     private readonly Applier _applier;
     private Task _committing = Task.CompletedTask;
+    private long _bytesSinceCompaction;
 
     /// <param name="clusterId">The ID of the archived cluster, because some passwords are salted with it.</param>
     public ReplayStore(IDisk disk, string path, ulong clusterId, long batchBytes = 8 << 20)
     {
-        var backend =
-            Backend.Open(disk, path, new() { CommitLane = new Lane(BeginCommit), BatchBytesMax = batchBytes });
+        var backend = Backend.Open(
+            disk, path, new() { CommitLane = new Lane(BeginCommit), BatchBytesMax = batchBytes, Pages = PageOptions });
         try
         {
             var leases = new LeaseStore(backend, ttlMin: 0);
@@ -40,7 +51,14 @@ public sealed class ReplayStore : IDisposable
         _applier = new Applier(Parts, clusterId, memberId: 0);
     }
 
+    /// <summary>As in a member, a quarter of the memory is left for the key index.</summary>
+    internal static PageFileOptions PageOptions =>
+        new() { CacheBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 * 3 };
+
     public StoreParts Parts { get; }
+
+    /// <summary>Whether compactions wait, so that the store merges them. A merged one may leave no hash.</summary>
+    public bool MergesCompactions { get; set; } = true;
 
     /// <summary>The last applied entry.</summary>
     public ulong Index => Parts.Backend.ConsistentIndex;
@@ -54,22 +72,45 @@ public sealed class ReplayStore : IDisposable
         if (entry.Type == EntryType.Normal)
             _ = _applier.Apply(index, entry.Term, entry.Data, reply: null);
         Parts.Backend.SetConsistentIndex(index, entry.Term);
-        if (!Parts.Kv.IsCompactionIdle)
-            Commit();
+        WorkWatch.Note(WorkUnit.ReplayedEntry);
+        if (Parts.Kv.IsCompactionIdle)
+            return;
+        _bytesSinceCompaction += entry.Data.Length + RowOverheadBytes;
+        long bytesMax = Math.Max(MergedBytesMin, Parts.Backend.InUseBytes / MergedPart);
+        if (!MergesCompactions || _bytesSinceCompaction > bytesMax)
+            FinishCompactions();
     }
 
-    /// <summary>Finishes any compaction, and writes everything to the file.</summary>
+    /// <summary>Writes all entries to the file. It records a waiting compaction, which its next user resumes.</summary>
     public void Commit()
     {
+        EndCommit();
+        Parts.Backend.ForceCommit();
+        EndCommit();
+    }
+
+    public void FinishCompactions()
+    {
         // Repeat, because a finished commit may enqueue another compaction step.
-        do
+        while (!Parts.Kv.IsCompactionIdle)
         {
-            for (EndCommit(); _compactionSteps.TryDequeue(out Action? step); EndCommit())
+            for (Commit(); _compactionSteps.TryDequeue(out Action? step); EndCommit())
+            {
                 step();
-            Parts.Backend.ForceCommit();
-            EndCommit();
+                WorkWatch.Note(WorkUnit.CleanupStep);
+            }
         }
-        while (!Parts.Kv.IsCompactionIdle);
+
+        _bytesSinceCompaction = 0;
+    }
+
+    /// <summary>Runs one step of a defragmentation, and returns whether more are needed.</summary>
+    public bool ShrinkSome()
+    {
+        bool isDone = false;
+        Parts.Backend.ShrinkFile(ShrinkStepPages, step => isDone = step.Progress == DefragmentationProgress.Done);
+        EndCommit();
+        return !isDone;
     }
 
     public void Dispose()

@@ -133,7 +133,7 @@ public sealed class StandbyDirectory(IDisk disk, string dataDirectory) : IDispos
             await restore.RunAsync(file =>
             {
                 Move(PathOf(record.File), file);
-                return Task.FromResult(0L);
+                return Task.FromResult(new ReplayedFile(SkippedRevisions: 0, record.Source?.Size ?? default));
             });
             return ($"the standby of the cluster {record.Timeline.ClusterId}", "", null);
         });

@@ -13,9 +13,14 @@ public sealed class StandbyFollower(
 {
     private const string KvUserRole = "kvuser:";
 
+    /// <summary>After this many segments without a pause, the standby is behind, and merges compactions. Otherwise it
+    /// runs each by itself, to compare its hash with the source's.</summary>
+    private const int BehindSegments = 3;
+
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan SurveyPauseMax = TimeSpan.FromMinutes(5);
 
+    private readonly StandbyShrinker _shrinker = new(clock);
     private volatile StandbyRecord? _held = directory.Read();
     private volatile StandbyException? _finding;
     private volatile bool _isAtEnd;
@@ -24,6 +29,7 @@ public sealed class StandbyFollower(
     private long _heardAt = clock.GetTimestamp();
     private long _changedAt = clock.GetTimestamp();
     private int _failures;
+    private long _segmentsInARow;
 
     /// <summary>The timeline to begin with. If the standby has an earlier one, it starts over.</summary>
     public int? Timeline { get; init; }
@@ -162,7 +168,11 @@ public sealed class StandbyFollower(
         {
             Replay replay = _replay ??= Open(held);
             if (await folder.TryReadSegmentAsync(held.Timeline.Id, held.Segment + 1, token) is not { } next)
+            {
+                CleanUp(held, replay.Store);
                 return (false, null);
+            }
+
             SegmentHeader header = next.Header;
             if (header.First > replay.Store.Index + 1 || (held.Sha256 != "" && header.Previous != held.Sha256))
                 throw new ArchiveDamagedException(next.Url, "does not continue the log that the standby has replayed");
@@ -214,22 +224,51 @@ public sealed class StandbyFollower(
     private void Apply(StandbyRecord held, SealedFile<SegmentHeader> segment)
     {
         (SegmentHeader header, ReplayStore store) = (segment.Header, _replay!.Store);
-        try
+        store.MergesCompactions = ++_segmentsInARow > BehindSegments && header.Source?.Seal is null;
+        ChangeFile(() =>
         {
+            if (!store.MergesCompactions)
+                store.FinishCompactions();
             if (header.Last > store.Index)
                 _replay.Apply(segment, _ => false);
             store.Commit();
+
+            // The first segments can be older than the base, and so is the size in them.
+            if (header.Last == store.Index)
+                _shrinker.TakeTurn(store, header.Source?.Size ?? default);
+        });
+
+        _changedAt = store.Revision == held.Status.Revision ? _changedAt : clock.GetTimestamp();
+        held = held with { Segment = header.Sequence, Sha256 = segment.Sha256, Source = header.Source };
+        held = held with { Status = held.Status with { AsOf = ArchiveTime.ToTime(header.Marks[^1].Time) } };
+        Save(Describe(Compare(held, store.Parts.Kv), store));
+    }
+
+    // Uses the wait for the next segment.
+    private void CleanUp(StandbyRecord held, ReplayStore store)
+    {
+        _segmentsInARow = 0;
+        ChangeFile(() =>
+        {
+            store.FinishCompactions();
+            _shrinker.TakeTurn(store, held.Source?.Size ?? default);
+        });
+        long bytes = store.Parts.Backend.FileBytes;
+        if (_held is { } now && now.Status.DbSize != bytes)
+            Save(now with { Status = now.Status with { DbSize = bytes } });
+    }
+
+    private void ChangeFile(Action change)
+    {
+        try
+        {
+            change();
         }
         catch
         {
             Dispose(); // The next attempt begins with what the file has.
             throw;
         }
-
-        _changedAt = store.Revision == held.Status.Revision ? _changedAt : clock.GetTimestamp();
-        held = held with { Segment = header.Sequence, Sha256 = segment.Sha256, Source = header.Source };
-        held = held with { Status = held.Status with { AsOf = ArchiveTime.ToTime(header.Marks[^1].Time) } };
-        Save(Describe(Compare(held, store.Parts.Kv), store));
     }
 
     private StandbyRecord Compare(StandbyRecord held, MvccStore kv)
@@ -263,7 +302,7 @@ public sealed class StandbyFollower(
             Release = held.Source?.Release,
             Authorities = held.Source?.Authorities,
             Seal = !held.IsMismatch && held.Compared?.Revision == store.Revision ? store.Parts.Alarms.Seal : null,
-            DbSize = store.Parts.Backend.InUseBytes,
+            DbSize = store.Parts.Backend.FileBytes,
             LacksRoom = FreeBytesAt(directory.Root) < StagedRestore.LogBytes,
             IsAuthEnabled = store.Parts.Auth.IsEnabled,
             KvUsers = store.Parts.Auth.RoleNames.Count(each => each.StartsWith(KvUserRole, StringComparison.Ordinal)),

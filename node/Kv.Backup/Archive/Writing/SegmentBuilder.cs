@@ -146,6 +146,10 @@ internal sealed class SegmentBuilder(int bytesMax)
         if (batch.Facts is not { } facts)
             return null;
         SourceFacts known = (Collected.Source ?? new SourceFacts("", null, null)) with { Release = facts.Release };
+
+        // The member may have shrunk because of entries that are not collected yet.
+        if (Collected.Last >= batch.Applied || facts.DbSize > known.Size.DbBytes)
+            known = known with { Size = new SourceSize(facts.DbSize, facts.QuotaBytes) };
         return Collected.Last < batch.Applied || facts.HashRevision == 0 ? known : known with
         {
             Hash = new(facts.Hash, facts.CompactRevision, facts.HashRevision),

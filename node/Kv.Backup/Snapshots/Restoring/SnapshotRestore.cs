@@ -20,6 +20,7 @@ namespace Kv.Backup;
 public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
 {
     private const ulong FirstTerm = 1;
+    private const int ShrinkStepPages = 2048;
 
     private readonly MemberFiles _files = new(options.DataDirectory, options.WalDirectory);
     private readonly ClusterMember[] _members = MemberIdentity.ToMembers(options.Members, options.Token);
@@ -47,8 +48,8 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
     }
 
     /// <summary>Restores a page file that the caller writes.</summary>
-    /// <param name="write">Gets the file's path. Returns how many revisions to skip before the bump.</param>
-    public async Task RunAsync(Func<string, Task<long>> write)
+    /// <param name="write">Gets the file's path.</param>
+    public async Task RunAsync(Func<string, Task<ReplayedFile>> write)
     {
         Prepare();
         Finish(await write(_files.PageFile));
@@ -61,9 +62,9 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         disk.CreateDirectory(_files.Snapshots);
     }
 
-    private void Finish(long skipped = 0)
+    private void Finish(ReplayedFile? replayed = null)
     {
-        RewritePages(skipped);
+        RewritePages(replayed);
         SnapDirectory.Save(disk, _files.Snapshots, ToSnapFile());
         WriteLog();
     }
@@ -80,12 +81,14 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
             throw new CommandFailedException($"{option} \"{directory}\" not empty or could not be read");
     }
 
-    private void RewritePages(long skipped)
+    private void RewritePages(ReplayedFile? replayed)
     {
         using PageFile pages = OpenPages();
         var report = pages.Verify();
         if (!report.IsClean)
             CorruptDataException.Throw($"{_files.PageFile}, page {report.Faults[0].Page}", report.Faults[0].Finding);
+        if (replayed?.Source is { } source)
+            Shrink(pages, source.MemberBytesMax(pages.InUseBytes));
 
         using var write = pages.BeginWrite();
         var members = Empty(pages, write, "members"u8);
@@ -98,7 +101,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         PutNumber(meta, "consistent_index"u8, LastIndex);
         PutNumber(meta, "term"u8, FirstTerm);
         meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
-        long highest = checked(RestoredRevision.Read(pages) + skipped);
+        long highest = checked(RestoredRevision.Read(pages) + (replayed?.SkippedRevisions ?? 0));
         if (options.MinRevision > highest)
             RestoredRevision.Raise(pages, write, options.MinRevision);
         else if (options.BumpRevision > 0)
@@ -107,11 +110,20 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         write.Commit();
     }
 
+    // The quota counts free pages too.
+    private static void Shrink(PageFile pages, long bytesMax)
+    {
+        if (pages.FileBytes <= bytesMax)
+            return;
+        while (pages.DefragmentSome(ShrinkStepPages).Progress == DefragmentationProgress.Going)
+            WorkWatch.Note(WorkUnit.CleanupStep);
+    }
+
     private PageFile OpenPages()
     {
         try
         {
-            return PageFile.Open(disk, _files.PageFile, new PageFileOptions());
+            return PageFile.Open(disk, _files.PageFile, ReplayStore.PageOptions);
         }
         catch (CorruptDataException damage) when (damage.Finding == PageFile.WrongRows)
         {
