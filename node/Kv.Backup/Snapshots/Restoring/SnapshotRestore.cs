@@ -84,9 +84,6 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
     private void RewritePages(ReplayedFile? replayed)
     {
         using PageFile pages = OpenPages();
-        var report = pages.Verify();
-        if (!report.IsClean)
-            CorruptDataException.Throw($"{_files.PageFile}, page {report.Faults[0].Page}", report.Faults[0].Finding);
         if (replayed?.Source is { } source)
             Shrink(pages, source.MemberBytesMax(pages.InUseBytes));
 
@@ -119,18 +116,19 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
             WorkWatch.Note(WorkUnit.CleanupStep);
     }
 
+    // One pass serves both to verify the file and to open it.
     private PageFile OpenPages()
     {
-        try
-        {
-            return PageFile.Open(disk, _files.PageFile, ReplayStore.PageOptions);
-        }
-        catch (CorruptDataException damage) when (damage.Finding == PageFile.WrongRows)
-        {
-            throw new CorruptDataException(
-                "the snapshot",
-                $"{damage.Finding}. If no better one exists, run 'kv-node data accept' on a copy of the file");
-        }
+        VerifyReport report;
+        using (var read = PageFile.Open(disk, _files.PageFile, ReplayStore.PageOptions with { ReadOnly = true }))
+            report = read.Verify();
+        if (report.Faults is not [var fault, ..])
+            return PageFile.Open(disk, _files.PageFile, ReplayStore.PageOptions with { EarlierPass = report.Pass });
+        if (fault.Finding != PageFile.WrongRows)
+            throw new CorruptDataException($"{_files.PageFile}, page {fault.Page}", fault.Finding);
+        throw new CorruptDataException(
+            "the snapshot",
+            $"{fault.Finding}. If no better one exists, run 'kv-node data accept' on a copy of the file");
     }
 
     // Deleting the bucket itself would leave the file without a checksum.
