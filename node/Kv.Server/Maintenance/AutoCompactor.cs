@@ -4,6 +4,7 @@ using Grpc.Core;
 using Kv.Replication;
 using Kv.Server.Configuration;
 using Kv.Server.Consensus;
+using Kv.Server.Heap;
 using Kv.Server.Logging;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
@@ -14,33 +15,49 @@ namespace Kv.Server.Maintenance;
 /// the leader proposes compactions, but all members sample revisions, so a new leader does not have to start over.
 /// </summary>
 internal sealed class AutoCompactor(
-    AutoCompaction rule, MvccStore store, ReplicaView view, RequestProposer requests, TimeProvider time, ILogger log)
+    AutoCompaction rule,
+    StoreParts store,
+    long quotaBytes,
+    ReplicaView view,
+    RequestProposer requests,
+    TimeProvider time,
+    ILogger log)
 {
     // The check interval in revision mode, as in etcd.
     private static readonly TimeSpan RevisionInterval = TimeSpan.FromMinutes(5);
 
+    private readonly RuntimeHeap _heap = new();
+
+    /// <summary>Whether expired history must go early. etcd's schedule keeps up to twice the retention, and that extra
+    /// history must not fill the quota, the page cache or the heap.</summary>
+    /// <param name="quotaBytes">Not positive if there is no quota.</param>
+    public static bool IsRoomShort(long dataBytes, long quotaBytes, long heapBytes, long memoryBytes) =>
+        (quotaBytes > 0 && dataBytes > quotaBytes / 2) || Math.Max(dataBytes, heapBytes) > memoryBytes / 2;
+
     /// <summary>Returns when the node stops.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => rule switch
     {
-        AutoCompaction.ByAge byAge => RunByAgeAsync(new RevisionHistory(byAge.Retention), cancellationToken),
+        AutoCompaction.ByAge byAge => RunByAgeAsync(byAge.Retention, cancellationToken),
         AutoCompaction.ByRevisions byRevisions => RunByRevisionsAsync(byRevisions.Retention, cancellationToken),
         _ => Task.CompletedTask,
     };
 
-    private async Task RunByAgeAsync(RevisionHistory history, CancellationToken cancellationToken)
+    private async Task RunByAgeAsync(TimeSpan retention, CancellationToken cancellationToken)
     {
-        using var timer = new PeriodicTimer(history.Interval, time);
+        var history = new RevisionHistory(retention, store.Kv.CurrentRevision);
+        using var timer = new PeriodicTimer(history.TickInterval, time);
         while (await WaitAsync(timer, cancellationToken))
         {
-            long revision = history.Sample(store.CurrentRevision);
+            bool isRoomShort = IsRoomShort(store.Backend.InUseBytes, quotaBytes, _heap.UsedBytes, _heap.LimitBytes);
+            long revision = history.Tick(store.Kv.CurrentRevision, isRoomShort);
             if (!IsDue(revision))
                 continue;
             long start = Stopwatch.GetTimestamp();
-            Log.StartingPeriodicCompaction(log, revision, history.Retention);
+            Log.StartingPeriodicCompaction(log, revision, retention);
             if (await CompactAsync(revision))
             {
-                Log.CompletedPeriodicCompaction(
-                    log, revision, history.Retention, Stopwatch.GetElapsedTime(start));
+                history.OnCompacted();
+                Log.CompletedPeriodicCompaction(log, revision, retention, Stopwatch.GetElapsedTime(start));
             }
         }
     }
@@ -50,7 +67,7 @@ internal sealed class AutoCompactor(
         using var timer = new PeriodicTimer(RevisionInterval, time);
         while (await WaitAsync(timer, cancellationToken))
         {
-            long revision = store.CurrentRevision - retention;
+            long revision = store.Kv.CurrentRevision - retention;
             if (!IsDue(revision))
                 continue;
             long start = Stopwatch.GetTimestamp();
@@ -60,7 +77,7 @@ internal sealed class AutoCompactor(
         }
     }
 
-    private bool IsDue(long revision) => view.IsLeader && revision > Math.Max(store.CompactRevision, 0);
+    private bool IsDue(long revision) => view.IsLeader && revision > Math.Max(store.Kv.CompactRevision, 0);
 
     private async Task<bool> CompactAsync(long revision)
     {

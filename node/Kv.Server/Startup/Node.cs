@@ -212,7 +212,8 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
 
     private AutoCompactor CreateCompactor(
         StoreParts store, ReplicatedMember replicated, NodeServices services) => new(
-            configuration.Compaction.Auto, store.Kv, replicated.View, services.Proposals, TimeProvider.System, log);
+            configuration.Compaction.Auto, store, services.Quota.Bytes, replicated.View, services.Proposals,
+            TimeProvider.System, log);
 
     private Task WatchVersions(
         OpenedMember member, ReplicatedMember replicated, NodeServices services, PeerClient peers)
