@@ -12,7 +12,7 @@ namespace Kv.Replication;
 ///                /damaged                  why the database file must be replaced; etcd ignores it
 ///                /unconfirmed-index        the database file is a copy of a peer's; etcd ignores it
 ///                /snap/db                  the database file
-///                     /db.damaged          the last one that a repair replaced
+///                     /db.damaged          the last one that a repair replaced, until its room is needed
 ///                     /db.outvoted         one that was replaced only because it differed from the peers'
 ///                     /term-index.snap     the membership at a snapshot
 ///                     /index.snap.db       a database file received from the leader

@@ -100,11 +100,16 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
         var diagnostics = new NodeDiagnostics(metrics, log);
         using var peers = new PeerClient(PeerNetwork.DialTimeout(configuration.Timing), _tls.CallPeer);
         disk.CreateDirectory(configuration.Storage.Files.Snapshots);
+        var leftovers = new LeftoverMonitor(disk, configuration.Storage.Files, log);
         (bool isNew, JoinedCluster? joined) = (false, null);
         var repair =
             new StartupRepair(configuration, disk, peers, _metricsPort.Progress, TimeProvider.System, diagnostics);
         using OpenedMember member = await repair.OpenAsync(OpenAsync, process.CountRepair, _stop.Token);
         _damage.Database = member.Store.Backend;
+
+        // It starts before the member serves, because catching up may already need the room.
+        _ = BackgroundLoops.RunAsync(
+            OnFault, leftovers.RunAsync(member.Store.Backend, TimeProvider.System, _stop.Token));
         DataMarker.Leave(configuration.Storage.DataMarker);
         RuntimeHeap.Settle();
         Log.StartingMember(log, MemberIds.ToText(member.MemberId), MemberIds.ToText(member.ClusterId));
@@ -121,6 +126,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
 
         async Task<OpenedMember> OpenAsync()
         {
+            leftovers.MakeRoomToStart();
             LogSummary? summary = MemberLog.Find(disk, configuration.Storage.Files);
             isNew = summary is null;
             if (isNew)
