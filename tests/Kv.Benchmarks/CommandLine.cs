@@ -25,6 +25,8 @@ public sealed class CommandLine
     private readonly Option<int> _clients = Number("--clients", 1, "Requests under way at any time.");
     private readonly Option<int> _keyBytes = Number("--key-bytes", 16, "Size of a key.");
     private readonly Option<int> _valueBytes = Number("--value-bytes", 256, "Size of a value.");
+    private readonly Option<int> _valueSpread = Number("--value-spread", 0, "Values are up to this much smaller.");
+    private readonly Option<int> _compactEvery = Number("--compact-every", 0, "Transactions per compaction; 0: none.");
     private readonly Option<int> _keys = Number("--keys", 100_000, "How many different keys.");
     private readonly Option<bool> _sequential = new("--sequential") { Description = "Keys in order, not at random." };
     private readonly Option<bool> _ownPrefixes = new("--own-prefixes") { Description = "Each key has its prefix." };
@@ -83,7 +85,7 @@ public sealed class CommandLine
     [
         _endpoints, _connections, _clients, _keyBytes, _valueBytes, _keys, _sequential, _total, _duration, _warmup,
         _rate, _seed, _process, _span, _serializable, _readPercent, _watchers, _untilInputEnds, _ownPrefixes,
-        _certificate, _key,
+        _certificate, _key, _valueSpread, _compactEvery,
     ];
 
     private void Add(
@@ -147,6 +149,8 @@ public sealed class CommandLine
         Clients = parsed.GetValue(_clients),
         KeyBytes = parsed.GetValue(_keyBytes),
         ValueBytes = parsed.GetValue(_valueBytes),
+        ValueSpread = parsed.GetValue(_valueSpread),
+        CompactEvery = parsed.GetValue(_compactEvery),
         Keys = parsed.GetValue(_keys),
         Sequential = parsed.GetValue(_sequential),
         HasOwnPrefixes = parsed.GetValue(_ownPrefixes),

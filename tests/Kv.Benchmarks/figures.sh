@@ -4,8 +4,8 @@
 #
 #   KV_ETCD=/path/to/etcd tests/Kv.Benchmarks/figures.sh [PART...]
 #
-# Parts:    cluster, ordinary, cold, large, background, same, carried (all)
-# Settings: PAIRS (3), and those of measure.sh and nodes-carried.sh
+# Parts:    cluster, ordinary, cold, large, background, same, carried, aged (all)
+# Settings: PAIRS (3), and those of measure.sh, nodes-carried.sh and compare-aged.sh. AGED names some scenarios of the last.
 set -euo pipefail
 
 members=1
@@ -22,17 +22,20 @@ part_large() { "$here/compare-limits.sh" ranges values; }
 part_background() { "$here/compare-background.sh" snapshot logins; }
 part_same() { "$here/nodes-carried.sh" idle same disk; }
 part_carried() { "$here/nodes-carried.sh" pods9; }
+part_aged() { PAIRS=1 "$here/compare-aged.sh" ${AGED:-}; }
 
 parts=("$@")
 chosen=$#
-[ $# -gt 0 ] || parts=(cluster ordinary cold large background same carried)
+[ $# -gt 0 ] || parts=(cluster ordinary cold large background same carried aged)
 for part in "${parts[@]}"; do "part_$part" | tee -a "$data/all" >&2 || missing=1; done
 
-row() { # scenario, metric, divisor, label
+row() { # scenario, metric, divisor, label, "alone" if etcd has no such work
     [ "$chosen" = 0 ] || grep -q "^| $1 |" "$data/all" || return 0
-    awk -F ' *\\| *' -v scenario="$1" -v metric="$2" -v by="$3" -v label="$4" '
+    awk -F ' *\\| *' -v scenario="$1" -v metric="$2" -v by="$3" -v label="$4" -v alone="${5:-}" '
         function shown(value) { return sprintf(value < 1 ? "%.2f" : value < 10 ? "%.1f" : "%.0f", value) }
-        $2 == scenario && $3 == metric && $4 > 0 && $5 > 0 {
+        $2 == scenario && $3 == metric && $4 > 0 && $5 == 0 && alone { printf "| %s | %s | | |\n", label, shown($4 / by); n++ }
+        $2 == scenario && $3 == "ms" { finished = $4 > 0 } # a count of 0 is then a result
+        $2 == scenario && $3 == metric && ($4 > 0 || finished) && $5 > 0 {
             printf "| %s | %s | %s | %s |\n", label, shown($4 / by), shown($5 / by), $6 < 0.01 ? "under 0.01" : $6
             n++
         }
@@ -74,5 +77,10 @@ row logins p99_alone_us 1000 "p99 of 500 puts a second, ms"
 row snapshot p99_us 1000 "The same during a snapshot, ms"
 row logins p99_us 1000 "The same beside 50 logins a second, ms"
 row logins granted_per_second 1 "Logins granted a second meanwhile"
+row start ms 1000 "A start after a kill, s"
+row backup ms 1000 "A backup, which only kv-node verifies, s"
+row join ms 1000 "A new member votes, s"
+row drop reads 1 "Reads to drop ten revisions"
+row restore ms 1000 "Restoring a day with 960 compactions, s" alone
 echo "Measured in $((SECONDS / 60)) minutes." >&2
 exit "${missing:-0}"

@@ -15,7 +15,9 @@ public sealed class KeySpace(LoadOptions options)
     private readonly string _suffix = options.HasOwnPrefixes ? "/k" : "";
     private long _next;
 
-    public ByteString Value => _value;
+    public ByteString Value => options.ValueSpread == 0
+        ? _value
+        : UnsafeByteOperations.UnsafeWrap(_value.Memory[..^Random.Shared.Next(options.ValueSpread + 1)]);
 
     /// <summary>The range that covers all keys.</summary>
     public static (ByteString Start, ByteString End) All =>

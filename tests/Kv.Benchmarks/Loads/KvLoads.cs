@@ -11,9 +11,11 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
     private static readonly Method<byte[], byte[]> Put = Connections.Method("KV", "Put");
     private static readonly Method<byte[], byte[]> Range = Connections.Method("KV", "Range");
     private static readonly Method<byte[], byte[]> Txn = Connections.Method("KV", "Txn");
+    private static readonly Method<byte[], byte[]> Compact = Connections.Method("KV", "Compact");
 
     private readonly KeySpace _keys = new(options);
     private long _bytes;
+    private long _transactions;
 
     public Task<RunResult> PutAsync() => new LoadRun(options).RunAsync("put", PutOneAsync);
 
@@ -44,17 +46,17 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
         Serializable = options.Serializable,
     }.ToByteArray();
 
-    private Task PutOneAsync(int client, Random random) =>
+    private Task<byte[]> PutOneAsync(int client, Random random) =>
         CallAsync(Put, client, PutMessage(_keys, _keys.Next(random)));
 
-    private Task RangeOneAsync(int client, Random random)
+    private Task<byte[]> RangeOneAsync(int client, Random random)
     {
         // A multi-key range starts early enough to contain Span keys.
         long key = options.Span > 1 ? random.Next(Math.Max(1, options.Keys - options.Span)) : _keys.Next(random);
         return CallAsync(Range, client, RangeMessage(options, _keys, key));
     }
 
-    private Task TxnOneAsync(int client, Random random)
+    private async Task TxnOneAsync(int client, Random random)
     {
         var txn = new TxnRequest();
         for (int index = 0; index < options.Span; index++)
@@ -67,16 +69,21 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
             txn.Success.Add(new RequestOp { RequestPut = put });
         }
 
-        return CallAsync(Txn, client, txn.ToByteArray());
+        byte[] answer = await CallAsync(Txn, client, txn.ToByteArray());
+        if (options.CompactEvery == 0 || Interlocked.Increment(ref _transactions) % options.CompactEvery != 0)
+            return;
+        long revision = TxnResponse.Parser.ParseFrom(answer).Header.Revision;
+        await CallAsync(Compact, client, new CompactionRequest { Revision = revision, Physical = true }.ToByteArray());
     }
 
-    private Task MixedOneAsync(int client, Random random) =>
+    private Task<byte[]> MixedOneAsync(int client, Random random) =>
         random.Next(100) < options.ReadPercent ? RangeOneAsync(client, random) : PutOneAsync(client, random);
 
-    private async Task CallAsync(Method<byte[], byte[]> method, int client, byte[] message)
+    private async Task<byte[]> CallAsync(Method<byte[], byte[]> method, int client, byte[] message)
     {
         using AsyncUnaryCall<byte[]> call = connections.Of(client).AsyncUnaryCall(method, null, default, message);
         byte[] answer = await call.ResponseAsync;
         Interlocked.Add(ref _bytes, answer.Length);
+        return answer;
     }
 }

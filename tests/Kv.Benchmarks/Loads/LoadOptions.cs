@@ -16,6 +16,12 @@ public sealed record LoadOptions
 
     public required int ValueBytes { get; init; }
 
+    /// <summary>Each value is smaller than ValueBytes by a random number of bytes up to this.</summary>
+    public int ValueSpread { get; init; }
+
+    /// <summary>The number of transactions after which all history is compacted; 0 means never.</summary>
+    public int CompactEvery { get; init; }
+
     /// <summary>How many different keys there are.</summary>
     public required int Keys { get; init; }
 
