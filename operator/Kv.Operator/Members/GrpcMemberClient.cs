@@ -11,8 +11,8 @@ using Kv.Operator.Planning;
 namespace Kv.Operator.Members;
 
 /// <summary>Calls members over etcd's gRPC API. Status queries have a short timeout, so that a hung member barely
-/// delays a reconcile. Changes get enough time to reach a quorum. Compaction and defragmentation get enough time for a
-/// large database.</summary>
+/// delays a reconcile. Changes get enough time to reach a quorum. A timeout loses no work on a large database: a
+/// compaction goes on in the member, and a defragmentation resumes with the next call.</summary>
 public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock) : IMemberClient, IMemberCalls
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
@@ -27,6 +27,11 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     public async Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken) =>
         await channels.GetAsync(metrics, StartStatus.Path, QueryTimeout, cancellationToken) is { } json
             ? StartStatus.Parse(json)
+            : null;
+
+    public async Task<CatchUpMetrics?> AskCatchUpAsync(MemberEndpoint metrics, CancellationToken cancellationToken) =>
+        await channels.GetMetricsAsync(metrics, QueryTimeout, cancellationToken) is { } page
+            ? CatchUpMetrics.Parse(page)
             : null;
 
     public async Task<MemberReport?> AskAsync(

@@ -22,6 +22,9 @@ public interface IMemberClient
     /// <summary>Asks the metrics port of a pod. Returns null if it does not answer, as before 10.4.0.</summary>
     Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken);
 
+    /// <summary>Asks the metrics port of a pod. Returns null if it does not answer.</summary>
+    Task<CatchUpMetrics?> AskCatchUpAsync(MemberEndpoint metrics, CancellationToken cancellationToken);
+
     Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(MemberEndpoint member, CancellationToken cancellationToken);
 
     Task AddLearnerAsync(MemberEndpoint member, string peerUrl, CancellationToken cancellationToken);

@@ -15,6 +15,7 @@ namespace Kv.Operator.Members;
 public sealed class MemberChannels(TimeProvider clock) : IDisposable
 {
     private const int AnswerMaxBytes = 64 * 1024;
+    private const int MetricsMaxBytes = 2 * 1024 * 1024;
 
     /// <summary>Idle time is measured from the start of the last call, so this must exceed the longest call timeout.
     /// </summary>
@@ -47,14 +48,25 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     }
 
     /// <summary>Returns null unless the member sends the page in time.</summary>
-    public async Task<string?> GetAsync(
-        MemberEndpoint member, string path, TimeSpan limit, CancellationToken cancellationToken)
+    public Task<string?> GetAsync(
+        MemberEndpoint member, string path, TimeSpan limit, CancellationToken cancellationToken) =>
+        GetAsync(member, path, AnswerMaxBytes, limit, cancellationToken);
+
+    /// <summary>Returns null unless the member sends its metrics in time.</summary>
+    public Task<string?> GetMetricsAsync(MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken) =>
+        GetAsync(member, "/metrics", MetricsMaxBytes, limit, cancellationToken);
+
+    private async Task<string?> GetAsync(
+        MemberEndpoint member, string path, int bytesMax, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var late = new CancellationTokenSource(limit, _clock);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, late.Token);
         try
         {
-            return await EntryOf(member).Http.GetStringAsync(path, end.Token);
+            using HttpResponseMessage response =
+                await EntryOf(member).Http.GetAsync(path, HttpCompletionOption.ResponseHeadersRead, end.Token);
+            await response.EnsureSuccessStatusCode().Content.LoadIntoBufferAsync(bytesMax, end.Token);
+            return await response.Content.ReadAsStringAsync(end.Token);
         }
         catch (Exception fault) when (fault is HttpRequestException or InvalidOperationException ||
             (fault is OperationCanceledException && !cancellationToken.IsCancellationRequested))
@@ -129,7 +141,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         }
 
         var channel = new ClientChannel(address, new GrpcChannelOptions { HttpHandler = handler });
-        var http = new HttpClient(handler) { BaseAddress = address, MaxResponseContentBufferSize = AnswerMaxBytes };
+        var http = new HttpClient(handler) { BaseAddress = address };
         return new Entry(channel, http);
     }
 

@@ -36,6 +36,8 @@ public static class ObservedStateReader
             HasDamagedFiles = NodeOf(pod)?.State?.Running is null &&
                 exit is ExitReason.DatabaseDamaged or ExitReason.LogDamaged or ExitReason.EntriesLost,
             LacksRoomToRepair = exit == ExitReason.NoRoomToRepair,
+            HadFullDisk = exit == ExitReason.DiskFull,
+            MemoryLimitBytes = BytesOf(LimitsOf(pod), "memory"),
             Trouble = problem,
             ClientPort = MemberPod.ModeOf(pod, TlsPort.Client),
             PeerPort = MemberPod.ModeOf(pod, TlsPort.Peer),
@@ -97,6 +99,9 @@ public static class ObservedStateReader
     private static V1ContainerStatus? NodeOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(container => container.Name == MemberPod.Container);
 
+    private static IDictionary<string, ResourceQuantity>? LimitsOf(V1Pod pod) =>
+        pod.Spec.Containers?.FirstOrDefault(container => container.Name == MemberPod.Container)?.Resources?.Limits;
+
     private static V1ContainerStatus? UnreadySidecarOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each is { Name: not MemberPod.Container, Ready: false })
         ?? pod.Status.InitContainerStatuses?.FirstOrDefault(each => !each.Ready && IsNativeSidecar(pod, each));
@@ -155,8 +160,8 @@ public static class ObservedStateReader
         return $"{subject} exited with code {code}" + (error.Length == 0 ? "; see its log" : $": {error}");
     }
 
-    internal static long BytesOf(IDictionary<string, ResourceQuantity>? amounts) =>
-        amounts is not null && amounts.TryGetValue("storage", out ResourceQuantity? amount) ? amount.RoundUp() : 0;
+    internal static long BytesOf(IDictionary<string, ResourceQuantity>? amounts, string resource = "storage") =>
+        amounts is not null && amounts.TryGetValue(resource, out ResourceQuantity? amount) ? amount.RoundUp() : 0;
 
     internal static DateTimeOffset TimeOf(DateTime? time) =>
         time is { } given

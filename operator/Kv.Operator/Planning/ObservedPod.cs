@@ -70,8 +70,8 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether the kubelet has yet to start kv-node. Such a pod says nothing about its data.</summary>
     public bool AwaitsStart { get; init; }
 
-    /// <summary>Whether kv-node reports progress in opening or repairing its database.</summary>
-    public bool IsStartAdvancing { get; init; }
+    /// <summary>Whether kv-node reports progress in opening or repairing its database, or in catching up.</summary>
+    public bool IsAdvancing { get; init; }
 
     /// <summary>Whether the member cannot start by itself: its repair waits, or has failed.</summary>
     public bool HasDamagedFiles { get; init; }
@@ -84,6 +84,15 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
 
     /// <summary>Whether kv-node has exited because its volume has no room for a second database.</summary>
     public bool LacksRoomToRepair { get; init; }
+
+    /// <summary>Whether its snapshot transfers keep failing, on a volume that is too small for two databases.</summary>
+    public bool LacksRoomToCatchUp { get; init; }
+
+    /// <summary>Whether a full volume was the reason for kv-node's last exit.</summary>
+    public bool HadFullDisk { get; init; }
+
+    /// <summary>The memory limit of kv-node; 0 if it has none.</summary>
+    public long MemoryLimitBytes { get; init; }
 
     /// <summary>Since when its node, or the node that holds its volume, is down; null if it is not.</summary>
     public DateTimeOffset? NodeDownSince { get; init; }

@@ -86,7 +86,7 @@ public sealed class PlanContext
     /// <summary>Whether all responding voters report the same membership. If not, a change is still being applied.
     /// </summary>
     public bool DoViewsAgree =>
-        Observed.Answers.Where(answer => !answer.IsLearner && answer.LeaderId != 0)
+        Observed.Answers.Where(answer => !answer.IsLearner && answer.LeaderId != 0 && !IsStuckAndReplaced(answer))
             .Select(answer => answer.MembersSeen).Distinct(StringComparer.Ordinal).Count() <= 1;
 
     public ObservedMemberStatus? AnswerOf(MemberEntry entry) =>
@@ -146,6 +146,11 @@ public sealed class PlanContext
     }
 
     public ClusterAction.Wait Wait(string why) => new(why, Recheck);
+
+    /// <summary>A member that cannot catch up knows the leader, but reports no member list. Its removal must not wait
+    /// for one.</summary>
+    private bool IsStuckAndReplaced(ObservedMemberStatus answer) => !answer.ServesReads &&
+        Members.Any(member => member.Name == answer.Member && member is { HasFailed: true, Pod.ReadySince: null });
 
     private bool IsOurs(ObservedMemberStatus answer) => !HasFormed || answer.ClusterId == Observed.Record.ClusterId;
 

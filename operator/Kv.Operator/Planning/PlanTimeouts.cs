@@ -1,6 +1,7 @@
 namespace Kv.Operator.Planning;
 
-/// <summary>The planner's timeouts, intervals and retry limits.</summary>
+/// <summary>The planner's timeouts, intervals and retry limits. A member that is starting or catching up may exceed
+/// them while it makes progress; see <see cref="ObservedPod.IsAdvancing"/>.</summary>
 public sealed record PlanTimeouts
 {
     /// <summary>The polling interval while an operation is in progress.</summary>

@@ -57,13 +57,12 @@ public sealed class ClusterObserver(
         bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < desired.VolumeBytes);
         (RestoreSource? snapshot, string? problem) =
             await new SnapshotFinder(client).FindAsync(layout, record, clock.GetUtcNow(), cancellationToken);
-        found = [.. found.Select(pod => RestoreCorrection.Apply(pod, pods, layout, snapshot))];
         var observed = new ObservedCluster
         {
             Now = clock.GetUtcNow(),
             Record = record,
             HasFinalizer = layout.Cluster.HasFinalizer(Names.Finalizer),
-            Pods = [.. found.Select(pod => state.Crashes.Count(pod, clock.GetUtcNow()))],
+            Pods = [.. found.Select(pod => RestoreCorrection.Apply(pod, pods, layout, snapshot))],
             Volumes = volumesFound,
             Members = MembersOf(layout, reports),
             Answers = CountObservations(reports, state),
@@ -79,6 +78,7 @@ public sealed class ClusterObserver(
             BridgedAt = certificates.BridgedAt,
             IsAuthEnabled = denial is null ? reports.Min(report => report.IsAuthEnabled) : true,
         };
+        observed = await AddTrendsAsync(observed, state, pods, cancellationToken);
         observed = await AddRestoresAsync(layout, observed, successor, cancellationToken);
         observed = await AddOnDemandAsync(layout, desired, observed, state, pods, cancellationToken);
         return new Observation(pods, volumes, endpoints, observed)
@@ -95,6 +95,14 @@ public sealed class ClusterObserver(
     }
 
     private static bool IsLog(V1PersistentVolumeClaim claim) => ClusterLayout.MemberOfLog(claim.Name()) is not null;
+
+    /// <summary>Adds what only a comparison with earlier passes shows: progress, and recent crashes.</summary>
+    private async Task<ObservedCluster> AddTrendsAsync(
+        ObservedCluster observed, ReconcileState state, List<V1Pod> pods, CancellationToken cancellationToken)
+    {
+        ObservedPod[] followed = await state.Progress.AddAsync(observed, pods, calls, cancellationToken);
+        return observed with { Pods = [.. followed.Select(pod => state.Crashes.Count(pod, observed.Now))] };
+    }
 
     /// <param name="successor">It belongs to another cluster than the members, so it is asked apart from them.</param>
     private async Task<ObservedCluster> AddRestoresAsync(
@@ -233,7 +241,6 @@ public sealed class ClusterObserver(
                 await new StrandedVolumes(client, clock).FindAsync(read, pod, claim, cancellationToken);
             read = await new NodeHealth(client, clock)
                 .AddAsync(read with { NodeDownSince = downSince }, pod, cancellationToken);
-            read = await SlowStarts.ExplainAsync(read, pod, calls, clock.GetUtcNow(), cancellationToken);
             if (isStranded == true)
                 stranded.Add(read.Member);
             found.Add(isStranded is not null ? read : read with

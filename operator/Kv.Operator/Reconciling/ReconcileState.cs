@@ -35,6 +35,8 @@ public sealed class ReconcileState
 
     public StartDelays Starts { get; } = new();
 
+    public MemberProgress Progress { get; } = new();
+
     public LastMemberGuard LastMember { get; } = new();
 
     public ClusterAccess Access { get; } = new();

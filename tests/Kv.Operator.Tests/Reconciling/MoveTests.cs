@@ -111,6 +111,26 @@ public sealed class MoveTests
         Assert.Equal("Spread", ToleranceOf(harness).Reason);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_slow_move_is_cancelled_only_if_the_new_member_makes_no_progress(bool isAdvancing)
+    {
+        using Harness harness = await PlacedAsync("a1", "a1", "b1");
+        AddNode(harness, "c1");
+        harness.Kubelet.Frozen.Add("demo-3");
+        harness.Clock.Advance(TimeSpan.FromHours(1));
+        await harness.StepUntilAsync(() => harness.Api.All<V1Pod>().Any(pod => pod.Name() == "demo-3"));
+        RepairTests.Start(harness, "demo-3", new StartStatus(StartPhase.Opening, Bytes: 1, isAdvancing));
+        harness.Api.Change<V1Pod>("demo-3", pod =>
+            pod.Status.ContainerStatuses[0].State.Running.StartedAt = pod.CreationTimestamp());
+
+        harness.Clock.Advance(TimeSpan.FromHours(1));
+        await harness.RunAsync(minutes: 1);
+
+        Assert.Equal(isAdvancing ? 0 : 1, harness.CallFaultInjector.CountOf("remove"));
+    }
+
     /// <summary>Returns a ready cluster with one member on each of these nodes.</summary>
     internal static async Task<Harness> PlacedAsync(params string[] nodes)
     {

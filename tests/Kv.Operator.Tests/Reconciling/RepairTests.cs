@@ -224,7 +224,7 @@ public sealed class RepairTests
         });
     }
 
-    private static void Start(Harness harness, string name, StartStatus status)
+    internal static void Start(Harness harness, string name, StartStatus status)
     {
         harness.Kubelet.Frozen.Add(name);
         harness.Api.Change<V1Pod>(name, pod => pod.Status = new V1PodStatus

@@ -43,6 +43,20 @@ public sealed class RestoreWayBackTests
         Assert.Equal(0, world.CallFaultInjector.CountOf("delete V1Pod"));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_slow_switch_is_given_up_only_if_the_new_member_makes_no_progress(bool isAdvancing)
+    {
+        using Harness world = await FailingSwitchAsync();
+        RepairTests.Start(world, "demo-3", new StartStatus(StartPhase.Opening, Bytes: 1, isAdvancing));
+
+        world.Clock.Advance(TimeSpan.FromMinutes(30));
+        await world.RunAsync(minutes: 1);
+
+        Assert.Equal(isAdvancing, world.Cluster!.Status.Recovery is not null);
+    }
+
     [Fact]
     public void The_end_of_a_recovery_that_keeps_the_ID_wakes_the_schedule()
     {

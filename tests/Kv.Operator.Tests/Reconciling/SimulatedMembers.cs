@@ -34,6 +34,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
 
     public Dictionary<string, StartStatus> Starting { get; } = [];
 
+    public Dictionary<string, Func<CatchUpMetrics?>> CatchingUp { get; } = [];
+
     /// <summary>How often the cluster's data was replaced, or cut back to one member's.</summary>
     public int Discards { get; private set; }
 
@@ -275,6 +277,9 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
 
     public Task<StartStatus?> AskStartAsync(MemberEndpoint metrics, CancellationToken cancellationToken) =>
         Task.FromResult(Starting.GetValueOrDefault(metrics.Member));
+
+    public Task<CatchUpMetrics?> AskCatchUpAsync(MemberEndpoint metrics, CancellationToken cancellationToken) =>
+        Task.FromResult(CatchingUp.GetValueOrDefault(metrics.Member)?.Invoke());
 
     public Task<IReadOnlyList<ObservedAlarm>> ListAlarmsAsync(
         MemberEndpoint member, CancellationToken cancellationToken) =>

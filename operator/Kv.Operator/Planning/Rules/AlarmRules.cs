@@ -60,10 +60,12 @@ public static class AlarmRules
         if (compacted is null || context.Now - compacted >= context.Desired.Times.BetweenSpaceRecoveries)
             return Compact(context);
 
+        // A large database takes several calls. Members that have room must not use up the time until the next round.
         MemberContext? next = context.Voters
             .Where(member => member.IsHealthy && !(member.Record.DefragmentedAt >= compacted))
             .Where(member => IsWorthDefragmenting(context, member))
-            .OrderBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
+            .OrderBy(member => HasRoom(context, member.Answer!))
+            .ThenBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
             .FirstOrDefault();
         if (next is not null && context.Quorum.AllowsStopOf(isHealthy: true)) // it cannot serve while defragmenting
             return new ClusterAction.Defragment(next.Name, "The database has reached its quota.");

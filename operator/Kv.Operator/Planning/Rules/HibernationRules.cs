@@ -48,7 +48,8 @@ public static class HibernationRules
         { Step: TakingSnapshot } => !context.Desired.IsHibernated,
         { Step: Waking } waking => context.Quorum.Holds || context.Desired.IsHibernated ||
             2 * context.Members.Count(member => member.Pod is { HasDamagedFiles: true }) > context.Members.Count ||
-            context.Now - waking.Since >= context.Desired.Times.WakeDeadline,
+            (context.Now - waking.Since >= context.Desired.Times.WakeDeadline &&
+                !context.Members.Any(member => member.Pod is { IsAdvancing: true, Crashes: 0 })),
         _ => false,
     };
 

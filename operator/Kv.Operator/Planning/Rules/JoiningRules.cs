@@ -26,7 +26,7 @@ public static class JoiningRules
         // Check the deadlines before any wait: a pod on a lost node never terminates, and a learner blocks other
         // repairs.
         bool isLate = member.IsLearner && context.Now - member.Record.Since >= context.Desired.Times.LearnerDeadline;
-        if (isLate && !HasCaughtUp(context, member))
+        if (isLate && member.Pod is not { IsAdvancing: true } && !HasCaughtUp(context, member))
             return AbortJoin(member, "It did not catch up with the leader in time.");
         if (member is { IsLearner: true, HasNodeTimedOut: true } && !HasCaughtUp(context, member))
             return AbortJoin(member, "Its node went down before it finished joining.");

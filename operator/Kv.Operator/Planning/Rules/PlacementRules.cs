@@ -61,7 +61,7 @@ public static class PlacementRules
 
         MemberContext? joiner = context.Joiner;
         TimeSpan age = context.Now - member.Record.Since;
-        if (age >= times.LearnerDeadline)
+        if (age >= times.LearnerDeadline && joiner is not { Pod.IsAdvancing: true })
             return "its replacement did not catch up in time";
         if (age >= times.MoveStartDeadline && joiner is not ({ Entry.HasStarted: true } or { Pod.StartedAt: not null }))
             return $"its replacement did not start in time{joiner?.ProblemSuffix}";

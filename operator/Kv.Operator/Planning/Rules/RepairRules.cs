@@ -34,6 +34,8 @@ public static class RepairRules
             return OnDeadNode(context, member);
         if (member.Pod is null or { IsTerminating: true })
             return context.Wait($"pod {member.Name} to terminate and be recreated");
+        if (member.Pod.LacksRoomToCatchUp)
+            return MakeRoom(context, member);
         bool mayGrow = (member.Pod.HasExternalFault || member.Pod.LacksRoomToRepair) &&
             context.Observed.ResizeRefusal is null;
         if (mayGrow && VolumeRules.GrowFirst(context, member) is { } growing)
@@ -51,6 +53,20 @@ public static class RepairRules
             return Canary(context, member);
 
         return Restart(context, member);
+    }
+
+    /// <summary>A restart frees no space. A new member has no old database, so the snapshot fits on its volume.
+    /// </summary>
+    private static ClusterAction MakeRoom(PlanContext context, MemberContext member)
+    {
+        if (context.Observed.ResizeRefusal is null && VolumeRules.GrowFirst(context, member) is { } growing)
+            return growing;
+
+        // An expansion may never finish.
+        bool isGrowing = member.Volume is { } volume && VolumeRules.IsGrowing(context, volume);
+        return isGrowing && member.SilentFor(context.Now) < context.Desired.Times.LearnerDeadline
+            ? context.Wait($"the volume of {member.Name} to expand, so that the leader's snapshot fits")
+            : ReplaceIfAllowed(context, member, Unhealthy, "Its volume has no room for the leader's snapshot.");
     }
 
     /// <summary>A healthy member stays until its replacement votes. Any other is removed first, so the cluster must
@@ -92,7 +108,7 @@ public static class RepairRules
     private static ClusterAction Canary(PlanContext context, MemberContext member)
     {
         bool isStalled = context.Now - member.Pod!.CreatedAt >= context.Desired.Times.RollDeadline;
-        return isStalled
+        return isStalled && !member.Pod.IsAdvancing
             ? new ClusterAction.Blocked(
                 Obstacle.RolloutStalled,
                 $"{member.Name} is unhealthy with the new settings{member.ProblemSuffix}. " +
@@ -110,7 +126,7 @@ public static class RepairRules
         PlanTimeouts times = context.Desired.Times;
         bool isHopeless = member.Pod!.Trouble is PodProblem.Unschedulable or PodProblem.ImageMissing ||
             member.Pod.HasExternalFault;
-        bool isSlow = member.Answer is { ServesReads: true } || member.Pod.IsStartAdvancing;
+        bool isSlow = member.Answer is { ServesReads: true } || member.Pod.IsAdvancing;
         if (isHopeless || isSlow || member.SilentFor(context.Now) < times.SilentBeforeRestart)
             return wait;
 

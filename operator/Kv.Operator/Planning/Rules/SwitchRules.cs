@@ -29,10 +29,13 @@ internal static class SwitchRules
             : null;
         int factor = pod is not null && trouble is null ? LoadingFactor : 1;
         string cause = $"{recovery.Member} does not serve the restored data{(trouble is null ? "" : $": {trouble}")}.";
-        return GiveUp(context, recovery, context.Desired.Times.SwitchDeadline * factor, cause) ??
+        bool isAdvancing = trouble is null && pod is { IsAdvancing: true, Crashes: 0 };
+        TimeSpan deadline = isAdvancing ? TimeSpan.MaxValue : context.Desired.Times.SwitchDeadline * factor;
+        string progress = pod is { IsAdvancing: true, ProblemText: [_, ..] text } ? $" ({text})" : "";
+        return GiveUp(context, recovery, deadline, cause) ??
             Start(context, recovery, pod) ??
             (trouble is null
-                ? context.Wait($"{recovery.Member} to serve the restored data")
+                ? context.Wait($"{recovery.Member} to serve the restored data{progress}")
                 : new ClusterAction.Blocked(Obstacle.RestoreFailed, cause));
     }
 
@@ -95,7 +98,7 @@ internal static class SwitchRules
             return new ClusterAction.CreatePod(recovery.Member, PodStart.Succeed, "", "It has the restored data.");
 
         // A rollout window may open or close meanwhile, which is no reason to start again.
-        bool isPromising = pod.ReadySince is not null || pod.IsStartAdvancing ||
+        bool isPromising = pod.ReadySince is not null || pod.IsAdvancing ||
             (pod.Trouble == PodProblem.None && pod.Template == context.Rollout.Proven?.BuildsAs);
         bool isDead = pod.IsFinished || (!isPromising && pod.Template != context.Rollout.HashFor(pod.Member));
         return pod is { IsOurs: true, IsTerminating: false } && isDead

@@ -52,7 +52,7 @@ public static class TemplateRules
                 : null;
         }
 
-        if (!member.IsIdle || pod.IsStartAdvancing)
+        if (!member.IsIdle || pod.IsAdvancing)
             return null;
         if (context.Rollout.NextFor(member.Name) is not { } own ||
             (pod.Template != own.Hash && pod.Template != own.BuildsAs))
@@ -107,7 +107,7 @@ public static class TemplateRules
         }
 
         // With the old settings, a long start or a repair would only begin again.
-        return pod.IsFinished || (!pod.IsStartAdvancing && member.FailingFor >= PatienceWith(context, pod));
+        return pod.IsFinished || (!pod.IsAdvancing && member.FailingFor >= PatienceWith(context, pod));
     }
 
     private static TimeSpan PatienceWith(PlanContext context, ObservedPod pod)

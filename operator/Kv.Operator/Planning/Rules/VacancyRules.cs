@@ -65,7 +65,8 @@ public static class VacancyRules
     private static bool MayRecover(PlanContext context, MemberContext member) =>
         context.Joiner is not { IsVoter: true } && (member.IsHealthy ||
             !(member.HasNodeTimedOut || member.Pod?.Crashes >= context.Desired.Times.CrashesMax ||
-                member.Record.Restarts >= context.Desired.Times.RestartsMax));
+                member.Record.Restarts >= context.Desired.Times.RestartsMax ||
+                member.Pod is { LacksRoomToCatchUp: true }));
 
     /// <summary>The joining rules create the volume, and handle a member that is a learner already.</summary>
     private static ClusterAction? Reserve(PlanContext context, MemberContext joiner, MemberContext failed)

@@ -67,15 +67,15 @@ public static class VolumeRules
     internal static ClusterAction? GrowFirst(PlanContext context) =>
         context.Members.Select(member => GrowFirst(context, member)).FirstOrDefault(action => action is not null);
 
-    /// <summary>Expands the volume of a member that fails to start, without waiting for quorum, because a full volume
-    /// may be the cause. Healthy members are left to the regular expansion rule.</summary>
+    /// <summary>Expands the volume of a member that fails to start or to catch up, without waiting for quorum, because
+    /// a full volume may be the cause. Healthy members are left to the regular expansion rule.</summary>
     internal static ClusterAction? GrowFirst(PlanContext context, MemberContext member)
     {
-        bool isStuck = member is { HasVolume: true, IsIdle: true } && member.Volume!.CapacityBytes != 0 &&
-            member.Pod is { IsTerminating: false, Trouble: PodProblem.InitFailing or PodProblem.Crashing };
-        if (!isStuck)
+        bool isStuck = member is { Pod.LacksRoomToCatchUp: true }
+            or { IsIdle: true, Pod.Trouble: PodProblem.InitFailing or PodProblem.Crashing };
+        if (!isStuck || member is not { HasVolume: true, Volume.CapacityBytes: not 0, Pod.IsTerminating: false })
             return null;
-        if (member.Volume!.RequestedBytes < context.Desired.VolumeBytes)
+        if (member.Volume.RequestedBytes < context.Desired.VolumeBytes)
         {
             return context.Observed.CanVolumesGrow
                 ? new ClusterAction.GrowVolume(
@@ -86,7 +86,7 @@ public static class VolumeRules
         return CanRemountHelp(member)
             ? new ClusterAction.DeletePod(
                 member.Name,
-                member.Pod!.Uid,
+                member.Pod.Uid,
                 member.Pod.Version,
                 "Its volume must be remounted to expand the file system.")
             : null;

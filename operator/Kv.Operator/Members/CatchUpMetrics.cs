@@ -1,0 +1,50 @@
+using System.Globalization;
+
+namespace Kv.Operator.Members;
+
+/// <summary>The metrics that show how a member catches up. A member that has just started serves them long before it
+/// opens its client port. The counters begin at 0 in each process.</summary>
+public sealed record CatchUpMetrics
+{
+    /// <summary>The bytes of snapshots that it has received, checked or loaded; null if its image does not count them.
+    /// </summary>
+    public long? SnapshotBytes { get; init; }
+
+    /// <summary>Whether it is receiving or loading a snapshot.</summary>
+    public bool IsBusy { get; init; }
+
+    public long CompletedTransfers { get; init; }
+
+    public long FailedTransfers { get; init; }
+
+    public long AppliedIndex { get; init; }
+
+    public long StoreBytes { get; init; }
+
+    /// <param name="page">In Prometheus's text format.</param>
+    public static CatchUpMetrics Parse(string page) => new()
+    {
+        SnapshotBytes = Sum(page, "kv_snapshot_receive_progress_bytes_total"),
+        IsBusy = Sum(page, "etcd_network_snapshot_receive_inflights_total") > 0 ||
+            Sum(page, "etcd_server_snapshot_apply_in_progress_total") > 0,
+        CompletedTransfers = Sum(page, "etcd_network_snapshot_receive_success") ?? 0,
+        FailedTransfers = Sum(page, "etcd_network_snapshot_receive_failures") ?? 0,
+        AppliedIndex = Sum(page, "etcd_server_proposals_applied_total") ?? 0,
+        StoreBytes = Sum(page, "etcd_mvcc_db_total_size_in_bytes") ?? 0,
+    };
+
+    /// <summary>Adds up all series of a metric. Returns null if it has none.</summary>
+    private static long? Sum(string page, string name)
+    {
+        long? sum = null;
+        foreach (ReadOnlySpan<char> line in page.AsSpan().EnumerateLines())
+        {
+            if (!line.StartsWith(name, StringComparison.Ordinal) || line[name.Length..] is not [' ' or '{', ..])
+                continue;
+            if (double.TryParse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture, out double value))
+                sum = (sum ?? 0) + (long)value;
+        }
+
+        return sum;
+    }
+}
