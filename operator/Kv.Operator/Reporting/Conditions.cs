@@ -44,7 +44,7 @@ public static class Conditions
         writer.Set("Progressing", isMoving, reason, step.Message);
         Degraded(writer, context, blocked ?? step.Beside, step.AdoptionDelay);
         Updated(writer, context);
-        Storage(writer, context);
+        Storage(writer, context, status);
         Adoption(writer, context);
         Sleep(writer, context);
         Protection(writer, step.IsProtected);
@@ -128,24 +128,11 @@ public static class Conditions
             outdated.Length == 0 ? "" : $"These members still have outdated settings: {string.Join(", ", outdated)}.");
     }
 
-    private static void Storage(Writer writer, PlanContext context)
+    private static void Storage(Writer writer, PlanContext context, KvClusterStatus status)
     {
-        MemberContext? small = context.Ready.FirstOrDefault(member =>
-            member.Volume is { } volume && volume.RequestedBytes < context.Desired.VolumeBytes);
-        MemberContext? growing = context.Ready.FirstOrDefault(member =>
-            member.Volume is { } volume && VolumeRules.IsGrowing(context, volume));
-        string? oversized = VolumeRules.DescribeOversized(context);
-        MemberContext? lost = context.Ready.FirstOrDefault(member => !member.HasData);
-        if (lost is not null)
-            writer.Set("StorageReady", false, "VolumeLost", $"The volume of {lost.Name} is lost or being deleted.");
-        else if (small is not null && !context.Observed.CanVolumesGrow)
-            writer.Set("StorageReady", false, "CannotGrow", "The storage class does not allow volume expansion.");
-        else if (small is not null || growing is not null)
-            writer.Set("StorageReady", false, "Growing", (growing?.Volume!.ProblemText ?? "").Trim());
-        else if (oversized is not null && context.Desired.Problem is null)
-            writer.Set("StorageReady", false, "CannotShrink", oversized);
-        else
-            writer.Set("StorageReady", true, "AllBound", "");
+        (string Reason, string Message)[] problems = [.. StorageProblems.Of(context, status.Members ?? [])];
+        string message = string.Join(' ', problems.Select(each => each.Message)).Trim();
+        writer.Set("StorageReady", problems is [], problems is [] ? "AllBound" : problems[0].Reason, message);
     }
 
     private static void Adoption(Writer writer, PlanContext context)

@@ -56,6 +56,8 @@ internal static partial class Diagnosis
         ["QuorumLost"] = "Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME. " +
             "If their files are damaged, use kubectl kv restore, or without a backup kubectl kv accept.",
         ["DataLost"] = "Run kubectl kv backups NAME, then kubectl kv restore NAME.",
+        ["LowSpace"] = "Expand the volumes, or run kubectl kv top NAME and delete keys.",
+        ["LowMemory"] = "Raise the memory limit, or run kubectl kv top NAME and delete keys.",
         ["StoreFull"] = "Run kubectl kv top NAME, and delete keys. Or raise spec.storage.quota or the memory limit.",
     };
 

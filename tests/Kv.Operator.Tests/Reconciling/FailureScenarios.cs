@@ -55,6 +55,7 @@ internal static class FailureScenarios
         ("a store full of history", () => AfterAsync(3, Awhile, harness => Fill(harness, isLive: false))),
         ("a store that is mostly free", () => AfterAsync(1, Awhile, harness =>
             harness.Members.StoreBytes["demo-0"] = 600L << 20)),
+        ("more data than memory", () => StorageWarningTests.WithDataAsync(mebibytes: 420, memory: "512Mi")),
         ("bad data, and no other", () => AfterAsync(1, Awhile, harness => Corrupt(harness, "demo-0"))),
         ("bad data of one", () => AfterAsync(3, Awhile, harness => Corrupt(harness, "demo-1"))),
         ("a class that does not grow", () => AfterAsync(1, Awhile, harness =>
