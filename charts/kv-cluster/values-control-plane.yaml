@@ -1,8 +1,12 @@
 # TLS and a network policy, without backups or authentication. For production, use values-production.yaml.
+
+# The volume holds two full databases and the log. For another size, also set spec.storage.quota, as in
+# docs/reference/sizing.md. The size is in Mi so that a size of your own, such as 20Gi, never gets this quota.
+quotaBySize: { 20480Mi: 7680Mi }
 spec:
   replicas: 3
   storage:
-    size: 10Gi
+    size: 20480Mi
   tls:
     client:
       # Clients connect with the certificate in the Secret NAME-user-tls.

@@ -3,13 +3,17 @@
 
 # helm uninstall leaves the cluster running.
 keep: true
+# The volume holds two full databases and the log. For another size, also set spec.storage.quota, as in
+# docs/reference/sizing.md. The size is in Mi so that a size of your own, such as 20Gi, never gets this quota.
+quotaBySize: { 20480Mi: 7680Mi }
 spec:
   replicas: 3
   storage:
-    size: 10Gi
+    size: 20480Mi
   resources:
     requests: { cpu: 500m, memory: 2Gi }
-    limits: { memory: 2Gi }
+    # The limit includes the page cache, which should hold all data. Raise the request as the data grows.
+    limits: { memory: 10Gi }
   scheduling:
     nodeSpread: Required
   compaction:

@@ -23,3 +23,22 @@ annotations:
   {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}
+
+{{- /*
+The quota from quotaBySize, or nothing. A values file cannot set spec.storage.quota itself: that would lower the quota
+of each cluster that combines the file with a larger size. An upgrade also respects changes made with kubectl.
+*/ -}}
+{{- define "kv-cluster.quota" -}}
+{{- $storage := .Values.spec.storage | default dict -}}
+{{- $quota := get (.Values.quotaBySize | default dict) (toString $storage.size) -}}
+{{- if and $quota (not $storage.quota) -}}
+{{- $live := dict -}}
+{{- if .Release.IsUpgrade -}}
+{{- $namespace := default .Release.Namespace .Values.namespaceOverride -}}
+{{- $live = lookup "kvoperator.io/v1" "KvCluster" $namespace (include "kv-cluster.name" .) -}}
+{{- end -}}
+{{- if le (dig "status" "defaultQuota" 0 $live | int64) (trimSuffix "Mi" $quota | mul 1048576) -}}
+{{- dig "spec" "storage" "quota" $quota $live -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

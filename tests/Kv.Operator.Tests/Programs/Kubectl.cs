@@ -7,6 +7,8 @@ internal sealed class Kubectl(string kubeconfig, string cache)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
+    public string Kubeconfig => kubeconfig;
+
     /// <summary>Runs kubectl and asserts that it succeeds.</summary>
     public async Task<string> RunAsync(params string[] arguments)
     {

@@ -1,0 +1,30 @@
+using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.Sandbox;
+
+namespace Kv.Operator.Tests.Delivery;
+
+/// <summary>Upgrades a release whose cluster may have a larger quota than its values say.</summary>
+public sealed class QuotaUpgradeTests(ApiServerFixture api) : IClassFixture<ApiServerFixture>
+{
+    /// <param name="quota">Empty if the operator goes on with the quota in the status.</param>
+    [Theory]
+    [InlineData("--subresource=status", """{"status":{"defaultQuota":8053063680}}""", "7680Mi")]
+    [InlineData("--subresource=status", """{"status":{"defaultQuota":16106127360}}""", "")]
+    [InlineData("--subresource=", """{"spec":{"storage":{"quota":"9Gi"}}}""", "9Gi")]
+    public async Task An_upgrade_to_the_values_file_never_lowers_the_quota(string part, string patch, string quota)
+    {
+        await api.ClustersDefinedAsync();
+        string space = $"--namespace={await api.NamespaceAsync()}";
+        using var helm = new Helm(api.Kubectl.Kubeconfig);
+        string[] release =
+            ["demo", ChartFiles.Cluster, space, "-f", $"{ChartFiles.Cluster}/{SizingTests.ControlPlane}"];
+        await helm.RunAsync(["install", .. release, "--set", "spec.storage.size=10Gi"]);
+        await api.Kubectl.RunAsync("patch", "kvc/demo", space, part, "--type=merge", "-p", patch);
+
+        await helm.RunAsync(["upgrade", .. release]);
+
+        const string Sizes = "-ojsonpath={.spec.storage.size}/{.spec.storage.quota}";
+        Assert.Equal($"20480Mi/{quota}", await api.Kubectl.RunAsync("get", "kvc/demo", space, Sizes));
+    }
+}

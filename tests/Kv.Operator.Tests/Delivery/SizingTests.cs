@@ -1,0 +1,97 @@
+using System.Text.Json.Nodes;
+using k8s.Models;
+using Kv.Kubernetes.Entities;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.Reconciling;
+
+namespace Kv.Operator.Tests.Delivery;
+
+/// <summary>Compares docs/reference/sizing.md with the chart's values files and with the operator's warnings.</summary>
+public sealed class SizingTests : IDisposable
+{
+    internal const string Production = "values-production.yaml";
+    internal const string ControlPlane = "values-control-plane.yaml";
+
+    private readonly Helm _helm = new();
+
+    [Fact]
+    public void Every_recommended_size_holds_a_full_store_without_a_warning()
+    {
+        (string Name, Sizes Sizes)[] rows = [.. Rows()];
+
+        Assert.Equal(6, rows.Length);
+        Assert.All(rows.Select(row => row.Sizes), sizes =>
+        {
+            long log = StoreSizing.LogBytes + BytesOf(new ArchiveSpec().HeldLogSize);
+            Assert.True(StoreSizing.FitsVolume((2 * sizes.Quota) + log, sizes.Volume));
+            Assert.True(2 * sizes.Volume >= 5 * sizes.Quota);
+            Assert.True(StoreSizing.FitsMemory(sizes.Quota, sizes.Limit));
+        });
+    }
+
+    [Theory]
+    [InlineData(Production)]
+    [InlineData(ControlPlane)]
+    public async Task A_member_gets_the_sizes_that_the_page_lists_for_its_values(string file)
+    {
+        KvClusterSpec spec = (await RenderAsync(_helm, file)).Spec;
+        using var world = new Harness(1);
+        world.Change(cluster => (cluster.Spec.Storage, cluster.Spec.Resources) = (spec.Storage, spec.Resources));
+        await world.SettleAsync();
+
+        V1ResourceRequirements given = world.Api.All<V1Pod>().Single().Spec.Containers[0].Resources;
+        var layout = new ClusterLayout(world.Cluster!, new OperatorDefaults());
+        var actual = new Sizes(
+            given.Requests["memory"].ToInt64(),
+            given.Limits["memory"].ToInt64(),
+            layout.QuotaBytes,
+            layout.VolumeBytes);
+        Assert.Equal(Rows().Single(row => row.Name == file).Sizes, actual);
+    }
+
+    /// <param name="quota">What these values gave when the files had a size of 10Gi and no quota.</param>
+    [Theory]
+    [InlineData(Production, "keep=true", "7.5Gi")]
+    [InlineData(Production, "spec.storage.size=20Gi", "15Gi")]
+    [InlineData(Production, "spec.storage.size=4Gi", "3Gi")]
+    [InlineData(Production, "spec.storage.quota=9Gi", "9Gi")]
+    [InlineData(ControlPlane, "keep=true", "7.5Gi")]
+    [InlineData(ControlPlane, "spec.storage.size=100Gi", "32Gi")]
+    public async Task The_values_files_keep_the_quota_of_earlier_releases(string file, string own, string quota)
+    {
+        V1KvCluster cluster = await RenderAsync(_helm, file, "--set", own);
+
+        Assert.Equal(BytesOf(quota), new ClusterLayout(cluster, new OperatorDefaults()).QuotaBytes);
+    }
+
+    public void Dispose() => _helm.Dispose();
+
+    internal static async Task<V1KvCluster> RenderAsync(Helm helm, string file, params string[] flags)
+    {
+        string[] required =
+            file == Production ? ["--set", ProductionValuesTests.Bucket, "--set", ProductionValuesTests.Key] : [];
+        JsonObject rendered = Assert.Single(await helm.RenderAsync(
+            ChartFiles.Cluster, ["--values", Path.Combine(ChartFiles.Cluster, file), .. required, .. flags]));
+        return KubernetesJson.Deserialize<V1KvCluster>(rendered.ToJsonString());
+    }
+
+    private static long BytesOf(string quantity) => new ExactQuantity(quantity).RoundUp();
+
+    private static IEnumerable<(string Name, Sizes Sizes)> Rows()
+    {
+        foreach (string line in File.ReadLines(Path.Combine(ChartFiles.Root, "docs", "reference", "sizing.md")))
+        {
+            string[] cells = line.Split('|', StringSplitOptions.TrimEntries);
+            long[] sizes = [.. cells.Where(cell => cell is [>= '0' and <= '9', .., 'M' or 'G', 'i']).Select(BytesOf)];
+            if (sizes is [var request, var limit, var quota, var volume])
+                yield return (cells[1].Trim('`'), new Sizes(request, limit, quota, volume));
+        }
+    }
+
+    private sealed record Sizes(long Request, long Limit, long Quota, long Volume);
+}
