@@ -1943,7 +1943,7 @@ spec:
                     - message: set exactly one of destination.persistentVolumeClaim and destination.s3, gcs or azure
                       rule: "(has(self.persistentVolumeClaim) ? 1 : 0) + (has(self.s3) ? 1 : 0) + (has(self.gcs) ? 1 : 0) + (has(self.azure) ? 1 : 0) == 1"
                   deadline:
-                    description: Time limit for each snapshot, such as 90m, 2h or 1d. Defaults to 1h.
+                    description: Time limit for each snapshot, such as 90m, 2h or 1d. By default, it has 1h to start, and then as long as its size needs.
                     type: string
                     minLength: 2
                     maxLength: 8
@@ -4117,7 +4117,7 @@ spec:
                 maxLength: 253
                 pattern: "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
               deadline:
-                description: Time limit for taking the snapshot, such as 90m, 2h or 1d. Defaults to 1h.
+                description: Time limit for taking the snapshot, such as 90m, 2h or 1d. By default, it has 1h to start, and then as long as its size needs.
                 type: string
                 minLength: 2
                 maxLength: 8
@@ -4347,7 +4347,7 @@ spec:
                 type: string
                 format: date-time
               conditions:
-                description: Conditions of the snapshot. Ready is true once the snapshot is stored and verified. Stalled is true if it has failed.
+                description: Conditions of the snapshot. Ready is true once the snapshot is stored and verified. Stalled is true if it has failed or is unconfirmed.
                 type: array
                 maxItems: 16
                 items:
@@ -4423,7 +4423,7 @@ spec:
                 type: string
                 format: date-time
               verified:
-                description: True if the snapshot passed verification of its checksum, its database pages and its key-value hash at its revision, and was read back from its location.
+                description: True if the snapshot passed verification of its checksum, its database pages and its key-value hash at its revision, and was read back from its location. False if it is whole, but no member has confirmed that hash.
                 type: boolean
     served: true
     storage: true

@@ -39,7 +39,9 @@ public sealed class SnapshotScheduleSpec : ApiModel
 
     [Pattern(Patterns.Span)]
     [Length(2, 8)]
-    [Description("Time limit for each snapshot, such as 90m, 2h or 1d. Defaults to 1h.")]
+    [Description(
+        "Time limit for each snapshot, such as 90m, 2h or 1d. By default, it has 1h to start, and then " +
+        "as long as its size needs.")]
     public string? Deadline { get; set; }
 
     [Description(

@@ -50,7 +50,9 @@ public sealed class KvSnapshotSpec : ApiModel
 
     [Pattern(Patterns.Span)]
     [Length(2, 8)]
-    [Description("Time limit for taking the snapshot, such as 90m, 2h or 1d. Defaults to 1h.")]
+    [Description(
+        "Time limit for taking the snapshot, such as 90m, 2h or 1d. By default, it has 1h to start, and then " +
+        "as long as its size needs.")]
     public string? Deadline { get; set; }
 
     [Description("Requests and limits of this snapshot's Jobs. Defaults to the cluster's spec.snapshots.resources.")]
@@ -119,7 +121,7 @@ public sealed class KvSnapshotStatus : ApiModel
 
     [Description(
         "True if the snapshot passed verification of its checksum, its database pages and its key-value hash at its " +
-        "revision, and was read back from its location.")]
+        "revision, and was read back from its location. False if it is whole, but no member has confirmed that hash.")]
     public bool? Verified { get; set; }
 
     [Description("Time until which the bucket forbids deleting the file. Retention waits for it.")]
@@ -135,6 +137,6 @@ public sealed class KvSnapshotStatus : ApiModel
     [XListMapKeys("type")]
     [Description(
         "Conditions of the snapshot. Ready is true once the snapshot is stored and verified. Stalled is true if it " +
-        "has failed.")]
+        "has failed or is unconfirmed.")]
     public IList<V1Condition>? Conditions { get; set; }
 }

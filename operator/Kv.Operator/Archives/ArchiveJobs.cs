@@ -13,8 +13,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 {
     public const string ConditionType = "ArchiveVerified";
 
-    private const int DeadlineSeconds = 12 * 3600;
-
+    private static readonly TimeSpan LeastDeadline = TimeSpan.FromHours(12);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromHours(1);
 
     private readonly FolderJobs _jobs = new(client, clock);
@@ -101,7 +100,7 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
                 "archive", .. command, $"--from={SnapshotStorage.ArchiveUrlOf(layout, folder.Destination)}",
                 $"--scratch={SnapshotJob.ScratchFolder}",
             ]);
-        job.Spec.ActiveDeadlineSeconds = DeadlineSeconds;
+        job.Spec.ActiveDeadlineSeconds = JobDeadline.SecondsOf(job, layout.Cluster, LeastDeadline);
         job.Spec.Template.Spec!.Containers![0].Env!.Add(
             StoreAccess.FromSecret("AGE_IDENTITY", layout.ArchiveIdentitySecret, RestoreSource.IdentityKey));
         return job;

@@ -137,10 +137,11 @@ internal sealed class ClusterMetrics
     private DateTime? LastSuccess(V1KvCluster cluster) =>
         SnapshotsOf(cluster, SnapshotReport.Done).Append(cluster.Status.Snapshots?.LastSuccess).Max();
 
-    /// <summary>The completion times of the cluster's snapshots in the given phase.</summary>
+    /// <summary>The completion times of the cluster's snapshots in the given phase. An unconfirmed one counts as
+    /// failed, so that the alerts fire.</summary>
     private IEnumerable<DateTime?> SnapshotsOf(V1KvCluster cluster, string phase) => _snapshots()
         .Where(snapshot => snapshot.Namespace() == cluster.Namespace() && snapshot.Spec.Cluster == cluster.Name() &&
-            snapshot.Status?.Phase == phase)
+            (SnapshotReport.IsUnconfirmed(snapshot) ? SnapshotReport.Failed : snapshot.Status?.Phase) == phase)
         .Select(snapshot => (DateTime?)Retention.TimeOf(snapshot));
 
     private static double Seconds(DateTime time) => (time.ToUniversalTime() - DateTime.UnixEpoch).TotalSeconds;

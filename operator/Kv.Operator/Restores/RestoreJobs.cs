@@ -13,8 +13,9 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     /// <summary>Job label whose value is the UID of the KvRestore.</summary>
     private const string Label = "kvoperator.io/restore";
 
-    private const int DeadlineSeconds = 12 * 3600;
     private const int TtlSeconds = 86_400;
+
+    private static readonly TimeSpan LeastDeadline = TimeSpan.FromHours(12);
 
     /// <summary>How long a Job's pod may take to start. It allows time for an autoscaler to add a node.</summary>
     private static readonly TimeSpan StartMax = TimeSpan.FromMinutes(10);
@@ -75,13 +76,13 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
 
         // A drain also removes pods that have ended. The next Job finds the data, and gives the same result.
         if (SnapshotJob.IsComplete(job) &&
-            clock.GetUtcNow().UtcDateTime < context.Restore.CreationTimestamp()?.AddSeconds(DeadlineSeconds))
+            clock.GetUtcNow().UtcDateTime < context.Restore.CreationTimestamp() + LeastDeadline)
         {
             await client.DeleteAsync(job, "Background", cancellationToken);
             return new JobState.Running("");
         }
 
-        V1JobCondition? failure = SnapshotJob.FailureOf(job);
+        V1JobCondition? failure = await _runner.FailIfIdleAsync(job, result, JobDeadline.IdleMax, cancellationToken);
         TimeSpan? waited = clock.GetUtcNow().UtcDateTime - (result.AttemptSince ?? job.CreationTimestamp());
         bool isStuck = result.Trouble is not null && waited >= (result.HasPods ? StartMax : RejectionMax);
         return failure is not null || result.HasEnded || isStuck || SnapshotJob.IsComplete(job)
@@ -107,7 +108,8 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
     {
         V1Job job = BackupJob.Build(context.Layout, context.Restore, NameOf(context, member), serviceAccount);
         job.SetLabel(Label, context.Restore.Uid());
-        (job.Spec.ActiveDeadlineSeconds, job.Spec.TtlSecondsAfterFinished) = (DeadlineSeconds, TtlSeconds);
+        job.Spec.ActiveDeadlineSeconds = JobDeadline.SecondsOf(job, context.Layout.Cluster, LeastDeadline);
+        job.Spec.TtlSecondsAfterFinished = TtlSeconds;
         V1PodSpec pod = job.Spec.Template.Spec!;
         pod.Containers![0].Args = arguments;
         VolumePreparation.Mount(pod, context.Layout, member);

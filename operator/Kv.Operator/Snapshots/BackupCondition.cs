@@ -56,10 +56,10 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
         .Where(each => SnapshotReport.IsProven(each) && each.DeletionTimestamp() is null)
         .Where(each => since is null || each.Status.StartedAt >= since).MaxBy(Retention.TimeOf);
 
-    /// <summary>The snapshot that ended last, if it has failed.</summary>
+    /// <summary>The snapshot that ended last, if it has failed or is unconfirmed.</summary>
     public static V1KvSnapshot? FindFailure(IEnumerable<V1KvSnapshot> snapshots) =>
         snapshots.Where(each => SnapshotReport.IsOver(each) && each.Status.Restored != true).MaxBy(Retention.TimeOf)
-            is { Status.Phase: SnapshotReport.Failed } failed ? failed : null;
+            is { } last && !SnapshotReport.IsGood(last) ? last : null;
 
     private V1Condition JudgeRecent(IReadOnlyList<V1KvSnapshot> snapshots, KvScheduleStatus schedule)
     {
@@ -84,7 +84,7 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
             : Say("Unknown", "SettingsChanged", Changed + CauseOf(snapshots));
     }
 
-    /// <summary>The newest snapshot's message if it is pending, stuck or failed, as a message suffix.</summary>
+    /// <summary>The newest snapshot's message if it is pending, stuck, failed or unconfirmed, as a suffix.</summary>
     private static string CauseOf(IEnumerable<V1KvSnapshot> snapshots)
     {
         V1KvSnapshot? last = snapshots.Where(each => each.DeletionTimestamp() is null)
@@ -92,7 +92,7 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
             .ThenBy(each => each.Name(), StringComparer.Ordinal)
             .LastOrDefault();
         return last?.Status is { Phase: SnapshotReport.Pending or SnapshotReport.Failed, Message.Length: > 0 }
-            or { Phase: SnapshotReport.Running, JobProblem: not null }
+            or { Phase: SnapshotReport.Running, JobProblem: not null } or { Phase: SnapshotReport.Done, Verified: false }
             ? $" The KvSnapshot {last.Name()} is in phase {last.Status.Phase}: {last.Status.Message}"
             : "";
     }

@@ -39,7 +39,7 @@ internal sealed record ClusterSnapshots(
             new[] { Scheduled, spec.CopyTo is null ? [] : Copies }.FirstOrDefault(each => each.Contains(snapshot))
                 is { } group ? Retention.ExpiryOf(snapshot, group, spec.Retention, coming.Value) : null;
         return keys.FindOld(
-            All.Where(each => SnapshotReport.IsGood(each) && each.DeletionTimestamp() is null),
+            All.Where(each => each.Status?.Phase == SnapshotReport.Done && each.DeletionTimestamp() is null),
             spec.Destination.Encryption?.Recipients ?? [],
             BackupKeys.RecipientsOf,
             ExpiryOf);

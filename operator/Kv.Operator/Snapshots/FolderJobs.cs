@@ -54,7 +54,7 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
         if (await _jobs.DropIfStuckAsync(job, answer, layout, cancellationToken))
             return new FolderOutcome();
-        V1JobCondition? failed = SnapshotJob.FailureOf(job);
+        V1JobCondition? failed = await _jobs.FailIfIdleAsync(job, answer, JobDeadline.IdleMax, cancellationToken);
         if (answer.Output is not null || (failed is null && !SnapshotJob.IsComplete(job) && !answer.HasEnded))
             return new FolderOutcome { Job = job, Output = answer.Output };
         string cause = answer.Trouble ?? failed?.Message ?? "The Job's result was lost.";

@@ -11,6 +11,10 @@ internal static class JobResources
 {
     private const string Ephemeral = "ephemeral-storage";
 
+    /// <summary>GKE Autopilot's default. Less is not requested, because some kubelets offer no ephemeral storage to the
+    /// scheduler.</summary>
+    private const long UnrequestedMebibytes = 1024;
+
     private static readonly Dictionary<string, ResourceQuantity> Small = new()
     {
         ["cpu"] = "100m",
@@ -32,23 +36,42 @@ internal static class JobResources
     /// <summary>Whether the image is known to upload a snapshot without a local copy.</summary>
     public static bool Streams(string image) => Releases.OfImage(image) >= new Version(10, 2);
 
-    /// <summary>The ephemeral storage to request for a snapshot that is written to an emptyDir. It is null if GKE
-    /// Autopilot's default is enough, because some kubelets offer no ephemeral storage to the scheduler.</summary>
-    public static ResourceQuantity? ScratchOf(V1KvCluster cluster)
+    public static long DatabaseBytesOf(V1KvCluster cluster) =>
+        cluster.Status?.Members?.Max(member => member.DbSize) ?? 0;
+
+    /// <summary>The scratch space for a whole database. The status ignores growth of up to a tenth, and the database
+    /// may grow until the Job runs.</summary>
+    public static long ScratchForCopy(V1KvCluster cluster) => (DatabaseBytesOf(cluster) / 4 * 5) + (256L << 20);
+
+    /// <summary>The scratch space in which a snapshot's revisions are sorted for their hash.</summary>
+    public static long ScratchForHash(V1KvCluster cluster) => DatabaseBytesOf(cluster) / 4;
+
+    /// <summary>In order of preference: the choices with a request for scratch space, with a limit for it too, and as
+    /// they are. The limit replaces a LimitRange's lower default. A user's own amount stays.</summary>
+    public static V1ResourceRequirements[] WithScratch(V1ResourceRequirements[] choices, long bytes)
     {
-        // The status ignores growth of up to a tenth, and the database may grow until the Job runs.
-        long largest = cluster.Status?.Members?.Max(member => member.DbSize) ?? 0;
-        long mebibytes = ((largest + (largest / 4)) >> 20) + 256;
-        return mebibytes > 1024 ? new ResourceQuantity($"{mebibytes}Mi") : null;
+        long mebibytes = bytes >> 20;
+        if (mebibytes <= UnrequestedMebibytes || choices.Any(HasScratch))
+            return choices;
+        var amount = new ResourceQuantity($"{mebibytes}Mi");
+        return
+        [
+            .. choices.Select(each => WithScratch(each, amount, isLimited: false)),
+            .. choices.Select(each => WithScratch(each, amount, isLimited: true)),
+            .. choices,
+        ];
     }
 
-    /// <returns>Null if the resources already mention ephemeral storage.</returns>
-    public static V1ResourceRequirements? WithScratch(V1ResourceRequirements resources, ResourceQuantity scratch)
+    private static bool HasScratch(V1ResourceRequirements resources) =>
+        resources.Requests?.ContainsKey(Ephemeral) == true || resources.Limits?.ContainsKey(Ephemeral) == true;
+
+    private static V1ResourceRequirements WithScratch(
+        V1ResourceRequirements resources, ResourceQuantity amount, bool isLimited)
     {
-        if (resources.Requests?.ContainsKey(Ephemeral) == true || resources.Limits?.ContainsKey(Ephemeral) == true)
-            return null;
         V1ResourceRequirements larger = KubernetesJson.Clone(resources);
-        (larger.Requests ??= new Dictionary<string, ResourceQuantity>())[Ephemeral] = scratch;
+        (larger.Requests ??= new Dictionary<string, ResourceQuantity>())[Ephemeral] = amount;
+        if (isLimited)
+            (larger.Limits ??= new Dictionary<string, ResourceQuantity>())[Ephemeral] = amount;
         return larger;
     }
 

@@ -23,6 +23,9 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
     /// <summary>When the newest pod was created, or evicted; null without pods.</summary>
     public DateTime? AttemptSince { get; private init; }
 
+    /// <summary>Since when none of the Job's containers has run; null while one runs.</summary>
+    public DateTime? IdleSince { get; private init; }
+
     /// <summary>The message of the container that succeeded; null if none has.</summary>
     public string? Output { get; private init; }
 
@@ -63,6 +66,7 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             HasStarted = own.Any(pod => StateOf(pod) is { Running: not null } or { Terminated: not null }),
             Output = succeeded is null ? null : StateOf(succeeded)!.Terminated!.Message,
             AttemptSince = own.Max(pod => EvictionOf(pod)?.LastTransitionTime ?? pod.CreationTimestamp()),
+            IdleSince = IdleSinceOf(job, own),
             HasEnded = counted.Any(pod => StateOf(pod)?.Terminated is not null),
             HasReportedError = counted.Any(pod => Read(StateOf(pod)?.Terminated?.Message)?.Error is not null),
             LingeringPod = own.FirstOrDefault(IsLingering),
@@ -85,6 +89,13 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
 
     private static V1ContainerState? StateOf(V1Pod pod) =>
         pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == SnapshotJob.Container)?.State;
+
+    // A pod on a dead node seems to run, until Kubernetes marks it for deletion.
+    private static DateTime? IdleSinceOf(V1Job job, V1Pod[] pods) =>
+        pods.Any(pod => StateOf(pod)?.Running is not null && pod.DeletionTimestamp() is null)
+            ? null
+            : pods.Select(pod => StateOf(pod)?.Terminated?.FinishedAt ?? pod.DeletionTimestamp())
+                .Concat(pods.Select(pod => pod.CreationTimestamp())).Append(job.CreationTimestamp()).Max();
 
     internal static V1PodCondition? EvictionOf(V1Pod pod) =>
         pod.Status.Conditions?.FirstOrDefault(each => each is { Type: BackupJob.Disruption, Status: "True" });

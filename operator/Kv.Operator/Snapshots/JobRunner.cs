@@ -24,24 +24,8 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     /// <summary>Warnings are common while a pod starts, and most resolve themselves within this time.</summary>
     private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(20);
 
-    public async Task StartAsync(
-        V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken cancellationToken)
-    {
-        V1Container container = job.Spec.Template.Spec!.Containers![0];
-        V1ResourceRequirements[] choices = ChoicesOf(snapshot.Spec.Resources, layout);
-        bool usesScratch = snapshot.Spec.Destination.S3 is not null &&
-            job.Name() == SnapshotNames.TakeJobOf(snapshot) && !JobResources.Streams(container.Image!);
-        if (usesScratch && JobResources.ScratchOf(layout.Cluster) is { } scratch)
-        {
-            choices =
-            [
-                .. choices.Select(each => JobResources.WithScratch(each, scratch)).OfType<V1ResourceRequirements>(),
-                .. choices,
-            ];
-        }
-
-        await CreateAsync(job, layout, choices, cancellationToken);
-    }
+    public Task StartAsync(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken token) =>
+        CreateAsync(job, layout, ChoicesOf(snapshot.Spec.Resources, layout), token);
 
     /// <summary>Starts a Job with the resources of the cluster's snapshots.</summary>
     public Task StartAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken) =>
@@ -52,11 +36,25 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             ? [set]
             : JobResources.DefaultsFor(layout.Working.Spec.Resources);
 
+    private static long ScratchOf(V1Container container, V1KvCluster cluster)
+    {
+        bool isToS3 = container.Args?.Any(flag => flag.StartsWith("--to=s3:", StringComparison.Ordinal)) == true;
+        return container.Args switch
+        {
+            ["archive", "verify", ..] => JobResources.ScratchForCopy(cluster),
+            ["snapshot", "take", ..] when JobResources.Streams(container.Image) => JobResources.ScratchForHash(cluster),
+            ["snapshot", "take", ..] when isToS3 => JobResources.ScratchForCopy(cluster),
+            _ => 0,
+        };
+    }
+
     private async Task CreateAsync(
         V1Job job, ClusterLayout layout, V1ResourceRequirements[] choices, CancellationToken cancellationToken)
     {
         job.SetAnnotation(Settings, BackupJob.SettingsOf(layout));
-        job.Spec.Template.Spec!.Containers![0].Resources = choices is [var only]
+        V1Container container = job.Spec.Template.Spec.Containers[0];
+        choices = JobResources.WithScratch(choices, ScratchOf(container, layout.Cluster));
+        container.Resources = choices is [var only]
             ? only
             : await ChooseResourcesAsync(job, choices, cancellationToken);
         try
@@ -106,6 +104,20 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         if (isStuck)
             await client.DeleteAsync(job, "Background", token);
         return isStuck;
+    }
+
+    /// <summary>Deletes a Job that has had no running container for too long. Its deadline allows for a large
+    /// database, and would end it much later.</summary>
+    /// <returns>Why the Job has failed, in this way or in another; null if it has not.</returns>
+    public async Task<V1JobCondition?> FailIfIdleAsync(
+        V1Job job, JobResult answer, TimeSpan idleMax, CancellationToken cancellationToken)
+    {
+        V1JobCondition? failure = SnapshotJob.FailureOf(job);
+        bool isIdle = clock.GetUtcNow().UtcDateTime - answer.IdleSince >= idleMax;
+        if (failure is not null || !isIdle || answer.HasSucceeded || SnapshotJob.IsComplete(job))
+            return failure;
+        await client.DeleteAsync(job, "Background", cancellationToken);
+        return new V1JobCondition { Reason = "DeadlineExceeded", Message = "its pod did not start in time" };
     }
 
     /// <summary>Deletes a failed pod that a sidecar keeps running, so that the Job makes its next attempt.</summary>

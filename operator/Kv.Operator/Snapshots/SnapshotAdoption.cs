@@ -67,6 +67,8 @@ internal sealed partial class SnapshotAdoption(
         (status.Restored, status.Reverified) = (true, null);
         (string phase, string reason, string message) = status.Phase switch
         {
+            SnapshotReport.Done when status.Verified == false =>
+                (SnapshotReport.Done, SnapshotReport.Unconfirmed, SnapshotReport.UnconfirmedMessage),
             SnapshotReport.Done => (SnapshotReport.Done, "Verified",
                 $"The snapshot of revision {status.Revision} was stored and verified. Its status was restored."),
             SnapshotReport.Failed => (SnapshotReport.Failed, record!.Reason ?? "JobFailed", status.Message ?? ""),
@@ -105,6 +107,8 @@ internal sealed partial class SnapshotAdoption(
     private async Task<TimeSpan?> FollowAsync(V1KvSnapshot snapshot, V1Job job, CancellationToken cancellationToken)
     {
         JobResult answer = await _jobs.ReadAsync(job, cancellationToken);
+        V1JobCondition? failed =
+            await _jobs.FailIfIdleAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken);
         if (answer.Revision is not null)
         {
             string message = $"The existing snapshot of revision {answer.Revision} is verified.";
@@ -116,7 +120,7 @@ internal sealed partial class SnapshotAdoption(
                 snapshot, SnapshotReport.Verifying, "Verifying", "Verifying the existing file.", cancellationToken,
                 status => status.Owner = owner);
         }
-        else if (FailureOf(snapshot, job, answer) is { } failure)
+        else if (FailureOf(snapshot, failed, answer) is { } failure)
         {
             await writer.ReportAsync(
                 snapshot, SnapshotReport.Failed, failure.Reason, failure.Message, cancellationToken);
@@ -135,7 +139,8 @@ internal sealed partial class SnapshotAdoption(
         return AtOnce;
     }
 
-    private static (string Reason, string Message)? FailureOf(V1KvSnapshot snapshot, V1Job job, JobResult answer)
+    private static (string Reason, string Message)? FailureOf(
+        V1KvSnapshot snapshot, V1JobCondition? failed, JobResult answer)
     {
         string location = SnapshotStorage.Of(snapshot).Location;
         bool Says(string text) => answer.Trouble?.Contains(text, StringComparison.Ordinal) == true;
@@ -145,7 +150,7 @@ internal sealed partial class SnapshotAdoption(
                 "To take a new snapshot, create another KvSnapshot.");
         }
 
-        return SnapshotJob.FailureOf(job) is { } failed
+        return failed is not null
             ? ("JobFailed", $"The file {location} could not be verified, and is kept: " +
                 (answer.Trouble ?? failed.Message))
             : null;

@@ -63,7 +63,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
     {
         Match path = Regex.Match(entry.Path, PathPattern);
         string name = path.Groups["name"].Value;
-        if (entry.State != "verified" || !Regex.IsMatch(name, Patterns.ObjectName))
+        if (entry.State is not ("verified" or "unconfirmed") || !Regex.IsMatch(name, Patterns.ObjectName))
             return null;
         SnapshotDestination destination = KubernetesJson.Clone(layout.Spec.Snapshots!.Destination);
         (destination.Compression, destination.Encryption) = (null, null);
@@ -76,7 +76,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
         {
             Phase = SnapshotReport.Done,
             Restored = true,
-            Verified = true,
+            Verified = entry.State == "verified",
             Location = SnapshotStorage.LocationIn(snapshot, entry.Path),
             ClusterId = entry.ClusterId ?? (path.Groups["id"].Success ? path.Groups["id"].Value : null),
             Owner = entry.Owner,

@@ -31,7 +31,7 @@ public static class SnapshotJob
         var site = SnapshotStorage.Of(snapshot);
         string members = string.Join(',', ReadyMembers(layout.Cluster).Select(layout.ClientUrlOf));
         V1Job job = Make(snapshot, layout, site, SnapshotNames.TakeJobOf(snapshot));
-        job.Spec.ActiveDeadlineSeconds = (long)DeadlineOf(snapshot).TotalSeconds;
+        job.Spec.ActiveDeadlineSeconds = SecondsFor(job, snapshot, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         V1Container container = job.Spec.Template.Spec!.Containers![0];
         container.Args =
@@ -44,6 +44,7 @@ public static class SnapshotJob
             .. Told(snapshot, site),
             .. EncodingFlags(snapshot.Spec.Destination),
         ];
+        AcceptUnconfirmed(job);
         AddLogin(job.Spec.Template.Spec, layout);
         return job;
     }
@@ -78,7 +79,7 @@ public static class SnapshotJob
     {
         (SnapshotStorage site, SnapshotStorage source) = (SnapshotStorage.Of(copy), SnapshotStorage.Of(original));
         V1Job job = Make(copy, layout, site, SnapshotNames.TakeJobOf(copy));
-        job.Spec.ActiveDeadlineSeconds = (long)DeadlineOf(copy).TotalSeconds;
+        job.Spec.ActiveDeadlineSeconds = SecondsFor(job, copy, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         source.AddTo(job.Spec.Template, SourceFolder, "FROM_");
         job.Spec.Template.Spec!.Containers![0].Args =
@@ -106,13 +107,14 @@ public static class SnapshotJob
     {
         var site = SnapshotStorage.Of(snapshot);
         V1Job job = Make(snapshot, layout, site, SnapshotNames.CheckJobOf(snapshot));
-        job.Spec.ActiveDeadlineSeconds = (long)DeadlineOf(snapshot).TotalSeconds;
+        job.Spec.ActiveDeadlineSeconds = SecondsFor(job, snapshot, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
         job.Spec.Template.Spec!.Containers![0].Args =
         [
             "snapshot", "take", "--endpoints=,", $"--to={site.Url}", $"--scratch={ScratchFolder}",
             .. Told(snapshot, site),
         ];
+        AcceptUnconfirmed(job);
         return job;
     }
 
@@ -121,8 +123,7 @@ public static class SnapshotJob
         [.. (cluster.Status?.Members ?? []).Where(member => member.Role is "Leader" or "Voter")
             .Select(member => member.Name)];
 
-    /// <summary>The time limit for taking a snapshot. The same limit applies separately to waiting for its
-    /// prerequisites.</summary>
+    /// <summary>How long a snapshot may wait for its prerequisites, and then for its pod.</summary>
     public static TimeSpan DeadlineOf(V1KvSnapshot snapshot) =>
         DurationText.Parse(snapshot.Spec.Deadline) ?? DefaultDeadline;
 
@@ -142,6 +143,14 @@ public static class SnapshotJob
             : layout.ClientTlsSecret,
         _ => layout.UserTlsSecret,
     };
+
+    private static long SecondsFor(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout) =>
+        (long?)DurationText.Parse(snapshot.Spec.Deadline)?.TotalSeconds ??
+        JobDeadline.SecondsOf(job, layout.Cluster, DefaultDeadline);
+
+    // Otherwise the command keeps such a file but fails, because earlier operators take each result as verified.
+    private static void AcceptUnconfirmed(V1Job job) => job.Spec.Template.Spec.Containers[0].Env.Add(
+        new V1EnvVar { Name = "KV_SNAPSHOT_UNCONFIRMED_IS_RESULT", Value = "true" });
 
     private static V1JobCondition? EndOf(V1Job job, string how) =>
         job.Status?.Conditions?.FirstOrDefault(each => each.Type == how && each.Status == "True");

@@ -190,7 +190,7 @@ public sealed class SnapshotReconciler(
         if (SnapshotAdoption.OwnerIn(answer.Trouble) is { } owner)
             return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
         string? trouble = answer.Trouble ?? (answer.HasPods ? null : snapshot.Status?.JobProblem);
-        if (SnapshotJob.FailureOf(job) is { } failed)
+        if (await _jobs.FailIfIdleAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken) is { } failed)
         {
             string reason = failed.Reason == "DeadlineExceeded" ? "DeadlineExceeded" : "JobFailed";
             string why = trouble ?? failed.Message ?? "its Job reported no reason";

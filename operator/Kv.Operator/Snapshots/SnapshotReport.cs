@@ -15,6 +15,13 @@ public static class SnapshotReport
     public const string Done = "Done";
     public const string Failed = "Failed";
 
+    /// <summary>The reason of a snapshot that is done, but not verified.</summary>
+    public const string Unconfirmed = "Unconfirmed";
+
+    public const string UnconfirmedMessage =
+        "The snapshot is whole and stored, but no member has confirmed its hash. The log of its Job says why. " +
+        "Take another snapshot, and restore this one only if you have no verified one that is recent enough.";
+
     /// <summary>The message of a running snapshot whose Job has a problem.</summary>
     public static string Troubled(V1Job job, string trouble) =>
         $"The Job {job.Name()} has not succeeded yet: {trouble}";
@@ -29,6 +36,9 @@ public static class SnapshotReport
 
     /// <summary>Whether the snapshot is complete and verified.</summary>
     public static bool IsGood(V1KvSnapshot snapshot) => snapshot.Status is { Phase: Done, Verified: true };
+
+    /// <summary>Whether the snapshot's file is whole, but its hash could not be compared with a member's.</summary>
+    public static bool IsUnconfirmed(V1KvSnapshot snapshot) => snapshot.Status is { Phase: Done, Verified: false };
 
     /// <summary>Whether a Job has verified the file for this very object. A restored status may be outdated or made
     /// up.</summary>
@@ -61,11 +71,12 @@ public static class SnapshotReport
             status.Conditions, type, (value, reason, message), now.UtcDateTime, snapshot.Generation());
 
         // Without Stalled, Helm and Flux would wait for a failed snapshot until their timeout.
-        V1Condition ready = Say("Ready", phase == Done ? "True" : "False");
+        bool isStalled = phase == Failed || reason == Unconfirmed;
+        V1Condition ready = Say("Ready", phase == Done && !isStalled ? "True" : "False");
         status.Conditions = ConditionList.Replace(
             status.Conditions,
             each => each.Type is "Ready" or "Stalled",
-            phase == Failed ? [ready, Say("Stalled", "True")] : [ready]);
+            isStalled ? [ready, Say("Stalled", "True")] : [ready]);
         return status;
     }
 

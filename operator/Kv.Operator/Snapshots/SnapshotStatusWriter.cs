@@ -36,9 +36,14 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
             snapshot, SnapshotReport.Make(source, phase, reason, message, clock.GetUtcNow()), cancellationToken);
     }
 
+    /// <param name="message">The message for a verified snapshot.</param>
     public Task<V1KvSnapshot> FinishAsync(
-        V1KvSnapshot snapshot, JobResult answer, string message, CancellationToken cancellationToken) =>
-        ReportAsync(snapshot, SnapshotReport.Done, "Verified", message, cancellationToken, status =>
+        V1KvSnapshot snapshot, JobResult answer, string message, CancellationToken cancellationToken)
+    {
+        (string reason, string text) = answer.IsVerified
+            ? ("Verified", message)
+            : (SnapshotReport.Unconfirmed, SnapshotReport.UnconfirmedMessage);
+        return ReportAsync(snapshot, SnapshotReport.Done, reason, text, cancellationToken, status =>
         {
             status.Revision = answer.Revision;
             status.Size = answer.Size;
@@ -48,6 +53,7 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
             status.Reverified = status.Restored;
             status.Location = SnapshotStorage.Of(snapshot).Location;
         });
+    }
 
     public async Task<V1KvSnapshot> WriteAsync(
         V1KvSnapshot snapshot, KvSnapshotStatus status, CancellationToken cancellationToken)
@@ -60,7 +66,8 @@ internal sealed class SnapshotStatusWriter(IKubernetesClient client, ISnapshotEv
             snapshot = await client.PatchStatusAsync(snapshot, changed, cancellationToken);
             if (SnapshotReport.ReasonOf(snapshot) is { } reason && reason != before)
             {
-                bool isWarning = status.Phase is SnapshotReport.Pending or SnapshotReport.Failed;
+                bool isWarning = status.Phase is SnapshotReport.Pending or SnapshotReport.Failed ||
+                    reason == SnapshotReport.Unconfirmed;
                 events.Publish(snapshot, isWarning, reason, status.Message ?? "");
             }
         }

@@ -23,6 +23,9 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
     private static readonly TimeSpan RefusedMax = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan WithoutPodMax = TimeSpan.FromSeconds(45);
 
+    /// <summary>The end of the wait deletes the Job, so it must outlast the replay of a large database.</summary>
+    private static readonly TimeSpan RunMax = TimeSpan.FromDays(1);
+
     /// <summary>The flags that only the archiver has.</summary>
     private static readonly string[] ArchiverOnlyFlags =
     [
@@ -32,6 +35,10 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
 
     // Null keeps the archiver's limit.
     private long? _memoryBytes;
+
+    // The room for the replayed database, by the operator's rule for a trial restore. Up to WantedBytes, none is
+    // requested.
+    private long _scratchBytes = ((cluster.Members.Max(each => each.Number("dbSize")) ?? 0) / 4 * 5) + (256L << 20);
 
     public static async Task<ArchiveJob> PrepareAsync(Invocation run, string command)
     {
@@ -45,7 +52,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
     }
 
     /// <summary>A replay needs more memory than the archiver's default limit, so this raises the limit as far as the
-    /// namespace's LimitRanges allow.</summary>
+    /// namespace's LimitRanges allow. The index of small keys can be as large as the database.</summary>
     private async Task ChooseMemoryAsync()
     {
         JsonNode container = ArchiverIn(archiver.At("spec"));
@@ -58,7 +65,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
             {
                 AmountOf(each.Text("max.memory")), AmountOf(each.Text("maxLimitRequestRatio.memory")) * request,
             })
-            .Append(WantedBytes).Min();
+            .Append(Math.Max(WantedBytes, _scratchBytes >> 20 << 20)).Min();
         _memoryBytes = most <= AmountOf(container.Text("resources.limits.memory")) ? null : (long?)most;
     }
 
@@ -131,6 +138,14 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
             await (run.Kubectl with { Interrupted = default }).RunAsync("delete", $"job/{name}", "--wait=false");
         }
 
+        if (_scratchBytes > WantedBytes)
+        {
+            run.Screen.Line($"The pod was refused: {refusal}. Trying again with the resources for a small database.");
+            _scratchBytes = 0;
+            await ChooseMemoryAsync();
+            return await TryRunAsync(flags, isComplete);
+        }
+
         if (_memoryBytes is null)
             throw new PluginException($"the Job cannot create its pod, and has written nothing: {refusal}");
 
@@ -171,7 +186,8 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
 
     private async Task<(string Log, string? Failure)?> FinishAsync(string name, Func<string, bool> isComplete)
     {
-        await run.Change.FollowAsync(
+        ClusterChange patient = run.IsGiven(Invocation.Minutes) ? run.Change : run.Change with { Timeout = RunMax };
+        await patient.FollowAsync(
             $"job/{name}",
             each => each.Number("status.succeeded") > 0 || each.Number("status.failed") > 0,
             "status.message");
@@ -224,6 +240,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         container.Remove("ports");
         if (_memoryBytes is { } bytes)
             container.At("resources.limits")!["memory"] = bytes % (1 << 20) == 0 ? $"{bytes >> 20}Mi" : $"{bytes}";
+        RequestScratch(container);
         JsonArray variables = (container["env"] ??= new JsonArray()).AsArray();
         variables.Add((JsonNode)new JsonObject { ["name"] = UndoOutput.FormatVariable, ["value"] = "json" });
 
@@ -234,6 +251,15 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         variable["name"] = "AGE_IDENTITY";
         variables.Add(variable);
         return container;
+    }
+
+    private void RequestScratch(JsonObject container)
+    {
+        const string Ephemeral = "ephemeral-storage";
+        if (_scratchBytes <= WantedBytes || container.At($"resources.limits.{Ephemeral}") is not null)
+            return;
+        JsonNode resources = container["resources"] ??= new JsonObject();
+        (resources["requests"] ??= new JsonObject())[Ephemeral] ??= $"{_scratchBytes >> 20}Mi";
     }
 
     /// <summary>Parses a quantity as the API server writes it. Returns null for any other text.</summary>

@@ -50,6 +50,8 @@ internal sealed class Invocation(ParseResult parsed, CancellationToken interrupt
 
     public T? Of<T>(Argument<T> argument) => parsed.GetValue(argument);
 
+    public bool IsGiven(Option option) => parsed.GetResult(option) is { Implicit: false };
+
     private static Option<string?> Global(string name, string description, params string[] aliases) =>
         new(name, aliases) { Description = description, Recursive = true };
 }

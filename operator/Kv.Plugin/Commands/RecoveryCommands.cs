@@ -70,8 +70,10 @@ internal static class RecoveryCommands
         if (moment is not null && cluster.Spec.At("archive") is null)
             throw new PluginException($"{run.Name} has no spec.archive. Restore a snapshot with --snapshot");
         JsonNode? source = snapshot is null ? null : await run.Kubectl.GetAsync($"{ClusterView.Snapshots}/{snapshot}");
-        if (source is not null && !ClusterView.IsGood(source))
+        if (source is not null && source.Text("status.phase") != "Done")
             throw new PluginException($"the snapshot {snapshot} is not verified: {source.Text("status.message")}");
+        if (source is not null && !ClusterView.IsGood(source))
+            run.Screen.Line(source.Text("status.message"), Tone.Warning);
         if (run.Of(Into) is { } copy)
             return await CopyAsync(run, cluster, copy, moment, source);
         JsonObject? point = moment?.Of(cluster);

@@ -53,8 +53,9 @@ internal static class RoutineCommands
         JsonNode done = await run.Change.FollowAsync(
             $"{ClusterView.Snapshots}/{name}",
             each => each.Text("status.phase") is "Done" or "Failed", "status.message");
+        string outcome = done.Text("status.phase") == "Done" ? "is not verified" : "has failed";
         if (!ClusterView.IsGood(done))
-            throw new PluginException($"the snapshot {name} has failed: {done.Text("status.message")}");
+            throw new PluginException($"the snapshot {name} {outcome}: {done.Text("status.message")}");
         run.Screen.Line(
             $"The snapshot {name} is verified: revision {done.Text("status.revision")}, " +
             $"{Screen.Bytes(done.Number("status.size"))}, at {done.Text("status.location")}",

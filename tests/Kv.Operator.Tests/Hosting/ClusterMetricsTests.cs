@@ -134,6 +134,7 @@ public sealed class ClusterMetricsTests
             Snapshot("demo", "Failed", At(0)), Snapshot("demo", "Failed", At(2)), Snapshot("demo", "Failed", At(3)),
             Snapshot("other", "Failed", At(3)), Snapshot("demo", "Running", null),
         ];
+        (snapshots[2].Status.Phase, snapshots[2].Status.Verified) = ("Done", false); // unconfirmed
         _ = new ClusterMetrics(metrics.Meter, () => [demo], () => snapshots);
 
         string bad = metrics.Exporter.Write();

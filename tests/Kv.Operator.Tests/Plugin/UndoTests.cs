@@ -27,7 +27,7 @@ public sealed class UndoTests : IDisposable
         *job-name=*) cat pods$(cat count) || echo '{"items":[]}';;
         *archiver=*) cat archiver;;
         *job/*) echo '{"status":{"succeeded":1}}';;
-        *) echo '{"metadata":{"name":"demo"},"spec":{"archive":{}}}';;
+        *) echo '{"metadata":{"name":"demo"},"spec":{"archive":{}},"status":{"members":[{"dbSize":'$(cat size)'}]}}';;
         esac
         """;
 
@@ -42,6 +42,7 @@ public sealed class UndoTests : IDisposable
         Write("kubectl", Script);
         File.SetUnixFileMode(_folder["kubectl"], UnixFileMode.UserRead | UnixFileMode.UserExecute);
         Write("count", "0");
+        Write("size", "20480");
         Write("ranges", """{"items":[{"spec":{"limits":[{"max":{"memory":"2G"}},{"max":{"memory":"768Mi"}}]}}]}""");
         Write("archiver", """
             {"items":[{"metadata":{"labels":{}},"spec":{"containers":[
@@ -101,6 +102,20 @@ public sealed class UndoTests : IDisposable
         Assert.EndsWith("has written nothing: pods j is forbidden: exceeded quota\n", error, Ordinal);
         Assert.Equal((1, "256Mi"), (code, ContainerOf(2).Text("resources.limits.memory")));
         Assert.True(File.Exists(_folder["deleted1"]) && File.Exists(_folder["deleted2"]));
+    }
+
+    [Fact]
+    public async Task The_job_for_a_large_database_asks_for_memory_and_scratch_space_and_settles_for_less()
+    {
+        Write("size", $"{4L << 30}");
+        Write("ranges", "{}");
+
+        await UndoAsync();
+
+        Assert.Equal(
+            [("5376Mi", "5376Mi"), ("1024Mi", ""), ("256Mi", "")],
+            Enumerable.Range(1, 3).Select(job => ContainerOf(job).At("resources"))
+                .Select(each => (each.Text("limits.memory"), each.Text("requests.ephemeral-storage"))));
     }
 
     [Fact]

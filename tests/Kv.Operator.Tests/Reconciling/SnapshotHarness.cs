@@ -76,6 +76,9 @@ internal sealed class SnapshotHarness : IDisposable
     /// <summary>Until then, the bucket reveals a lock on new files and rejects all deletions.</summary>
     public DateTimeOffset? LockedUntil { get; set; }
 
+    /// <summary>Whether a member confirms the hash of a new snapshot.</summary>
+    public bool Confirms { get; set; } = true;
+
     /// <summary>If set, Jobs fail.</summary>
     public bool DoJobsFail { get; set; }
 
@@ -284,7 +287,8 @@ internal sealed class SnapshotHarness : IDisposable
             _times[url] = Clock.GetUtcNow();
         }
 
-        return $$"""{"revision":7,"size":512,"sha256":"ab","location":"x","verified":true,"lockedUntil":{{Lock}}}""";
+        string verified = JsonSerializer.Serialize(Confirms);
+        return $$"""{"revision":7,"size":512,"sha256":"ab","verified":{{verified}},"lockedUntil":{{Lock}}}""";
     }
 
     private string Remove(string url, string owner)

@@ -34,6 +34,28 @@ public sealed class ArchiveReconcilerTests
         Assert.Empty(site.World.Cluster.Status.Conditions!);
     }
 
+    [Theory]
+    [InlineData("none", "5376Mi/")]
+    [InlineData("5376Mi/", "5376Mi/5376Mi")] // A LimitRange has a lower default limit.
+    [InlineData("5376Mi/ 5376Mi/5376Mi", "/")] // A ResourceQuota has no room.
+    public async Task A_trial_restore_gets_scratch_space_and_time_for_its_database(string refused, string admitted)
+    {
+        using var site = new Site(new SnapshotHarness());
+        site.Change(cluster => cluster.Status.Members![0].DbSize = 4L << 30);
+        site.World.Api.Forbids = made => made is V1Pod pod && refused.Split(' ').Contains(Of(pod.Spec)) ? "no" : null;
+
+        await site.StepAsync();
+
+        V1JobSpec trial = Assert.Single(site.World.Ran).Spec;
+        Assert.Equal(admitted, Of(trial.Template.Spec));
+        Assert.InRange(trial.ActiveDeadlineSeconds ?? 0, (12 * 3600) + 4096, 7 * 86_400);
+
+        static string Of(V1PodSpec pod) => string.Join(
+            '/',
+            new[] { pod.Containers[0].Resources.Requests, pod.Containers[0].Resources.Limits }
+                .Select(amounts => amounts?.FirstOrDefault(each => each.Key == "ephemeral-storage").Value));
+    }
+
     [Fact]
     public async Task An_archiver_that_falls_behind_and_a_gap_are_reported()
     {

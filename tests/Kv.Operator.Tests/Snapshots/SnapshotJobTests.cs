@@ -47,7 +47,8 @@ public sealed class SnapshotJobTests : IDisposable
     [InlineData("""{"snapshots":{"resources":{"requests":{"cpu":"1"}}}}""", 4096, false, "1 5376Mi")]
     [InlineData("""{"snapshots":{"resources":{"requests":{"ephemeral-storage":"9Gi"}}}}""", 4096, false, "9Gi")]
     [InlineData("{}", 4096, false, "100m 128Mi", "10.2.0")]
-    public async Task A_large_snapshot_by_an_earlier_image_requests_ephemeral_storage_if_the_namespace_admits_it(
+    [InlineData("{}", 8192, false, "100m 128Mi 2Gi", "10.2.0")]
+    public async Task A_large_snapshot_requests_ephemeral_storage_if_the_namespace_admits_it(
         string spec, long mebibytes, bool isRejected, string requests, string tag = "3.7.1")
     {
         SetCluster(spec);

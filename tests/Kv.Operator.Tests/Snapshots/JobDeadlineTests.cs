@@ -1,0 +1,68 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Snapshots;
+
+[Quick]
+public sealed class JobDeadlineTests : IDisposable
+{
+    private readonly SnapshotHarness _world = new() { CannotStart = _ => true };
+
+    public JobDeadlineTests()
+    {
+        _world.AddSecret();
+        _world.AddSnapshot(SnapshotHarness.ToS3());
+    }
+
+    [Theory]
+    [InlineData("10.4.1", null, 7 * 86_400)]
+    [InlineData("10.4.0", null, 3600 + 8192)]
+    [InlineData("latest", null, 3600 + 8192)]
+    [InlineData("10.4.1", "90m", 5400)]
+    public async Task The_deadline_is_the_users_or_else_allows_for_the_data(string tag, string? given, long seconds)
+    {
+        _world.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.Spec.Deadline = given);
+        _world.Api.Change<V1KvCluster>("demo", cluster =>
+            (cluster.Status.Image, cluster.Status.Members![0].DbSize) = ($"kv-node:{tag}", 8L << 30));
+
+        await _world.StepAsync();
+
+        Assert.Equal(seconds, _world.Api.All<V1Job>().Single().Spec.ActiveDeadlineSeconds);
+    }
+
+    [Fact]
+    public async Task A_job_that_does_not_start_ends_after_an_hour_with_the_cause()
+    {
+        await _world.StepAsync();
+
+        Assert.Equal("Running", await PhaseAfterAsync(minutes: 58));
+        Assert.Equal("Failed", await PhaseAfterAsync(minutes: 2));
+        Assert.Contains("CreateContainerError", _world.Only.Status.Message, StringComparison.Ordinal);
+        Assert.Empty(_world.Api.All<V1Job>());
+    }
+
+    [Fact]
+    public async Task A_job_that_runs_is_left_alone_until_an_hour_after_its_pod_is_lost()
+    {
+        await _world.StepAsync();
+        string pod = _world.Api.All<V1Pod>().Single().Name();
+        _world.Api.Change<V1Pod>(pod, each => each.Status.ContainerStatuses[0].State = new() { Running = new() });
+        Assert.Equal("Running", await PhaseAfterAsync(minutes: 600));
+
+        _world.Api.MarkDeleted<V1Pod>(pod);
+
+        Assert.Equal("Running", await PhaseAfterAsync(minutes: 58));
+        Assert.Equal("Failed", await PhaseAfterAsync(minutes: 3));
+    }
+
+    public void Dispose() => _world.Dispose();
+
+    private async Task<string?> PhaseAfterAsync(int minutes)
+    {
+        _world.Clock.Advance(TimeSpan.FromMinutes(minutes));
+        await _world.StepAsync(2);
+        return _world.Only.Status.Phase;
+    }
+}
