@@ -20,6 +20,8 @@ internal sealed class CatchUpWatch
     private DateTimeOffset? _receivingSince;
     private long _lowestLag = long.MaxValue;
     private long _attempts;
+    private long _attemptBytes;
+    private long _furthestAttemptBytes;
     private long _failures;
 
     public DateTimeOffset? AdvancedAt { get; private set; }
@@ -39,7 +41,9 @@ internal sealed class CatchUpWatch
         _last = sample;
         long failures = Math.Max(0, sample.FailedTransfers - last.FailedTransfers);
         _failures += failures;
-        _attempts += failures + Math.Max(0, sample.CompletedTransfers - last.CompletedTransfers);
+        CountAttempts(
+            ended: failures + Math.Max(0, sample.CompletedTransfers - last.CompletedTransfers),
+            bytes: Math.Max(0, (sample.SnapshotBytes - last.SnapshotBytes) ?? 0));
         if (sample.IsBusy || failures > 0)
             _receivingSince ??= now;
         if (_attempts >= AttemptsMax)
@@ -58,8 +62,20 @@ internal sealed class CatchUpWatch
     /// <param name="wasDiskFull">A snapshot that fills the volume can leave no room for the log.</param>
     public void OnRestart(bool wasDiskFull)
     {
-        _attempts++;
+        CountAttempts(ended: 1, bytes: 0);
         if (wasDiskFull && _receivingSince is not null)
             _failures++;
+    }
+
+    /// <summary>The leader retries at once, so a brief fault can use up all attempts. They are forgiven when a transfer
+    /// gets twice as far as any of them, which can happen only a few times.</summary>
+    private void CountAttempts(long ended, long bytes)
+    {
+        _attempts += ended;
+        _attemptBytes += bytes;
+        if (ended > 0)
+            (_furthestAttemptBytes, _attemptBytes) = (Math.Max(_furthestAttemptBytes, _attemptBytes), 0);
+        else if (_attemptBytes > 2 * _furthestAttemptBytes)
+            _attempts = 0;
     }
 }

@@ -52,6 +52,17 @@ public sealed class CatchUpTests : IDisposable
     }
 
     [Fact]
+    public async Task A_burst_of_failures_does_not_count_against_the_long_transfer_after_it()
+    {
+        await _world.SettleAsync();
+        CatchUp("demo-1", sample => Receiving(sample) with { FailedTransfers = sample == 1 ? 0 : 20 });
+
+        await _world.RunAsync(minutes: 5);
+
+        Assert.Equal(0, Restarts);
+    }
+
+    [Fact]
     public async Task An_image_that_counts_no_bytes_gets_an_hour()
     {
         await _world.SettleAsync();
