@@ -10,8 +10,7 @@ namespace Kv.Replication;
 
 /// <summary>Replaces the damaged database file of a member that is not running with a copy of a peer's. The member
 /// keeps its ID, its vote and every entry that may be committed, so the cluster forgets nothing. The WAL stays locked
-/// meanwhile. Nothing changes before the copy is verified, unless it needs the old file's room
-/// (<see cref="RepairStep.Discard"/>). Each step is durable before the next:
+/// meanwhile. Nothing changes before the copy is verified, and each step is durable before the next:
 /// <code>
 /// step                                                  the start after a crash in this step
 /// mark the database as a copy, set the old file aside   repairs again
@@ -37,7 +36,6 @@ public sealed class DatabaseRepair : IDisposable
     private readonly LogRebuild? _rebuild;
     private ulong? _applied;
     private ulong _barrier;
-    private bool _isDiscarded;
 
     private DatabaseRepair(IDisk disk, MemberFiles files, DatabaseDamage damage, LogOptions options)
     {
@@ -66,8 +64,8 @@ public sealed class DatabaseRepair : IDisposable
     /// <summary>Whether the WAL itself is in doubt, whatever the database says.</summary>
     public bool IsLogSuspect => _rebuild is not null || _damage.Kind == DamageKind.Log;
 
-    /// <summary>The name under which the damaged file is kept; empty if it was deleted.</summary>
-    public string SetAside => _isDiscarded ? "" : AsidePath;
+    /// <summary>The name under which the damaged file is kept.</summary>
+    public string SetAside => IsOutvoted ? _files.OutvotedPageFile : _files.DamagedPageFile;
 
     /// <summary>Whether the repair would overwrite the file that an earlier lost hash vote set aside. That file was
     /// never proved to be damaged.</summary>
@@ -78,8 +76,6 @@ public sealed class DatabaseRepair : IDisposable
     public CorruptDataException? Loss { get; private set; }
 
     private string Rewritten => Path.Combine(_files.Snapshots, "tmp-rewritten");
-
-    private string AsidePath => IsOutvoted ? _files.OutvotedPageFile : _files.DamagedPageFile;
 
     private bool IsOutvoted => _damage.Kind == DamageKind.Outvoted;
 
@@ -158,9 +154,6 @@ public sealed class DatabaseRepair : IDisposable
                 if (room.IsDone)
                     _disk.DeleteFile(_files.DamagedPageFile);
                 break;
-            case RepairStep.Discard discard:
-                discard.IsDone = TryDiscard(discard.Index);
-                break;
             case RepairStep.Reopen:
                 new MemberMarks(_disk, _files).ClearDamage();
                 break;
@@ -204,8 +197,8 @@ public sealed class DatabaseRepair : IDisposable
             if (!IsDiskLikeCache())
                 return FileCondition.Differs;
             using var pages = PageFile.Open(_disk, _files.PageFile, new PageFileOptions { ReadOnly = true });
-            using ReadTransaction read = pages.BeginRead();
-            return read.CheckRows() && pages.Verify().IsClean ? FileCondition.Sound : FileCondition.Damaged;
+            bool isSound = pages.Verify() is { IsClean: true, Pass.MatchesChecksum: true };
+            return isSound ? FileCondition.Sound : FileCondition.Damaged;
         }
         catch (CorruptDataException)
         {
@@ -277,36 +270,6 @@ public sealed class DatabaseRepair : IDisposable
         {
             return LogEvidence.Unreadable;
         }
-    }
-
-    private bool TryDiscard(ulong barrier)
-    {
-        // A file that reaches the barrier has entries that the cluster lacks.
-        LogEvidence evidence = FindEvidence();
-        if ((_applied ?? LogRebuild.ReadOwn(_disk, _files, LogRebuild.SnapshotOf)?.Id.Index) >= barrier)
-            return false;
-        try
-        {
-            // The mark keeps what the file says about the WAL.
-            new MemberMarks(_disk, _files).MarkDamage(evidence switch
-            {
-                LogEvidence.Lost => new(_damage.Finding, DamageKind.Log),
-                LogEvidence.Whole => DatabaseDamage.WithTrustedLog(_damage.Finding),
-                _ => _damage,
-            });
-        }
-        catch (DiskFullException)
-        {
-            return false;
-        }
-
-        PutAside();
-        if (!_disk.FileExists(_files.DamagedPageFile))
-            return false;
-        _disk.DeleteFile(_files.DamagedPageFile);
-        _disk.SyncDirectory(_files.Snapshots);
-        _isDiscarded = true;
-        return true;
     }
 
     // A transfer that a crash has interrupted would take the room of the next.
@@ -416,7 +379,7 @@ public sealed class DatabaseRepair : IDisposable
         using IFile file = _disk.Open(_files.PageFile, FileAccessMode.Read);
         if (!file.TryLock())
             throw new PageFileLockedException(_files.PageFile);
-        _disk.Rename(_files.PageFile, AsidePath);
+        _disk.Rename(_files.PageFile, SetAside);
         _disk.SyncDirectory(_files.Snapshots);
     }
 

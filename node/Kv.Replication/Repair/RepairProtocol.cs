@@ -172,10 +172,7 @@ public static class RepairProtocol
                 foreach (RepairStep step in isOwnDue ? TryOwnFile() : [])
                     yield return step;
 
-                bool isOwnUseless = _isOwnRuledOut || _round >= UnreadableRounds;
-                foreach (RepairStep step in isOwnUseless && _obstacle == RepairObstacle.NoRoom ? TryDiscard() : [])
-                    yield return step;
-                if (_obstacle is { } obstacle && isOwnUseless)
+                if (_obstacle is { } obstacle && (_isOwnRuledOut || _round >= UnreadableRounds))
                 {
                     bool isUnreadable = !_isOwnRuledOut && obstacle != RepairObstacle.NoRoom;
                     yield return new Refuse(isUnreadable ? RepairObstacle.Unreadable : obstacle);
@@ -219,24 +216,6 @@ public static class RepairProtocol
                 yield return rewrite;
                 if (rewrite.IsDone)
                     yield return new Reopen(source);
-            }
-        }
-
-        // A member without its file takes part in no barrier, so a quorum always keeps its files. An outvoted file
-        // stays, because it may have writes that the majority has lost.
-        private IEnumerable<RepairStep> TryDiscard()
-        {
-            for (int source = 0; source < found.SourceCount && found.Kind != DamageKind.Outvoted; source++)
-            {
-                var barrier = new RepairStep.Barrier(source);
-                yield return barrier;
-                if (barrier.Index is not { } index)
-                    continue;
-                var discard = new Discard(index);
-                yield return discard;
-                if (discard.IsDone)
-                    (_obstacle, _isOwnRuledOut) = (null, true);
-                yield break;
             }
         }
 

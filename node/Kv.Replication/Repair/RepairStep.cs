@@ -123,13 +123,6 @@ public abstract record RepairStep
         public bool IsDone { get; set; }
     }
 
-    /// <summary>Deletes the member's own database, because a copy does not fit beside it.</summary>
-    /// <param name="Index">A barrier's index, which shows that a quorum has all the data without this member.</param>
-    public sealed record Discard(ulong Index) : RepairStep
-    {
-        public bool IsDone { get; set; }
-    }
-
     /// <param name="IsOverdue">Whether the repair has waited for so long that a person should look.</param>
     public sealed record Wait(TimeSpan Time, bool IsOverdue = false) : RepairStep;
 

@@ -12,6 +12,8 @@ namespace Kv.Node.Tests.Corruption;
 /// <summary>Replaces the damaged database of a stopped follower.</summary>
 public sealed class DatabaseRepairTests
 {
+    private const string Copy = "/m.etcd/member/snap/tmp-copy";
+
     private static readonly MemberFiles Files = SteppedMember.Files;
     private static readonly DatabaseDamage Rows = new("rows");
 
@@ -25,7 +27,7 @@ public sealed class DatabaseRepairTests
         for (int operation = 1; hasCrashed; operation++)
         {
             Assert.InRange(operation, 1, 100);
-            using var world = new RepairWorld(operation, missed);
+            using var world = new World(operation, missed);
             LogState before = LogReader.Summarize(world.Disk, Files.Log).State;
             new MemberMarks(world.Disk, Files).MarkDamage(Rows);
             world.Disk.CrashAtOperation = world.Disk.OperationCount + operation;
@@ -55,7 +57,7 @@ public sealed class DatabaseRepairTests
     [Fact]
     public void Entries_after_the_copy_stay_in_the_log()
     {
-        using var world = new RepairWorld(seed: 1, missed: 0, writesAfterCopy: 3);
+        using var world = new World(seed: 1, missed: 0, writesAfterCopy: 3);
         ulong last = LogReader.Summarize(world.Disk, Files.Log).LastIndex;
 
         Assert.Null(world.Repair(Rows));
@@ -67,10 +69,10 @@ public sealed class DatabaseRepairTests
     [Fact]
     public void A_damaged_copy_changes_nothing()
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
 
         string? finding =
-            world.Repair(Rows, () => DiskDamage.Replace(world.Disk, RepairWorld.Copy, "BALANCE-1000", "BALANCE-2000"));
+            world.Repair(Rows, () => DiskDamage.Replace(world.Disk, Copy, "BALANCE-1000", "BALANCE-2000"));
 
         Assert.Contains("do not match the file's checksum", finding, StringComparison.Ordinal);
         Assert.False(world.Disk.FileExists(Files.DamagedPageFile));
@@ -80,7 +82,7 @@ public sealed class DatabaseRepairTests
     [Fact]
     public void An_outvoted_file_is_never_overwritten_and_only_the_majority_may_replace_it()
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
         var marks = new MemberMarks(world.Disk, Files);
         marks.MarkDamage(DatabaseDamage.Outvoted("it differs", [0x1a, 0x2b]));
         DatabaseDamage damage = marks.ReadDamage()!;
@@ -99,7 +101,7 @@ public sealed class DatabaseRepairTests
     [InlineData(false)]
     public void The_page_cache_repairs_the_file_only_if_it_has_the_right_bytes(bool isCached)
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
         if (isCached)
             DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
         using DatabaseRepair repair =
@@ -118,7 +120,7 @@ public sealed class DatabaseRepairTests
         for (int operation = 1; hasCrashed; operation++)
         {
             Assert.InRange(operation, 1, 100);
-            using var world = new RepairWorld(operation, missed: 0);
+            using var world = new World(operation, missed: 0);
             DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
             using (DatabaseRepair repair = DatabaseRepair.Begin(world.Disk, Files, Rows, SteppedMember.LogOptions)!)
             {
@@ -139,7 +141,7 @@ public sealed class DatabaseRepairTests
     [Fact]
     public void The_disk_repairs_the_file_if_only_the_page_cache_is_wrong()
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
         using DatabaseRepair repair = DatabaseRepair.Begin(
             world.Disk, Files, new DatabaseDamage(PageFile.WrongRows), SteppedMember.LogOptions)!;
         Assert.False(repair.TryRewrite(isFromCache: false));
@@ -156,7 +158,7 @@ public sealed class DatabaseRepairTests
     [Fact]
     public void A_copy_stays_unconfirmed_if_the_hash_is_from_before_it()
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
         var marks = new MemberMarks(world.Disk, Files);
         marks.MarkCopy(70);
         marks.MarkCopy(50);
@@ -192,7 +194,7 @@ public sealed class DatabaseRepairTests
     [Fact]
     public void Without_a_barrier_no_copy_replaces_a_file_that_shows_lost_entries()
     {
-        using var world = new RepairWorld(seed: 1, missed: 30);
+        using var world = new World(seed: 1, missed: 30);
         var options = new BackendOptions { CommitLane = new InlineLane(), Pages = new() { AcceptsRows = true } };
         using (var backend = Backend.Open(world.Disk, Files.PageFile, options))
         {
@@ -214,7 +216,7 @@ public sealed class DatabaseRepairTests
     [InlineData(DamageKind.Rows, 2, 0)]
     public void A_marked_file_that_is_sound_needs_no_room_and_no_peer(DamageKind kind, int peers, int failedReads)
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
         DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
         world.Disk.ChangeUncachedRead = (_, _) => _ = failedReads-- > 0 ? throw new IOException("failed", 5) : 0;
 
@@ -230,7 +232,7 @@ public sealed class DatabaseRepairTests
     [InlineData("unreadable", FetchResult.Refused, RepairObstacle.Unreadable)]
     public void A_file_that_is_not_cleared_keeps_its_mark(string file, FetchResult answer, RepairObstacle obstacle)
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
         if (file != "damaged")
             DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
         if (file == "unreadable")
@@ -247,7 +249,7 @@ public sealed class DatabaseRepairTests
     [InlineData(2 * 4096)]
     public void A_read_error_at_a_start_begins_a_repair_that_ends_with_the_error(long firstBadOffset)
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
         DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
         world.Disk.BeforeRead = (path, offset, bytes) =>
             _ = path == Files.PageFile && offset + bytes > firstBadOffset ? throw new IOException("failed", 5) : 0;
@@ -275,7 +277,7 @@ public sealed class DatabaseRepairTests
         for (int operation = 1; hasCrashed; operation++)
         {
             Assert.InRange(operation, 1, 100);
-            using var world = new RepairWorld(operation, missed: 30);
+            using var world = new World(operation, missed: 30);
             DiskDamage.Replace(world.Disk, world.Segments[0], "BALANCE-1000", "BALANCE-7000");
             Assert.Contains("has lost entries", world.Repair(lost), StringComparison.Ordinal);
             Assert.Contains("ends before", world.Repair(lost, barrier: 999), StringComparison.Ordinal);
@@ -296,7 +298,7 @@ public sealed class DatabaseRepairTests
     [Fact]
     public void What_is_left_of_a_log_counts_as_whole_only_if_it_has_every_promise()
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
         LogContents sound = LogReader.Read(world.Disk, Files.Log, default);
         LogEntry applied = sound.Entries[^4];
         using IFile file = world.Disk.Open(world.Segments[^1], FileAccessMode.ReadWrite);
@@ -346,7 +348,7 @@ public sealed class DatabaseRepairTests
     [InlineData(99, false)]
     public void A_sound_database_that_goes_beyond_the_cluster_is_kept(ulong barrier, bool isAhead)
     {
-        using var world = new RepairWorld(seed: 1, missed: 0);
+        using var world = new World(seed: 1, missed: 0);
         DiskDamage.Replace(world.Disk, Files.PageFile, "BALANCE-9000", "BALANCE-1000");
         using DatabaseRepair repair =
             DatabaseRepair.Begin(world.Disk, Files, Rows with { Kind = DamageKind.Log }, SteppedMember.LogOptions)!;
@@ -356,5 +358,92 @@ public sealed class DatabaseRepairTests
 
         Assert.Equal(isAhead, step.IsOwnAhead);
         Assert.Equal(isAhead, new MemberMarks(world.Disk, Files).ReadDamage() is { IsAhead: true });
+    }
+
+    /// <summary>A cluster with a stopped follower whose database has a changed value, and a copy of the leader's.
+    /// </summary>
+    private sealed class World : IDisposable
+    {
+        private readonly byte[] _copy;
+
+        public World(int seed, int missed, int writesAfterCopy = 0)
+        {
+            Cluster = new SteppedCluster(seed: seed, adjust: (setup, _) => setup with { SnapshotEntries = 20 });
+            SteppedMember leader = Cluster.Elect();
+            Id = Cluster.Followers.First().Id.Value;
+            Cluster.Put(leader, "account", "BALANCE-1000");
+            Write(leader, 25);
+            byte[]? earlier = writesAfterCopy > 0 ? Read(leader) : null;
+            Write(leader, writesAfterCopy);
+            Cluster.AssertEqual();
+            Cluster[Id].Commit();
+            Cluster.Kill(Id);
+            DiskDamage.Replace(Disk, Files.PageFile, "BALANCE-1000", "BALANCE-9000");
+            Write(leader, missed);
+            _copy = earlier ?? Read(leader);
+        }
+
+        public SteppedCluster Cluster { get; }
+
+        public ulong Id { get; }
+
+        public SimulatedDisk Disk => Cluster.Disk(Id);
+
+        public string[] Segments =>
+        [
+            .. Disk.List(Files.Log).Where(name => name.EndsWith(".wal", StringComparison.Ordinal))
+                .Select(name => Path.Combine(Files.Log, name)),
+        ];
+
+        /// <returns>Why the copy was refused, or null.</returns>
+        public string? Repair(DatabaseDamage damage, Action? copied = null, ulong barrier = 0)
+        {
+            using DatabaseRepair repair = DatabaseRepair.Begin(Disk, Files, damage, SteppedMember.LogOptions)!;
+            repair.Run(new RepairStep.RequireIndex(barrier));
+            using (IFile file = Disk.Open(Copy, FileAccessMode.Create))
+            {
+                file.Write(0, _copy);
+                file.Sync();
+            }
+
+            copied?.Invoke();
+            repair.TryReplace(Copy, out string? finding);
+            return finding;
+        }
+
+        /// <summary>Runs the protocol on a full disk, with peers that send nothing. Returns the last step.</summary>
+        public RepairStep? RunAlone(DatabaseDamage damage, int peers, FetchResult answer = FetchResult.Failed)
+        {
+            new MemberMarks(Disk, Files).MarkDamage(damage);
+            using DatabaseRepair repair = DatabaseRepair.Begin(Disk, Files, damage, SteppedMember.LogOptions)!;
+            Disk.CapacityBytes = 0;
+            RepairStep? last = null;
+            foreach (RepairStep step in RepairProtocol.AtStart(new(damage.Kind, IsMarked: true, peers)).Take(1000))
+            {
+                repair.Run(last = step);
+                (step as RepairStep.Fetch)?.Result = answer;
+                (step as RepairStep.Barrier)?.IsRefused = answer == FetchResult.Refused;
+            }
+
+            Disk.CapacityBytes = long.MaxValue;
+            return last;
+        }
+
+        public void Dispose() => Cluster.Dispose();
+
+        private static byte[] Read(SteppedMember member)
+        {
+            member.Commit();
+            using var store = StoreSnapshot.Begin(member.Store.Backend);
+            byte[] bytes = new byte[store.Bytes];
+            store.Read(0, bytes);
+            return bytes;
+        }
+
+        private void Write(SteppedMember leader, int count)
+        {
+            for (int write = 0; write < count; write++)
+                Cluster.Put(leader, "other", $"{write}");
+        }
     }
 }
