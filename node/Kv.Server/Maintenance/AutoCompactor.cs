@@ -17,7 +17,7 @@ namespace Kv.Server.Maintenance;
 internal sealed class AutoCompactor(
     AutoCompaction rule,
     StoreParts store,
-    long quotaBytes,
+    Quota quota,
     ReplicaView view,
     RequestProposer requests,
     TimeProvider time,
@@ -48,7 +48,8 @@ internal sealed class AutoCompactor(
         using var timer = new PeriodicTimer(history.TickInterval, time);
         while (await WaitAsync(timer, cancellationToken))
         {
-            bool isRoomShort = IsRoomShort(store.Backend.InUseBytes, quotaBytes, _heap.UsedBytes, _heap.LimitBytes);
+            bool isRoomShort = IsRoomShort(store.Backend.InUseBytes, quota.Bytes, _heap.UsedBytes, _heap.LimitBytes)
+                || quota.Prefixes is { IsAnyHistoryHalfFull: true };
             long revision = history.Tick(store.Kv.CurrentRevision, isRoomShort);
             if (!IsDue(revision))
                 continue;

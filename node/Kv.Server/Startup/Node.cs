@@ -218,7 +218,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
 
     private AutoCompactor CreateCompactor(
         StoreParts store, ReplicatedMember replicated, NodeServices services) => new(
-            configuration.Compaction.Auto, store, services.Quota.Bytes, replicated.View, services.Proposals,
+            configuration.Compaction.Auto, store, services.Quota, replicated.View, services.Proposals,
             TimeProvider.System, log);
 
     private Task WatchVersions(

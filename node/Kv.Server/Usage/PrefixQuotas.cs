@@ -19,6 +19,8 @@ internal sealed class PrefixQuotas
     public PrefixQuotas(UsageReader usage, TimeProvider time, ILogger log) =>
         (_usage, _time, _log, _allows) = (usage, time, log, Allows);
 
+    public bool IsAnyHistoryHalfFull => Read().Any(each => each.Usage.HistoryBytes > each.Quota.HistoryBytes / 2);
+
     /// <summary>Each quota with the cost of its prefix, and the number of writes that it did not allow.</summary>
     public IEnumerable<(PrefixQuota Quota, KeyUsage Usage, long Refused)> Read() => _states.Select(each =>
         (each.Quota, CostOf(each.Quota), Interlocked.Read(ref each.Refused)));

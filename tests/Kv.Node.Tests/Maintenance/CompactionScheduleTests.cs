@@ -1,4 +1,7 @@
+using Kv.Node.Tests.Store;
 using Kv.Server.Maintenance;
+using Kv.Server.Usage;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Kv.Node.Tests.Maintenance;
 
@@ -49,4 +52,19 @@ public sealed class CompactionScheduleTests
     [InlineData(501, -1, 0, true)]
     public void Room_is_short_above_half_of_the_quota_or_the_memory(long data, long quota, long heap, bool isShort) =>
         Assert.Equal(isShort, AutoCompactor.IsRoomShort(data, quota, heap, memoryBytes: 1000));
+
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(6, true)]
+    public void Room_is_also_short_when_a_prefix_has_half_of_the_history_that_it_may_have(int puts, bool isShort)
+    {
+        using var store = new StoreHarness();
+        var quotas = new PrefixQuotas(store.Store.Usage, TimeProvider.System, NullLogger.Instance);
+        quotas.Replace([new PrefixQuota("a", Bytes: 5000, HistoryBytes: 10_000, OnlyWarns: false)]);
+
+        for (int put = 0; put < puts; put++)
+            store.Put("a", new string('v', 1000));
+
+        Assert.Equal(isShort, quotas.IsAnyHistoryHalfFull);
+    }
 }
