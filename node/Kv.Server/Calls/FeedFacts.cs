@@ -17,6 +17,9 @@ internal sealed class FeedFacts(StoreParts store, TimeProvider time, Func<Func<K
     private KeyValueHash? _newest;
     private long _hashedAt = time.GetTimestamp();
 
+    /// <summary>A standby keeps its file small enough for this quota. 0 or less if there is none.</summary>
+    public long QuotaBytes { get; init; }
+
     public async ValueTask<MemberFacts> ReadAsync()
     {
         if (_hashing is { IsCompleted: true } done)
@@ -38,6 +41,8 @@ internal sealed class FeedFacts(StoreParts store, TimeProvider time, Func<Func<K
             Hash = _newest?.Hash ?? 0,
             HashRevision = _newest?.Revision ?? 0,
             CompactRevision = _newest?.CompactRevision ?? 0,
+            DbSize = store.Backend.FileBytes,
+            QuotaBytes = QuotaBytes,
         };
     }
 

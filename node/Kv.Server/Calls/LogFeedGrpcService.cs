@@ -28,6 +28,9 @@ internal sealed class LogFeedGrpcService(
     private readonly TaskCompletionSource _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _streams;
 
+    /// <inheritdoc cref="FeedFacts.QuotaBytes"/>
+    public required long QuotaBytes { get; init; }
+
     public override Task<HoldResponse> Hold(HoldRequest request, ServerCallContext context)
     {
         RequireLogin(context);
@@ -104,7 +107,10 @@ internal sealed class LogFeedGrpcService(
         bool isConfirmed = await TryConfirmAsync();
         using var timer = new PeriodicTimer(LogFeedPace.PauseMax, time);
         await using var source =
-            new FeedFacts(member.Store, time, hash => StoreScans.RunAsync(hash, call.CancellationToken));
+            new FeedFacts(member.Store, time, hash => StoreScans.RunAsync(hash, call.CancellationToken))
+            {
+                QuotaBytes = QuotaBytes,
+            };
         LogBatch batch;
         do
         {

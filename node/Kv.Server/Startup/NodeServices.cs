@@ -101,7 +101,10 @@ internal sealed class NodeServices : IDisposable
             new RequireLeaderStreams(replicated.View, TimerLane.Shared, configuration.Timing.Election);
         Leadership = new Leadership(
             replicated.Inbox, replicated.View, TimeProvider.System, configuration.Timing.Election);
-        Feed = new LogFeedGrpcService(member, replicated.View, Reads, _authorizer, TimeProvider.System);
+        Feed = new LogFeedGrpcService(member, replicated.View, Reads, _authorizer, TimeProvider.System)
+        {
+            QuotaBytes = Quota.Bytes,
+        };
         Audit = AuditLog.Open(
             configuration.Usage, _authorizer, diagnostics.Metrics.Usage.AuditLinesDropped, diagnostics.Log);
     }

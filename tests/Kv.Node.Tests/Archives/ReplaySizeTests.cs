@@ -79,6 +79,18 @@ public sealed class ReplaySizeTests
     }
 
     [Fact]
+    public async Task A_member_reports_its_size_with_the_log()
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        long reported = 0;
+        world.Cluster.Falsify = facts => reported = facts.DbSize;
+
+        await world.CatchUpAsync();
+
+        Assert.InRange(reported, 1, world.Cluster.Leader!.Store.Backend.FileBytes);
+    }
+
+    [Fact]
     public async Task A_standby_that_cannot_reach_the_size_of_its_source_stops_trying()
     {
         await using var world = new ArchiveWorld(founders: 1);
