@@ -54,6 +54,8 @@ internal sealed class IndexLoader : IRowLoader
         if (_damage is { } damage)
             throw view.Damage(damage.Key, damage.Finding);
         _index.FinishLoading();
+        if (_isFrugal)
+            _index.SetFrugal(false);
         return _index;
     }
 
@@ -62,7 +64,7 @@ internal sealed class IndexLoader : IRowLoader
     {
         _isFrugal = GC.GetTotalMemory(forceFullCollection: false) > GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2;
         if (_isFrugal)
-            _index.BecomeFrugal();
+            _index.SetFrugal(true);
     }
 
     private string? AddOrReject(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, uint term)

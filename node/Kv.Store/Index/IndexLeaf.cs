@@ -78,11 +78,11 @@ internal sealed class IndexLeaf : IndexNode
         return right;
     }
 
-    /// <summary>Frees the spare room. This leaf, and those that split from it, then take little more.</summary>
-    public void BecomeFrugal()
+    /// <summary>A frugal leaf frees its spare room. It then takes little more, as do those split from it.</summary>
+    public void SetFrugal(bool isFrugal)
     {
-        Keys.IsFrugal = true;
-        if (Count > 0)
+        Keys.IsFrugal = isFrugal;
+        if (isFrugal && Count > 0)
             (_slots, Keys) = (Slots.ToArray(), Keys.Slice(0, Count));
     }
 

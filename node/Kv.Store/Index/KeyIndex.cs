@@ -100,13 +100,13 @@ internal sealed class KeyIndex
     /// <summary>Adds a row in any order. The index is unusable until <see cref="FinishLoading"/>.</summary>
     public void Load(ReadOnlySpan<byte> key, in KeySlot row) => Set(key, row, mayBeOlder: true);
 
-    /// <summary>Rows that arrive out of order leave up to a quarter of the index unused. This gives that memory back,
-    /// at the price of slower inserts.</summary>
-    public void BecomeFrugal()
+    /// <summary>Rows that arrive out of order leave up to a quarter of the index unused. A frugal index gives that
+    /// memory back, at the price of slower inserts.</summary>
+    public void SetFrugal(bool isFrugal)
     {
         var scan = new IndexScan(KeyRange.All);
         while (MoveNext(ref scan, out IndexLeaf leaf, out _, out _))
-            leaf.BecomeFrugal();
+            leaf.SetFrugal(isFrugal);
         scan.Dispose();
     }
 

@@ -104,7 +104,7 @@ public sealed class ScannedHistory
     {
         // A finished compaction leaves one row per key, so only later rows can replace another.
         _keys?.MarkReplaced(_replaced, _rows - _recentRows, CountUntil(shownAt));
-        var joined = new CrcChain(new RowHash().Value);
+        uint joined = RowHash.OfNoRows;
         bool hasKeys = false;
         Visit((number, revision, isDelete, digest) =>
         {
@@ -115,9 +115,9 @@ public sealed class ScannedHistory
             if (!isShown && revision.Main <= _compacted)
                 return;
             Varint.Read(digest[LengthOffset..], out ulong length);
-            joined.Append(BinaryPrimitives.ReadUInt32LittleEndian(digest), (int)length);
+            joined = Crc32C.Join(joined, BinaryPrimitives.ReadUInt32LittleEndian(digest), (long)length);
         });
-        return (joined.Value, hasKeys);
+        return (joined, hasKeys);
     }
 
     private int CountUntil(long until)

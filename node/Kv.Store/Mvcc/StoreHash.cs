@@ -26,7 +26,7 @@ internal sealed class StoreHash
         PinnedPages pages = _point.View.Pages;
         RowList committed = source == HashSource.File ? FoundRows.List(pages, cancellation) : pages.Rows;
         RowList rows = committed.Append(_point.View.PendingRows(_revision));
-        return new KeyValueHash(rows.AppendTo(new RowHash().Value, _revision, _hidden), _point.Compacted, _revision);
+        return new KeyValueHash(rows.AppendTo(RowHash.OfNoRows, _revision, _hidden), _point.Compacted, _revision);
     }
 
     /// <summary>The hash that etcd computes during a compaction. The previous compaction must have finished.</summary>
@@ -37,7 +37,7 @@ internal sealed class StoreHash
         IEnumerable<RowSummary> skipped = dropped.Sorted().TakeWhile(row => row.Id.Main <= job.Previous);
         if (!isAnyKept)
             skipped = skipped.Where(row => row.IsDelete && row.Id.Main == job.Previous);
-        return new KeyValueHash(rows.AppendTo(new RowHash().Value, job.Revision, skipped), job.Previous, job.Revision);
+        return new KeyValueHash(rows.AppendTo(RowHash.OfNoRows, job.Revision, skipped), job.Previous, job.Revision);
     }
 
     private static bool IsCompactionFinished(in ReadPoint point) =>

@@ -59,7 +59,7 @@ public sealed class IndexLoaderTests
             foreach (int main in order.SelectMany(static run => run))
             {
                 if (index.LiveCount == frugalFrom)
-                    index.BecomeFrugal();
+                    index.SetFrugal(true);
                 var state = new KeyState(new Revision(main, 0), created: main, version: 1);
                 index.Load($"/queue/{main:d9}".Bytes().Span, KeySlot.OfPut(state, valueBytes: 0, lease: 0));
             }
