@@ -24,7 +24,7 @@ public sealed record CatchUpMetrics
     /// <param name="page">In Prometheus's text format.</param>
     public static CatchUpMetrics Parse(string page) => new()
     {
-        SnapshotBytes = Sum(page, "kv_snapshot_receive_progress_bytes_total"),
+        SnapshotBytes = Sum(page, "kv_node_snapshot_progress_bytes_total"),
         IsBusy = Sum(page, "etcd_network_snapshot_receive_inflights_total") > 0 ||
             Sum(page, "etcd_server_snapshot_apply_in_progress_total") > 0,
         CompletedTransfers = Sum(page, "etcd_network_snapshot_receive_success") ?? 0,

@@ -40,9 +40,10 @@ internal sealed class CatchUpWatch
         CatchUpMetrics last = _last ?? sample with { SnapshotBytes = 0 };
         _last = sample;
         long failures = Math.Max(0, sample.FailedTransfers - last.FailedTransfers);
-        _failures += failures;
+        long completed = Math.Max(0, sample.CompletedTransfers - last.CompletedTransfers);
+        _failures = completed > 0 ? 0 : _failures + failures;
         CountAttempts(
-            ended: failures + Math.Max(0, sample.CompletedTransfers - last.CompletedTransfers),
+            ended: failures + completed,
             bytes: Math.Max(0, (sample.SnapshotBytes - last.SnapshotBytes) ?? 0));
         if (sample.IsBusy || failures > 0)
             _receivingSince ??= now;

@@ -113,7 +113,10 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         V1Job job, JobResult answer, TimeSpan idleMax, CancellationToken cancellationToken)
     {
         V1JobCondition? failure = SnapshotJob.FailureOf(job);
-        bool isIdle = clock.GetUtcNow().UtcDateTime - answer.IdleSince >= idleMax;
+
+        // After a drain, a Job has no pod for some seconds, and nothing shows how long the last one ran.
+        bool isBetweenPods = answer is { HasPods: false, Trouble: null };
+        bool isIdle = !isBetweenPods && clock.GetUtcNow().UtcDateTime - answer.IdleSince >= idleMax;
         if (failure is not null || !isIdle || answer.HasSucceeded || SnapshotJob.IsComplete(job))
             return failure;
         await client.DeleteAsync(job, "Background", cancellationToken);

@@ -1,4 +1,6 @@
 using Kv.Operator.Members;
+using Kv.Operator.Observing;
+using Kv.Operator.Tests.Charts;
 using Kv.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -9,8 +11,8 @@ namespace Kv.Operator.Tests.Members;
 public sealed class CatchUpMetricsTests
 {
     private const string Page = """
-        # TYPE kv_snapshot_receive_progress_bytes_total counter
-        kv_snapshot_receive_progress_bytes_total 4.294967296e+09
+        # TYPE kv_node_snapshot_progress_bytes_total counter
+        kv_node_snapshot_progress_bytes_total 4.294967296e+09
         etcd_network_snapshot_receive_inflights_total{From="a"} 0
         etcd_network_snapshot_receive_inflights_total{From="b"} 1
         etcd_network_snapshot_receive_failures{From="a"} 2
@@ -35,7 +37,34 @@ public sealed class CatchUpMetricsTests
         };
 
         Assert.Equal(expected, CatchUpMetrics.Parse(Page));
-        Assert.Equal(new CatchUpMetrics(), CatchUpMetrics.Parse("kv_snapshot_receive_progress_bytes_total many\n<p>"));
+        Assert.Equal(new CatchUpMetrics(), CatchUpMetrics.Parse("kv_node_snapshot_progress_bytes_total many\n<p>"));
+    }
+
+    [Fact]
+    public void The_node_has_each_metric_that_the_operator_reads()
+    {
+        string[] names =
+            File.ReadAllLines(Path.Combine(ChartFiles.Root, "tests/Kv.Node.Tests/Metrics/released-metrics.txt"));
+
+        var read = CatchUpMetrics.Parse(string.Concat(names.Select(line => $"{line.Split(' ')[0]} 1\n")));
+
+        Assert.True(read.IsBusy);
+        Assert.All<long?>(
+            [read.SnapshotBytes, read.CompletedTransfers, read.FailedTransfers, read.AppliedIndex, read.StoreBytes],
+            value => Assert.Equal(1, value));
+    }
+
+    [Fact]
+    public void A_complete_transfer_shows_that_the_member_can_receive()
+    {
+        var watch = new CatchUpWatch();
+        watch.Add(new(), furthest: 0, now: default);
+        watch.Add(new() { FailedTransfers = 3 }, furthest: 0, now: default);
+        Assert.True(watch.FailsToReceive);
+
+        watch.Add(new() { FailedTransfers = 3, CompletedTransfers = 1 }, furthest: 0, now: default);
+
+        Assert.False(watch.FailsToReceive);
     }
 
     [Theory]

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
 
@@ -55,6 +56,20 @@ public sealed class JobDeadlineTests : IDisposable
 
         Assert.Equal("Running", await PhaseAfterAsync(minutes: 58));
         Assert.Equal("Failed", await PhaseAfterAsync(minutes: 3));
+    }
+
+    [Fact]
+    public async Task An_old_job_survives_the_time_between_a_drain_and_its_next_pod()
+    {
+        await _world.StepAsync();
+        V1Job job = _world.Api.All<V1Job>().Single();
+        _world.Clock.Advance(TimeSpan.FromHours(2));
+
+        V1JobCondition? failure = await new JobRunner(_world.Api, _world.Clock)
+            .FailIfIdleAsync(job, JobResult.Of([], job, []), JobDeadline.IdleMax, CancellationToken.None);
+
+        Assert.Null(failure);
+        Assert.Single(_world.Api.All<V1Job>());
     }
 
     public void Dispose() => _world.Dispose();
