@@ -67,8 +67,11 @@ internal sealed class ClusterRow(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot
 
     private static IEnumerable<(string, string)> FindWarnings(V1KvCluster cluster, IReadOnlyList<V1KvSnapshot> all)
     {
-        if (all.MaxBy(each => each.CreationTimestamp()) is { Status.Phase: SnapshotReport.Failed } failed)
-            yield return ("Snapshot failed", failed.Status.Message ?? "");
+        V1KvSnapshot? newest = all.MaxBy(each => each.CreationTimestamp());
+        if (newest is { Status.Phase: SnapshotReport.Failed })
+            yield return ("Snapshot failed", newest.Status.Message ?? "");
+        else if (newest is not null && SnapshotReport.IsUnconfirmed(newest))
+            yield return ("Snapshot unconfirmed", newest.Status.Message ?? "");
         foreach ((string type, string status, string label) in Standing)
         {
             if (ClusterStates.ConditionOf(cluster, type) is { } condition && condition.Status == status &&

@@ -37,6 +37,8 @@ internal sealed class SnapshotTable(string id, string cluster, IReadOnlyList<V1K
         string phase = status.Phase ?? SnapshotReport.Pending;
         Markup shownPhase = phase switch
         {
+            _ when SnapshotReport.IsUnconfirmed(snapshot) =>
+                DisplayFormat.YesOrNo(false, "", SnapshotReport.Unconfirmed),
             SnapshotReport.Done => DisplayFormat.YesOrNo(true, phase, ""),
             SnapshotReport.Failed => DisplayFormat.YesOrNo(false, "", phase),
             _ => Markup.Of($"<strong>{phase}</strong>"),

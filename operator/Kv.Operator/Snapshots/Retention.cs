@@ -7,7 +7,7 @@ namespace Kv.Operator.Snapshots;
 /// newest verified snapshot, locked ones and all unfinished ones are always kept. The last three failed snapshots are
 /// kept for diagnosis. Only a proven snapshot of a regular run pushes older ones out.
 ///
-/// An unconfirmed snapshot expires like a verified one. Its run is repeated, so their number is limited too.
+/// An unconfirmed snapshot expires like a verified one. Newer unconfirmed ones also count towards keepLast for it.
 /// </summary>
 public static class Retention
 {
@@ -21,18 +21,19 @@ public static class Retention
             .. snapshots.Where(each => SnapshotReport.IsOver(each) && each.DeletionTimestamp() is null)
                 .OrderByDescending(TimeOf).ThenByDescending(each => each.Name(), StringComparer.Ordinal),
         ];
-        bool IsUnlocked(V1KvSnapshot each) => !(each.Status.LockedUntil >= now.UtcDateTime);
-        IEnumerable<V1KvSnapshot> failed = over.Where(each => !IsWhole(each)).Skip(FailedMax);
-        IEnumerable<V1KvSnapshot> surplus = over.Where(SnapshotReport.IsUnconfirmed)
-            .Skip(Math.Max(FailedMax, retention?.KeepLast ?? 0)).Where(IsUnlocked);
+        IEnumerable<V1KvSnapshot> failed = over.Where(each => !SnapshotReport.IsWhole(each)).Skip(FailedMax);
         if (retention is null or { KeepLast: null, KeepFor: null })
-            return [.. failed, .. surplus];
+            return [.. failed];
 
         DateTime? oldest = DurationText.Parse(retention.KeepFor) is { } span ? (now - span).UtcDateTime : null;
         V1KvSnapshot? lastKept = Counted(over).ElementAtOrDefault(Math.Max(1, retention.KeepLast ?? 1) - 1);
-        IEnumerable<V1KvSnapshot> aged = over.SkipWhile(each => each != lastKept).Skip(1).Where(IsWhole)
-            .Where(each => (oldest is null || TimeOf(each) < oldest) && IsUnlocked(each));
-        return [.. failed, .. aged.Union(surplus)];
+        IEnumerable<V1KvSnapshot> aged =
+            over.SkipWhile(each => each != lastKept).Skip(1).Where(SnapshotReport.IsWhole);
+        IEnumerable<V1KvSnapshot> surplus =
+            over.Where(SnapshotReport.IsUnconfirmed).Skip(Math.Max(FailedMax, retention.KeepLast ?? 0));
+        return [.. failed, .. aged.Union(surplus).Where(each => !IsKeptByTime(each))];
+
+        bool IsKeptByTime(V1KvSnapshot each) => TimeOf(each) >= oldest || each.Status.LockedUntil >= now.UtcDateTime;
     }
 
     /// <summary>When a successful snapshot will expire if the coming runs succeed; null if they are too few, or
@@ -59,9 +60,6 @@ public static class Retention
     public static DateTime TimeOf(V1KvSnapshot snapshot) => snapshot.Status?.Restored == true
         ? new[] { snapshot.Status.CompletedAt ?? DateTime.UnixEpoch, snapshot.CreationTimestamp() }.Min()!.Value
         : snapshot.Status?.CompletedAt ?? snapshot.CreationTimestamp() ?? DateTime.UnixEpoch;
-
-    private static bool IsWhole(V1KvSnapshot snapshot) =>
-        SnapshotReport.IsGood(snapshot) || SnapshotReport.IsUnconfirmed(snapshot);
 
     /// <summary>A change of the settings repeats a copy. Only the first copy of each snapshot counts.</summary>
     private static IEnumerable<V1KvSnapshot> Counted(IEnumerable<V1KvSnapshot> snapshots) => snapshots

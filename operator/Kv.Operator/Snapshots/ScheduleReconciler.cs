@@ -94,7 +94,7 @@ public sealed class ScheduleReconciler(
         V1KvSnapshot[] due =
         [
             .. plan.Expired.Concat(copies.Expired).Except(spared)
-                .Where(each => !SnapshotReport.IsGood(each) || SnapshotLineage.FindDoubt(each, layout) is null)
+                .Where(each => !SnapshotReport.IsWhole(each) || SnapshotLineage.FindDoubt(each, layout) is null)
                 .Where(each => !copies.Originals.Contains(each.Name()))
                 .Where(each => each.Name() != cluster.Status?.Hibernation?.Snapshot),
         ];

@@ -41,7 +41,7 @@ internal static class SnapshotLineage
             return $"the KvSnapshot is a copy from the namespace {origin}";
         if (snapshot.Status?.Restored != true)
             return null;
-        if (!SnapshotReport.IsGood(snapshot))
+        if (!SnapshotReport.IsWhole(snapshot))
             return "the KvSnapshot was restored, and its file is not verified";
         return IsOf(snapshot, layout) && SnapshotJob.ReadyMembers(layout.Cluster).Count > 0
             ? null

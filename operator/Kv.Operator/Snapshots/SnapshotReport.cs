@@ -40,6 +40,8 @@ public static class SnapshotReport
     /// <summary>Whether the snapshot's file is whole, but its hash could not be compared with a member's.</summary>
     public static bool IsUnconfirmed(V1KvSnapshot snapshot) => snapshot.Status is { Phase: Done, Verified: false };
 
+    public static bool IsWhole(V1KvSnapshot snapshot) => IsGood(snapshot) || IsUnconfirmed(snapshot);
+
     /// <summary>Whether a Job has verified the file for this very object. A restored status may be outdated or made
     /// up.</summary>
     public static bool IsProven(V1KvSnapshot snapshot) =>

@@ -186,6 +186,23 @@ public sealed class ArchiveLossTests
         Assert.Contains("has come back without its data", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_a_confirmed_base_lets_retention_delete_an_older_one(bool areConfirmed)
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Options =
+            world.Options with { KeepFor = TimeSpan.FromMinutes(1), BaseInterval = TimeSpan.FromSeconds(20) };
+        await world.CatchUpAsync();
+        string first = world.Progress!.Bases[0].Name;
+
+        world.Cluster.ConfirmsSnapshots = areConfirmed;
+        await WriteAsync(world, rounds: 30);
+
+        Assert.Equal(!areConfirmed, world.Store.Keys.Any(key => key.Contains(first, StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task Retention_keeps_what_precedes_a_base_that_does_not_read_back()
     {

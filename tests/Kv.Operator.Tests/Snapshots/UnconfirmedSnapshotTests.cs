@@ -56,6 +56,21 @@ public sealed class UnconfirmedSnapshotTests : IDisposable
         Assert.Equal(_world.Written[^1], Assert.Single(_world.Kept.Keys));
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData("1d")]
+    public async Task None_is_deleted_without_a_retention_or_within_its_time(string? keepFor)
+    {
+        _world.Confirms = false;
+        _world.Schedule(keepLast: 1);
+        _world.Api.Change<V1KvCluster>("demo", each => each.Spec.Snapshots!.Retention = new() { KeepFor = keepFor });
+
+        await _world.HoursAsync(6);
+
+        Assert.InRange(_world.Kept.Count, 6, 24);
+        Assert.Equivalent(_world.Written, _world.Kept.Keys, strict: true);
+    }
+
     [Fact]
     public async Task The_schedule_tries_again_before_its_next_run()
     {

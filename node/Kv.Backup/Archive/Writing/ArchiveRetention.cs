@@ -35,7 +35,10 @@ internal sealed class ArchiveRetention(ArchiveFolder folder, ArchiverOptions opt
         void Keep() =>
             keeping([.. whole.Where(each => each.Timeline == current.Id && !_damaged.Contains(each.Name))]);
         Keep();
-        BaseRecord? start = await FindStartAsync(line, old.Intersect(whole), cancellationToken);
+
+        // An unconfirmed base may have wrong data, so the log from a confirmed one must stay.
+        IEnumerable<BaseRecord> candidates = old.Intersect(whole).Where(each => !each.IsUnconfirmed);
+        BaseRecord? start = await FindStartAsync(line, candidates, cancellationToken);
         whole.RemoveRange(0, start is null ? 0 : whole.IndexOf(start));
         Keep();
         foreach (Timeline timeline in line)
