@@ -5,7 +5,6 @@ using Kv.Node.Tests.Store;
 using Kv.Raft;
 using Kv.Replication;
 using Kv.Store;
-using Kv.Testing;
 using Kv.Testing.Members;
 
 namespace Kv.Node.Tests.Aged;

@@ -1,6 +1,6 @@
 using Kv.Operator.Members;
 using Kv.Operator.Observing;
-using Kv.Operator.Tests.Charts;
+using Kv.Operator.Tests.Programs;
 using Kv.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
