@@ -28,8 +28,12 @@ public sealed class ReplayStore : IDisposable
     /// <param name="clusterId">The ID of the archived cluster, because some passwords are salted with it.</param>
     public ReplayStore(IDisk disk, string path, ulong clusterId, long batchBytes = 8 << 20)
     {
-        var backend = Backend.Open(
-            disk, path, new() { CommitLane = new Lane(BeginCommit), BatchBytesMax = batchBytes, Pages = PageOptions });
+        var backend = Backend.Open(disk, path, new BackendOptions
+        {
+            CommitLane = new Lane(BeginCommit),
+            BatchBytesMax = batchBytes,
+            Pages = SnapshotRestore.PageOptions,
+        });
         try
         {
             var leases = new LeaseStore(backend, ttlMin: 0);
@@ -50,10 +54,6 @@ public sealed class ReplayStore : IDisposable
 
         _applier = new Applier(Parts, clusterId, memberId: 0);
     }
-
-    /// <summary>As in a member, a quarter of the memory is left for the key index.</summary>
-    internal static PageFileOptions PageOptions =>
-        new() { CacheBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 * 3 };
 
     public StoreParts Parts { get; }
 

@@ -25,6 +25,10 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
     private readonly MemberFiles _files = new(options.DataDirectory, options.WalDirectory);
     private readonly ClusterMember[] _members = MemberIdentity.ToMembers(options.Members, options.Token);
 
+    /// <summary>As in a member, a quarter of the memory is left for the key index.</summary>
+    internal static PageFileOptions PageOptions =>
+        new() { CacheBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 * 3 };
+
     public void Run(string snapshot)
     {
         UserFile.RequireDatabase(disk, "open", snapshot);
@@ -120,10 +124,10 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
     private PageFile OpenPages()
     {
         VerifyReport report;
-        using (var read = PageFile.Open(disk, _files.PageFile, ReplayStore.PageOptions with { ReadOnly = true }))
+        using (var read = PageFile.Open(disk, _files.PageFile, PageOptions with { ReadOnly = true }))
             report = read.Verify();
         if (report.Faults is not [var fault, ..])
-            return PageFile.Open(disk, _files.PageFile, ReplayStore.PageOptions with { EarlierPass = report.Pass });
+            return PageFile.Open(disk, _files.PageFile, PageOptions with { EarlierPass = report.Pass });
         if (fault.Finding != PageFile.WrongRows)
             throw new CorruptDataException($"{_files.PageFile}, page {fault.Page}", fault.Finding);
         throw new CorruptDataException(
