@@ -1,11 +1,10 @@
 using Kv.Files;
 using Kv.Primitives;
 using Kv.Replication;
-using Kv.Server.Corruption;
 using Kv.Store;
 using Microsoft.Extensions.Logging;
 
-namespace Kv.Server.Maintenance;
+namespace Kv.Server.Corruption;
 
 /// <summary>Watches the free space for as long as the member has <see cref="RepairLeftovers"/>.</summary>
 internal sealed partial class LeftoverMonitor(IDisk disk, MemberFiles files, ILogger log)
