@@ -15,9 +15,7 @@ public sealed class KeySpace(LoadOptions options)
     private readonly string _suffix = options.HasOwnPrefixes ? "/k" : "";
     private long _next;
 
-    public ByteString Value => options.ValueSpread == 0
-        ? _value
-        : UnsafeByteOperations.UnsafeWrap(_value.Memory[..^Random.Shared.Next(options.ValueSpread + 1)]);
+    public ByteString Value => _value;
 
     /// <summary>The range that covers all keys.</summary>
     public static (ByteString Start, ByteString End) All =>
@@ -29,6 +27,10 @@ public sealed class KeySpace(LoadOptions options)
     /// <summary>The next key number, sequential or random.</summary>
     public long Next(Random random) =>
         options.Sequential ? (Interlocked.Increment(ref _next) - 1) % options.Keys : random.Next(options.Keys);
+
+    public ByteString NextValue(Random random) => options.ValueSpread == 0
+        ? _value
+        : UnsafeByteOperations.UnsafeWrap(_value.Memory[..^random.Next(options.ValueSpread + 1)]);
 
     private static ByteString Letters(int length, int seed)
     {

@@ -35,8 +35,8 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
 
     public Task<RunResult> MixedAsync() => new LoadRun(options).RunAsync("mixed", MixedOneAsync);
 
-    public static byte[] PutMessage(KeySpace keys, long key) =>
-        new PutRequest { Key = keys.Key(key), Value = keys.Value }.ToByteArray();
+    public static byte[] PutMessage(KeySpace keys, long key, ByteString? value = null) =>
+        new PutRequest { Key = keys.Key(key), Value = value ?? keys.Value }.ToByteArray();
 
     public static byte[] RangeMessage(LoadOptions options, KeySpace keys, long key) => new RangeRequest
     {
@@ -47,7 +47,7 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
     }.ToByteArray();
 
     private Task<byte[]> PutOneAsync(int client, Random random) =>
-        CallAsync(Put, client, PutMessage(_keys, _keys.Next(random)));
+        CallAsync(Put, client, PutMessage(_keys, _keys.Next(random), _keys.NextValue(random)));
 
     private Task<byte[]> RangeOneAsync(int client, Random random)
     {
@@ -65,7 +65,7 @@ public sealed class KvLoads(LoadOptions options, Connections connections)
             long key = options.Sequential
                 ? _keys.Next(random)
                 : (random.Next(options.Keys / options.Span) * options.Span) + index;
-            var put = new PutRequest { Key = _keys.Key(key % options.Keys), Value = _keys.Value };
+            var put = new PutRequest { Key = _keys.Key(key % options.Keys), Value = _keys.NextValue(random) };
             txn.Success.Add(new RequestOp { RequestPut = put });
         }
 
