@@ -92,7 +92,8 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
             .ThenBy(each => each.Name(), StringComparer.Ordinal)
             .LastOrDefault();
         return last?.Status is { Phase: SnapshotReport.Pending or SnapshotReport.Failed, Message.Length: > 0 }
-            or { Phase: SnapshotReport.Running, JobProblem: not null } or { Phase: SnapshotReport.Done, Verified: false }
+            or { Phase: SnapshotReport.Running, JobProblem: not null }
+            or { Phase: SnapshotReport.Done, Verified: false }
             ? $" The KvSnapshot {last.Name()} is in phase {last.Status.Phase}: {last.Status.Message}"
             : "";
     }

@@ -10,9 +10,9 @@ namespace Kv.Operator.Tests.Delivery;
 
 public sealed class ProductionValuesTests : IDisposable
 {
-    internal const string Bucket = "spec.snapshots.destination.s3.bucket=backups";
+    private const string Bucket = "spec.snapshots.destination.s3.bucket=backups";
 
-    internal static readonly string Key =
+    private static readonly string Key =
         $"spec.snapshots.destination.encryption.recipients={{age1{new string('q', 58)}}}";
 
     private static readonly string Values = Path.Combine(ChartFiles.Cluster, "values-production.yaml");

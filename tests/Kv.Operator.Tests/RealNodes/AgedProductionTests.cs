@@ -6,7 +6,6 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
 using Kv.Operator.Api;
 using Kv.Operator.Tests.Charts;
-using Kv.Operator.Tests.Delivery;
 using Kv.Operator.Tests.Docs;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Scenarios;
@@ -105,7 +104,7 @@ public sealed class AgedProductionTests(ITestOutputHelper output) : RealNodeTest
         await KubectlAsync("delete", $"pvc/data-{lost}", $"pod/{lost}", "--wait=false");
         await cluster.UntilAsync($"replace {lost}", now => now.Status.Members!.All(m => m.Name != lost), Patience);
 
-        // A join that was given up would have used another number.
+        // An aborted join would have used another number.
         Assert.Equal(before.NextMember + 1, (await UntilSoundAsync(cluster, "repaired")).Status.NextMember);
     }
 

@@ -46,7 +46,7 @@ public sealed class RestoreWayBackTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_slow_switch_is_given_up_only_if_the_new_member_makes_no_progress(bool isAdvancing)
+    public async Task A_slow_switch_is_aborted_only_if_the_new_member_makes_no_progress(bool isAdvancing)
     {
         using Harness world = await FailingSwitchAsync();
         RepairTests.Start(world, "demo-3", new StartStatus(StartPhase.Opening, Bytes: 1, isAdvancing));

@@ -1,8 +1,7 @@
-using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Sandbox;
 
-namespace Kv.Operator.Tests.Delivery;
+namespace Kv.Operator.Tests.Charts;
 
 /// <summary>Upgrades a release whose cluster may have a larger quota than its values say.</summary>
 public sealed class QuotaUpgradeTests(ApiServerFixture api) : IClassFixture<ApiServerFixture>

@@ -5,11 +5,10 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
-using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
 using Kv.Operator.Tests.Reconciling;
 
-namespace Kv.Operator.Tests.Delivery;
+namespace Kv.Operator.Tests.Charts;
 
 /// <summary>Compares docs/reference/sizing.md with the chart's values files and with the operator's warnings.</summary>
 public sealed class SizingTests : IDisposable
@@ -73,8 +72,10 @@ public sealed class SizingTests : IDisposable
 
     internal static async Task<V1KvCluster> RenderAsync(Helm helm, string file, params string[] flags)
     {
-        string[] required =
-            file == Production ? ["--set", ProductionValuesTests.Bucket, "--set", ProductionValuesTests.Key] : [];
+        const string Set = "--set=spec.snapshots.destination";
+        string[] required = file == Production
+            ? [$"{Set}.s3.bucket=backups", $"{Set}.encryption.recipients={{age1{new string('q', 58)}}}"]
+            : [];
         JsonObject rendered = Assert.Single(await helm.RenderAsync(
             ChartFiles.Cluster, ["--values", Path.Combine(ChartFiles.Cluster, file), .. required, .. flags]));
         return KubernetesJson.Deserialize<V1KvCluster>(rendered.ToJsonString());
