@@ -17,7 +17,7 @@ public sealed class QuotaUpgradeTests(ApiServerFixture api) : IClassFixture<ApiS
         string space = $"--namespace={await api.NamespaceAsync()}";
         using var helm = new Helm(api.Kubectl.Kubeconfig);
         string[] release =
-            ["demo", ChartFiles.Cluster, space, "-f", $"{ChartFiles.Cluster}/{SizingTests.ControlPlane}"];
+            ["demo", ChartFiles.Cluster, space, "-f", $"{ChartFiles.Cluster}/{ValuesFiles.ControlPlane}"];
         await helm.RunAsync(["install", .. release, "--set", "spec.storage.size=10Gi"]);
         await api.Kubectl.RunAsync("patch", "kvc/demo", space, part, "--type=merge", "-p", patch);
 

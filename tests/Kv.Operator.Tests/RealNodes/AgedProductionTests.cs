@@ -67,7 +67,7 @@ public sealed class AgedProductionTests(ITestOutputHelper output) : RealNodeTest
     private async Task<ScenarioCluster> InstallAsync(MinioBucket minio)
     {
         using var helm = new Helm();
-        KvClusterSpec spec = (await SizingTests.RenderAsync(helm, SizingTests.Production)).Spec;
+        KvClusterSpec spec = (await ValuesFiles.RenderAsync(helm, ValuesFiles.Production)).Spec;
         (spec.Storage.Size, spec.Storage.Quota) = (ScaledDown(spec.Storage.Size), ScaledDown(spec.Storage.Quota!));
         V1ResourceRequirements resources = spec.Resources!;
         resources.Limits["memory"] = ScaledDown($"{resources.Limits["memory"]}");

@@ -1,21 +1,17 @@
-using System.Text.Json.Nodes;
 using k8s.Models;
 using Kv.Kubernetes.Entities;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Operator.Tests.Charts;
 using Kv.Operator.Tests.Programs;
-using Kv.Operator.Tests.Reconciling;
+using static Kv.Operator.Tests.Charts.ValuesFiles;
 
-namespace Kv.Operator.Tests.Charts;
+namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Compares docs/reference/sizing.md with the chart's values files and with the operator's warnings.</summary>
 public sealed class SizingTests : IDisposable
 {
-    internal const string Production = "values-production.yaml";
-    internal const string ControlPlane = "values-control-plane.yaml";
-
     private readonly Helm _helm = new();
 
     [Fact]
@@ -69,17 +65,6 @@ public sealed class SizingTests : IDisposable
     }
 
     public void Dispose() => _helm.Dispose();
-
-    internal static async Task<V1KvCluster> RenderAsync(Helm helm, string file, params string[] flags)
-    {
-        const string Set = "--set=spec.snapshots.destination";
-        string[] required = file == Production
-            ? [$"{Set}.s3.bucket=backups", $"{Set}.encryption.recipients={{age1{new string('q', 58)}}}"]
-            : [];
-        JsonObject rendered = Assert.Single(await helm.RenderAsync(
-            ChartFiles.Cluster, ["--values", Path.Combine(ChartFiles.Cluster, file), .. required, .. flags]));
-        return KubernetesJson.Deserialize<V1KvCluster>(rendered.ToJsonString());
-    }
 
     private static long BytesOf(string quantity) => new ExactQuantity(quantity).RoundUp();
 
