@@ -77,7 +77,8 @@ internal sealed class CorruptionMonitor(
             left = period;
         }
 
-        if (initial is { Vote.HasDifference: true } || member.Marks.IsCopy)
+        bool hasDiffered = initial is { Vote.HasDifference: true };
+        if (hasDiffered || member.Marks.IsCopy)
             left = Look;
         ((int, bool) seen, TimeSpan retry) = ((0, false), Look);
         while (true)
@@ -90,8 +91,11 @@ internal sealed class CorruptionMonitor(
             if (left > TimeSpan.Zero)
                 continue;
 
+            // Reading the files is the scrubber's job, unless damage in one could explain a difference or an alarm.
+            HashSource source = hasDiffered || member.Store.Alarms.IsCorrupt ? HashSource.File : HashSource.Memory;
             long start = time.GetTimestamp();
-            HashVote vote = await CompareCurrentAsync(HashSource.Memory, stop); // the scrubber reads the file
+            HashVote vote = await CompareCurrentAsync(source, stop);
+            hasDiffered = vote.HasDifference;
             bool isDone = vote.IsPassed && !member.Marks.IsCopy;
             long rest = Math.Max(2 * retry.Ticks, RestFactor * time.GetElapsedTime(start).Ticks);
             retry = isDone ? Look : TimeSpan.FromTicks(Math.Min(rest, RetryMax.Ticks));

@@ -18,8 +18,9 @@ internal static class InitialCorruptionCheck
         CorruptionLog.StartingInitialCheck(log, self, timeout);
         KvError error = member.Store.Kv.HashKv(0, out KeyValueHash own);
         Invariant.Require(error == KvError.None);
-        HashComparison comparison =
-            await peers.CompareAsync(own, HashSource.Memory, isPatient: false, cancellationToken);
+
+        // The start has just verified this member's file. A peer's pass over its own ends with the timeout.
+        HashComparison comparison = await peers.CompareAsync(own, HashSource.File, isPatient: false, cancellationToken);
         foreach (HashReply reply in comparison.Replies)
             Tell(self, own, reply, log);
         if (!comparison.Vote.HasDifference)

@@ -54,6 +54,25 @@ public sealed class SelfRepairTests
         Assert.DoesNotContain("repairing the database", cluster.Nodes["m3"].Output, StringComparison.Ordinal);
     }
 
+    /// <summary>An etcd leader raises such an alarm, and does not ask the member to check itself.</summary>
+    [Fact]
+    public async Task An_alarm_makes_a_member_read_its_file()
+    {
+        await using TestCluster cluster = await StartAsync("ours ours ours", "--data-check-time=0");
+        var alarm = new AlarmRequest
+        {
+            Action = AlarmRequest.Types.AlarmAction.Activate,
+            Alarm = AlarmType.Corrupt,
+            MemberID = await cluster.IdOfAsync("m2"),
+        };
+        cluster.ChangeOnDisk("m2", True, False);
+
+        await cluster.AskAsync<AlarmResponse>("m1", "Maintenance/Alarm", alarm);
+
+        await MustSayAsync(cluster.Nodes["m2"], "repaired the database");
+        Assert.True(Holds(cluster, "m2", "db", True));
+    }
+
     [Fact]
     public async Task A_majority_with_the_same_damage_does_not_outvote_the_sound_member()
     {
