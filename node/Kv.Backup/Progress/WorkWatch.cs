@@ -1,4 +1,3 @@
-using System.Globalization;
 using Kv.Files;
 using Kv.Primitives;
 
@@ -29,7 +28,7 @@ public sealed class WorkWatch(TextWriter log, TimeProvider clock)
     private readonly long[] _counts = new long[UnitNames.Length];
 
     /// <summary>A database is read through a mapping, so only the kernel can count that progress.</summary>
-    internal Func<long> DiskBytes { get; init; } = ReadDiskBytes;
+    internal Func<long> DiskBytes { get; init; } = ProcessReads.CountBytes;
 
     /// <exception cref="CommandFailedException">The work is stuck. It is cancelled, but is not awaited, because a hung
     /// volume blocks its thread.</exception>
@@ -62,21 +61,6 @@ public sealed class WorkWatch(TextWriter log, TimeProvider clock)
     {
         if (Current.Value is { } watch)
             Interlocked.Add(ref watch._counts[(int)unit], count);
-    }
-
-    private static long ReadDiskBytes()
-    {
-        const string Name = "read_bytes:";
-        try
-        {
-            string? line = UserFile.ReadText("/proc/self/io").Split('\n')
-                .FirstOrDefault(each => each.StartsWith(Name, StringComparison.Ordinal));
-            return long.TryParse(line?[Name.Length..], CultureInfo.InvariantCulture, out long bytes) ? bytes : 0;
-        }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
-        {
-            return 0; // Some kernels do not count reads.
-        }
     }
 
     private string Describe()

@@ -35,7 +35,7 @@ public sealed class DeletionLoader(Bucket bucket)
         if (isRequested || leaf.Value >= bucket.State.Meta.HighWater)
             return;
         _requested.Add(leaf);
-        BeginReading(leaf, pages: 1);
+        ReadAhead.Load(bucket.State, (long)leaf.Value, count: 1);
     }
 
     /// <summary>Waits until a key's leaf is in memory. A missing key is left for the commit to report.</summary>
@@ -43,7 +43,7 @@ public sealed class DeletionLoader(Bucket bucket)
     {
         // Only its first page tells how long a leaf is.
         foreach (PageId requested in _requested)
-            BeginReading(requested, bucket.State.GetPage(requested).PageCount);
+            ReadAhead.Load(bucket.State, (long)requested.Value, bucket.State.GetPage(requested).PageCount);
         _requested.Clear();
 
         if (_leaf is { } last && TryDeduct(last, key))
@@ -82,11 +82,5 @@ public sealed class DeletionLoader(Bucket bucket)
         ReadAhead.OnValue(bucket.State, new ReadOnlySpan<byte>(leaf.Start, (int)Math.Min(leaf.Bytes, int.MaxValue)));
         for (ulong offset = 0; offset < leaf.Bytes; offset += (ulong)Environment.SystemPageSize)
             _ = Volatile.Read(ref leaf.Start[offset]);
-    }
-
-    private void BeginReading(PageId first, long pages)
-    {
-        int pageSize = bucket.State.Meta.PageSize;
-        bucket.State.View.Load((long)first.Value * pageSize, pages * pageSize);
     }
 }

@@ -100,7 +100,7 @@ internal sealed class FilePass
     private void Survey(PageId page, Tree tree, int depth)
     {
         if (page.Value < _state.Meta.HighWater)
-            _state.View.Load((long)page.Value * _state.Meta.PageSize, _state.Meta.PageSize);
+            ReadAhead.Load(_state, (long)page.Value, count: 1);
         _surveying.Push((page, tree, depth));
     }
 

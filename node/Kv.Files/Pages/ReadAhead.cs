@@ -21,6 +21,10 @@ internal unsafe struct ReadAhead
     // The count of passed pages at the end of the current window.
     private long _windowEnd;
 
+    /// <summary>Begins to read a run of pages.</summary>
+    public static void Load(CommittedState state, long page, long count) =>
+        state.View.Load(page * state.Meta.PageSize, count * state.Meta.PageSize);
+
     /// <summary>Loads a large value in a few reads, instead of one for each page.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void OnValue(CommittedState state, ReadOnlySpan<byte> value)
@@ -94,9 +98,6 @@ internal unsafe struct ReadAhead
 
     private static long ChildOf(CommittedState state, in Page branch, int index) =>
         branch.Child(index).Value < state.Meta.HighWater ? (long)branch.Child(index).Value : 0;
-
-    private static void Load(CommittedState state, long page, long count) =>
-        state.View.Load(page * state.Meta.PageSize, count * state.Meta.PageSize);
 
     private void OpenWindow(CommittedState state, in Page branch, int index, int leafPages)
     {

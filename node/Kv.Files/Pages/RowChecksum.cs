@@ -40,8 +40,8 @@ public static class RowChecksum
         }
     }
 
-    /// <summary>Continues a <see cref="Crc32C"/> with the key and value of a row, of which only the term and the
-    /// lengths are known. That works because a term is a CRC of the same bytes, and its mixing can be undone.</summary>
+    /// <summary>Adds a row's key and value to a <see cref="Crc32C"/> without reading them. The row's term and lengths
+    /// are enough, because a term is a CRC of the same bytes, and its mixing can be undone.</summary>
     public static uint AppendRow(uint crc, uint seed, uint term, int keyBytes, int valueBytes)
     {
         unchecked

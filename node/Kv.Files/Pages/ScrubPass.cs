@@ -31,14 +31,17 @@ internal sealed class ScrubPass(Meta meta)
 
     public bool IsAllTaken => _nextPage == meta.HighWater;
 
-    /// <summary>Checks a leaf, and returns its share of the checksum.</summary>
-    public static uint Check(CommittedState state, UnreadLeaves bucket, PageId id)
+    /// <summary>Checks the pages that the survey left unread, and returns their share of the checksum.</summary>
+    public static uint Check(CommittedState state, IReadOnlyList<ScrubPage> pages)
     {
-        Page leaf = state.GetPage(id);
-        if (!leaf.IsLeaf)
-            state.ThrowCorrupt(leaf.Id, "a branch page is in the place of a leaf");
-        PageCheck.RequireOrder(state, bucket.RootIn(state), leaf);
-        return PageCheck.SumRows(leaf, bucket.Seed);
+        uint sum = 0;
+        foreach ((PageId id, UnreadLeaves? bucket) in pages)
+        {
+            if (bucket is not null)
+                sum = unchecked(sum + CheckLeaf(state, bucket, id));
+        }
+
+        return sum;
     }
 
     /// <summary>Marks the next pages as read. Call between commits, and read them from the current one.</summary>
@@ -80,14 +83,7 @@ internal sealed class ScrubPass(Meta meta)
             _freedDuringSurvey = null;
         }
 
-        uint sum = pass.Sum;
-        foreach ((PageId id, UnreadLeaves? bucket) in freed)
-        {
-            if (bucket is not null)
-                sum = unchecked(sum + Check(state, bucket, id));
-        }
-
-        return sum;
+        return unchecked(pass.Sum + Check(state, freed));
     }
 
     /// <summary>Call it for each commit. The freed pages are in memory, because the commit has just copied them.
@@ -123,12 +119,21 @@ internal sealed class ScrubPass(Meta meta)
         }
     }
 
+    private static uint CheckLeaf(CommittedState state, UnreadLeaves bucket, PageId id)
+    {
+        Page leaf = state.GetPage(id);
+        if (!leaf.IsLeaf)
+            state.ThrowCorrupt(leaf.Id, "a branch page is in the place of a leaf");
+        PageCheck.RequireOrder(state, bucket.RootIn(state), leaf);
+        return PageCheck.SumRows(leaf, bucket.Seed);
+    }
+
     private void AddFreed(CommittedState before, FreedRun run)
     {
         if (_freedDuringSurvey is not null)
             _freedDuringSurvey.Add(run.Start);
         else if (TakePage(run.Start) is { } bucket)
-            _sum = unchecked(_sum + Check(before, bucket, run.Start));
+            _sum = unchecked(_sum + CheckLeaf(before, bucket, run.Start));
     }
 
     private void NoteSurveyed(Page page, bool isInline)

@@ -45,13 +45,6 @@ public sealed class ScrubStep
     private uint Check(CommittedState state, ScrubSlice slice)
     {
         _disk.Compare(slice);
-        uint sum = 0;
-        foreach ((PageId id, UnreadLeaves? bucket) in slice.Pages)
-        {
-            if (bucket is not null)
-                sum = unchecked(sum + ScrubPass.Check(state, bucket, id));
-        }
-
-        return sum;
+        return ScrubPass.Check(state, slice.Pages);
     }
 }

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Kv.Server.Corruption;
 
 /// <summary>The phase and progress of a member's start, including any repair. Thread-safe.</summary>
@@ -17,22 +15,6 @@ internal sealed class StartProgress(TimeProvider time, Func<long> readBytes)
     private long _bytes;
     private long _readBefore = readBytes();
     private long _advancedAt = time.GetTimestamp();
-
-    /// <summary>The kernel's count, which includes page faults in the mapped database. 0 if it has none.</summary>
-    public static long ReadBytesOfProcess()
-    {
-        const string Name = "read_bytes:";
-        try
-        {
-            string? line = File.ReadLines("/proc/self/io")
-                .FirstOrDefault(each => each.StartsWith(Name, StringComparison.Ordinal));
-            return long.TryParse(line?[Name.Length..], CultureInfo.InvariantCulture, out long bytes) ? bytes : 0;
-        }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
-        {
-            return 0;
-        }
-    }
 
     public void Enter(StartPhase phase)
     {

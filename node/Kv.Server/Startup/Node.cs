@@ -55,7 +55,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
     private readonly PlainHttpServers _plainServers = new(TimerLane.Shared, log);
     private readonly PortQuotas _quotas = PortQuotas.ForProcess(log);
     private readonly NodeTls _tls = NodeTls.Load(configuration, TimeProvider.System, log);
-    private readonly MetricsPort _metricsPort = new(new(TimeProvider.System, StartProgress.ReadBytesOfProcess));
+    private readonly MetricsPort _metricsPort = new(new(TimeProvider.System, ProcessReads.CountBytes));
     private IReadOnlyList<GrpcMethod> _methods = [];
     private DamageHandler? _damage;
     private int _exitCode = ExitFailed;
