@@ -23,12 +23,6 @@ internal sealed class DefragmentationWalk(
 
     public int MovedPages { get; private set; }
 
-    /// <summary>The length of the longest page run in the zone that did not fit into any free run; 0 if all fitted.
-    /// </summary>
-    public int LongestStuck { get; private set; }
-
-    public long StuckPages { get; private set; }
-
     /// <summary>Returns the position at which the next step resumes, or null if the walk is complete.</summary>
     public List<byte[]>? Run(List<byte[]> resume)
     {
@@ -78,7 +72,7 @@ internal sealed class DefragmentationWalk(
             }
 
             var child = page.Child(index);
-            if (zone.Contains(child))
+            if (zone.Goal == DefragmentationGoal.ClearEnd && zone.Contains(child))
                 ahead.OnChild(transaction.State, page, index, transaction.State.GetPage(child));
             Consider(place.Bucket.Tree, key, depth + 1, child);
             if (isAboveLeaves && !place.HasBuckets)
@@ -139,14 +133,8 @@ internal sealed class DefragmentationWalk(
 
         int count = transaction.State.GetPage(id).PageCount;
         _reads++;
-        if (count < zone.RunMin)
+        if (!TryChooseDestination(id, count, out var destination))
             return;
-        if (!TryChooseDestination(count, out var destination))
-        {
-            LongestStuck = Math.Max(LongestStuck, count);
-            StuckPages += count;
-            return;
-        }
 
         var node = tree.Unpack(key, depth);
         if (node.Page != id)
@@ -194,10 +182,10 @@ internal sealed class DefragmentationWalk(
         MovedPages += count;
     }
 
-    private bool TryChooseDestination(int count, out PageId destination)
+    private bool TryChooseDestination(PageId from, int count, out PageId destination)
     {
         if (zone.Goal == DefragmentationGoal.ClearEnd)
-            return transaction.TryAllocate(count, limit: zone.From, out destination);
+            return transaction.TryAllocate(count, limit: from.Value, out destination);
 
         // Grow the file if there is no other space. Clearing this range saves more than that costs.
         destination = transaction.Allocate(count);

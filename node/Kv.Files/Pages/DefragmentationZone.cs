@@ -1,18 +1,17 @@
 namespace Kv.Files.Pages;
 
-/// <summary>Selects the pages that a defragmentation round moves: runs of at least <paramref name="RunMin"/> pages that
-/// start between <paramref name="From"/> and <paramref name="To"/>.</summary>
-internal readonly record struct DefragmentationZone(DefragmentationGoal Goal, ulong From, ulong To, int RunMin)
+/// <summary>Selects the pages that a defragmentation round moves: runs that start between
+/// <paramref name="From"/> and <paramref name="To"/>.</summary>
+internal readonly record struct DefragmentationZone(DefragmentationGoal Goal, ulong From, ulong To)
 {
-    public static DefragmentationZone Thin => new(DefragmentationGoal.Repack, From: 0, To: 0, RunMin: 0);
+    public static DefragmentationZone Thin => new(DefragmentationGoal.Repack, From: 0, To: 0);
 
     public bool Contains(PageId page) => page.Value >= From && page.Value < To;
 
-    public static DefragmentationZone End(ulong from, int runMin) =>
-        new(DefragmentationGoal.ClearEnd, from, ulong.MaxValue, runMin);
+    public static DefragmentationZone End(ulong from) => new(DefragmentationGoal.ClearEnd, from, ulong.MaxValue);
 
     public static DefragmentationZone Stretch(PageId from, PageId to) =>
-        new(DefragmentationGoal.ClearStretch, from.Value, to.Value, RunMin: 1);
+        new(DefragmentationGoal.ClearStretch, from.Value, to.Value);
 }
 
 internal enum DefragmentationGoal

@@ -4,33 +4,42 @@ namespace Kv.Files.Pages;
 /// repacks sparse leaves, and later rounds move the pages beyond the target length. Vacated pages become free after two
 /// commits, once older readers have ended. The high water mark then drops, and the file is truncated when both meta
 /// pages record it.
-/// <para>A multi-page node needs consecutive free pages. If there are none, one round reserves and clears
-/// the emptiest range of the file, and the next round moves such nodes into it.</para>
+/// <para>A multi-page node needs consecutive free pages, and an aged file has few of those. A sweep then clears one
+/// stretch of the file after another. The nodes of each move into the gap behind it, which gathers the free pages.
+/// </para>
 /// <code>
-/// 1  |a|.|b|.|c|.|d|.|EEE|      E needs three consecutive pages
-/// 2  |a|.|. . . .|d|.|EEE|c|b|  c and b are moved away, to the end if necessary
-/// 3  |a|.|EEE|.|d|.|.....|c|b|
-/// 4  |a|b|EEE|c|d|              the file is truncated
+/// |a|.|BB|.|CC|.|DD|       no node fits a free page
+/// |a|......|CC|.|DD|BB|    the first stretch is cleared, to the end if necessary
+/// |a|CC|........|DD|BB|
+/// |a|CC|DD|BB|             the file is truncated
 /// </code></summary>
 internal sealed class Defragmenter(PageFile file)
 {
     // A file in use needs some free pages to write to.
     private const long SlackMin = 16;
     private const long SlackPart = 64;
-    private const int RoundsMax = 100;
-    private const int FruitlessRoundsMax = 3;
-    private const int StretchPagesMax = 4096;
+    private const int EndRoundsMax = 4;
+
+    // A sweep rewrites the file, so it must gain this much.
+    private const ulong SweepGainMin = 32;
+    private const ulong SweepGainPart = 32;
+
+    // The second one takes what was deleted behind the first.
+    private const int SweepsMax = 2;
+
+    // The file can grow by the first stretch, and each stretch costs a walk of the branches.
+    private const ulong StretchPagesMin = 64;
+    private const ulong StretchPagesMax = 4096;
+    private const ulong StretchPart = 64;
 
     private Phase _phase = Phase.Idle;
     private DefragmentationZone _zone;
     private readonly HashSet<byte[]> _nesting = new(KeyComparer.Instance);
     private List<byte[]> _resume = [];
     private ulong _roundEnd; // ID of the last commit when the round ended
-    private ulong _lowestEnd;
-    private int _rounds;
-    private int _fruitlessRounds;
-    private int _longestStuck;
-    private long _stuckPages;
+    private ulong _sweepEnd;
+    private int _sweeps;
+    private int _endRounds; // since the last sweep
 
     private enum Phase
     {
@@ -50,9 +59,7 @@ internal sealed class Defragmenter(PageFile file)
         {
             case Phase.Idle:
                 _nesting.Clear();
-                _rounds = 0;
-                _fruitlessRounds = 0;
-                _lowestEnd = HighWater;
+                (_sweeps, _endRounds) = (0, 0);
                 StartRound(DefragmentationZone.Thin);
                 return Going(0);
             case Phase.Moving:
@@ -68,32 +75,44 @@ internal sealed class Defragmenter(PageFile file)
     {
         ulong target = WantedEnd();
         Free.ClearExcludedRange();
-        if (HighWater <= target || _rounds == RoundsMax || _fruitlessRounds > FruitlessRoundsMax)
+        bool isSweeping = _zone.Goal == DefragmentationGoal.ClearStretch && _zone.To < Math.Min(_sweepEnd, HighWater);
+        bool isFarOff = HighWater > target + Math.Max(SweepGainMin, target / SweepGainPart);
+        if (HighWater <= target || _endRounds == EndRoundsMax)
         {
             _phase = Phase.Finishing;
-            return;
         }
-
-        bool isCleared = _zone.Goal == DefragmentationGoal.ClearStretch;
-        if (!isCleared && _longestStuck > 0 && TryChooseStretch(target, out var stretch))
+        else if (isSweeping)
         {
-            Free.ExcludeRange(stretch.From, stretch.To);
-            StartRound(stretch);
+            StartStretch(_zone.To);
+        }
+        else if (isFarOff && _endRounds > 0 && _sweeps < SweepsMax)
+        {
+            _sweeps++;
+            (_sweepEnd, _endRounds) = (HighWater, 0);
+            StartStretch(Free.EndOfDensePart(freeMax: (long)target / SlackPart / 2));
         }
         else
         {
-            // If a range was just cleared, use it only for multi-page runs.
-            StartRound(DefragmentationZone.End(target, runMin: isCleared ? 2 : 1));
+            _endRounds++;
+            StartRound(DefragmentationZone.End(target));
         }
+    }
+
+    private void StartStretch(ulong from)
+    {
+        from = Math.Clamp(from, PageLayout.FirstDataPage, HighWater);
+        while (Free.Contains(new PageId(from)))
+            from++;
+        ulong to = Math.Min(HighWater, from + Math.Clamp(HighWater / StretchPart, StretchPagesMin, StretchPagesMax));
+        Free.ExcludeRange(from, to);
+        ReadAhead.Load(file.Current, (long)from, (long)(to - from));
+        StartRound(DefragmentationZone.Stretch(new PageId(from), new PageId(to)));
     }
 
     private void StartRound(DefragmentationZone zone)
     {
         _zone = zone;
-        _rounds++;
         _resume = [];
-        _longestStuck = 0;
-        _stuckPages = 0;
         _phase = Phase.Moving;
     }
 
@@ -102,8 +121,6 @@ internal sealed class Defragmenter(PageFile file)
         using var transaction = file.BeginDefragmentation();
         var walk = new DefragmentationWalk(transaction, _zone, pagesMax, _nesting);
         var resume = walk.Run(_resume);
-        _longestStuck = Math.Max(_longestStuck, walk.LongestStuck);
-        _stuckPages += walk.StuckPages;
         if (walk.MovedPages > 0)
             transaction.Commit();
 
@@ -133,9 +150,6 @@ internal sealed class Defragmenter(PageFile file)
         if (!isSettled)
             return new DefragmentationStep(DefragmentationProgress.WaitingForReaders, 0, file.FileBytes);
 
-        bool isFruitful = HighWater < _lowestEnd;
-        _fruitlessRounds = isFruitful ? 0 : _fruitlessRounds + 1;
-        _lowestEnd = Math.Min(_lowestEnd, HighWater);
         ChooseRound();
         return Going(0);
     }
@@ -158,14 +172,6 @@ internal sealed class Defragmenter(PageFile file)
         _phase = Phase.Idle;
         var progress = isFreed ? DefragmentationProgress.Done : DefragmentationProgress.WaitingForReaders;
         return new DefragmentationStep(progress, 0, file.FileBytes);
-    }
-
-    private bool TryChooseStretch(ulong target, out DefragmentationZone stretch)
-    {
-        long width = Math.Clamp(_stuckPages, 2L * _longestStuck, Math.Max(StretchPagesMax, 2L * _longestStuck));
-        bool isFound = Free.TryFindEmptiest((int)Math.Min(width, (long)target), target, out var start, out var end);
-        stretch = DefragmentationZone.Stretch(start, end);
-        return isFound;
     }
 
     /// <summary>The target length in pages: the pages in use plus some slack.</summary>

@@ -91,31 +91,19 @@ internal sealed class FreePages
         _barredFrom = _barredTo = 0;
     }
 
-    /// <summary>Finds the range of about <paramref name="count"/> pages below <paramref name="limit"/> with the most
-    /// free pages. The search works on whole bitmap words. The result is trimmed to start at a free page, so it may be
-    /// slightly shorter.</summary>
-    public bool TryFindEmptiest(int count, ulong limit, out PageId start, out PageId end)
+    /// <summary>The end of the file's first part that has at most so many free pages, rounded down to a word of the
+    /// bitmap.</summary>
+    public ulong EndOfDensePart(long freeMax)
     {
-        int width = (count + BitsPerWord - 1) / BitsPerWord;
-        int words = (int)Math.Min((ulong)_words.Length, limit / BitsPerWord);
         long free = 0;
-        long most = 0;
-        int best = -1;
-        for (int word = 0; word < words; word++)
+        for (int word = 0; word < _words.Length; word++)
         {
             free += BitOperations.PopCount(_words[word]);
-            if (word >= width)
-                free -= BitOperations.PopCount(_words[word - width]);
-            if (word >= width - 1 && free > most)
-            {
-                most = free;
-                best = word - width + 1;
-            }
+            if (free > freeMax)
+                return (ulong)word * BitsPerWord;
         }
 
-        start = new PageId(best < 0 ? 0 : FindFree((ulong)best * BitsPerWord));
-        end = new PageId((ulong)(best + width) * BitsPerWord);
-        return best >= 0;
+        return End;
     }
 
     /// <summary>Allocates exactly these pages. Returns false if any of them is not free.</summary>

@@ -37,6 +37,33 @@ public sealed class DefragmentationTests
         Assert.InRange(DefragmentCounting(file), 0, 10);
     }
 
+    /// <summary>After some deletions among large values, most free runs are shorter than the leaves.</summary>
+    [Theory]
+    [InlineData(60_000_000, 16_000)]
+    [InlineData(3_000_000, 200_000)]
+    public void Scattered_free_pages_are_gathered_without_room_for_a_copy(int bytes, int valueBytesMax)
+    {
+        var random = new Random(1);
+        using var disk = new SimulatedDisk(random);
+        using var file = PageFile.Open(disk, TestFiles.Path, Options);
+        var model = new BucketModel();
+        Fill(file, model, random, bytes, valueBytesMax);
+        for (int compaction = 0; compaction < 5; compaction++)
+            DeleteAll(file, model, _ => random.Next(100) < 8);
+        (long before, long movedPages) = (file.FileBytes, 0);
+
+        for (var step = default(DefragmentationStep); step.Progress != DefragmentationProgress.Done;)
+        {
+            step = file.DefragmentSome(256);
+            movedPages += step.MovedPages;
+            Assert.InRange(file.FileBytes, 0, (before * 103 / 100) + (4 * valueBytesMax));
+            Assert.InRange(movedPages * 4096, 0, 2 * before);
+        }
+
+        AssertHolds(file, model);
+        Assert.InRange(file.FileBytes, 0, (file.InUseBytes * 105 / 100) + 200_000);
+    }
+
     [Fact]
     public void The_file_is_truncated_in_small_steps_and_survives_a_crash_between_them()
     {

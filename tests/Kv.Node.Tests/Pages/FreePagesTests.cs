@@ -71,7 +71,7 @@ public sealed class FreePagesTests
     }
 
     [Fact]
-    public void Finds_the_emptiest_stretch()
+    public void Finds_the_end_of_the_dense_part()
     {
         var free = new FreePages();
         free.Add(new PageId(10), 20);
@@ -79,9 +79,8 @@ public sealed class FreePagesTests
         free.Add(new PageId(700), 20);
         free.Add(new PageId(2000), 1000);
 
-        Assert.True(free.TryFindEmptiest(128, limit: 1500, out var start, out var end));
-        Assert.Equal(new PageId(640), start);
-        Assert.Equal(new PageId(768), end);
+        Assert.Equal(0UL, free.EndOfDensePart(freeMax: 19));
+        Assert.Equal(640UL, free.EndOfDensePart(freeMax: 20));
     }
 
     [Fact]
