@@ -120,11 +120,13 @@ public sealed class PageFile : IDisposable
 
     /// <summary>Checks every page and reports all problems. This reads the whole file, so it is slow. No write
     /// transaction may be open.</summary>
-    public VerifyReport Verify()
+    /// <param name="stopsAtDamage">Whether the first damaged page is enough. Finding the others takes a walk of the
+    /// tree, which is many times slower in an aged file.</param>
+    public VerifyReport Verify(bool stopsAtDamage = false)
     {
         Invariant.Require(_writing is null);
         using var read = BeginRead();
-        return Verifier.Run(this, read, knowsFree: !_options.ReadOnly);
+        return Verifier.Run(this, read, knowsFree: !_options.ReadOnly, stopsAtDamage);
     }
 
     /// <summary>Takes the next step of reading the file back from the disk. After the last, or one that failed, a

@@ -35,11 +35,16 @@ internal sealed class Verifier
         Reached,
     }
 
-    public static VerifyReport Run(PageFile file, ReadTransaction read, bool knowsFree)
+    public static VerifyReport Run(PageFile file, ReadTransaction read, bool knowsFree, bool stopsAtDamage)
     {
         try
         {
             return new Verifier(file, read.State).Check(knowsFree, firstDamage: null);
+        }
+        catch (CorruptDataException damage) when (stopsAtDamage)
+        {
+            PageFault fault = new(read.State.Meta.Root, $"the tree is damaged: {damage.Message}");
+            return new VerifyReport([fault], PageCount: 0, FreePageCount: 0, BucketCount: 0, KeyCount: 0);
         }
         catch (CorruptDataException damage)
         {

@@ -72,7 +72,7 @@ public sealed class WriteTransaction : IDisposable
 
     /// <summary>Takes the damage of removed rows out of the file's checksum. The caller must not have used them.
     /// </summary>
-    /// <param name="found">Their share of <see cref="RemovedRowSum"/>, in this transaction or earlier ones.</param>
+    /// <param name="found">Their share of <see cref="RemovedRowSum"/>.</param>
     /// <param name="written">The sum of their terms when they were written.</param>
     public void CorrectRowSum(uint found, uint written) => Ledger.Correct(unchecked(found - written));
 

@@ -197,7 +197,7 @@ public sealed class DatabaseRepair : IDisposable
             if (!IsDiskLikeCache())
                 return FileCondition.Differs;
             using var pages = PageFile.Open(_disk, _files.PageFile, new PageFileOptions { ReadOnly = true });
-            bool isSound = pages.Verify() is { IsClean: true, Pass.MatchesChecksum: true };
+            bool isSound = pages.Verify(stopsAtDamage: true) is { IsClean: true, Pass.MatchesChecksum: true };
             return isSound ? FileCondition.Sound : FileCondition.Damaged;
         }
         catch (CorruptDataException)

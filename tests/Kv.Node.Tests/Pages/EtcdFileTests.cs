@@ -99,6 +99,7 @@ public sealed class EtcdFileTests
         using var directory = Fixture.Unpack(name);
         using var file = PageFile.Open(new RealDisk(), directory[Db], new PageFileOptions { ReadOnly = true });
         Assert.Contains(file.Verify().Faults, fault => fault.Page == new PageId(page));
+        Assert.Contains($"page {page}", Assert.Single(file.Verify(stopsAtDamage: true).Faults).ToString());
         Assert.Throws<CorruptDataException>(() => Dump(file));
     }
 
