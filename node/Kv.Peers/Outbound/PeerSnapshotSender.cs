@@ -10,9 +10,14 @@ namespace Kv.Peers.Outbound;
 internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
 {
     private const string Path = "/raft/snapshot";
+    private const int RestFactor = 2;
+
+    // Well below the time after which the operator restarts a member that receives nothing.
+    private static readonly TimeSpan RestMax = TimeSpan.FromMinutes(1);
 
     private readonly TaskSet _sending = new();
     private readonly TimeProvider _time = peer.Options.Time;
+    private int _failuresInARow;
 
     /// <summary>Starts sending in the background. At the end, disposes the snapshot and reports the result to Raft.
     /// </summary>
@@ -25,14 +30,35 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
         }
 
         using (snapshot)
-            Fail(snapshot.Message, "too many snapshot transfers are in progress");
+            NoteFailure(snapshot.Message, "too many snapshot transfers are in progress");
+        peer.Transport.Member.ReportSnapshot(peer.Id, isSuccess: false);
     }
 
     public Task WhenAllAsync() => _sending.WhenAllAsync();
 
+    private async Task SendAsync(IOutgoingSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        long begin = _time.GetTimestamp();
+        if (await TrySendAsync(snapshot, cancellationToken))
+        {
+            Volatile.Write(ref _failuresInARow, 0);
+            return;
+        }
+
+        // Raft repeats a snapshot as soon as it hears of the failure. Without a rest, a peer whose volume is full would
+        // take all that the leader's disk can read.
+        if (Interlocked.Increment(ref _failuresInARow) > 1)
+        {
+            var rest = TimeSpan.FromTicks(Math.Min(RestFactor * _time.GetElapsedTime(begin).Ticks, RestMax.Ticks));
+            await Task.Delay(rest, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        peer.Transport.Member.ReportSnapshot(peer.Id, isSuccess: false);
+    }
+
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a task: whatever happens to a snapshot, Raft must hear of its end.")]
-    private async Task SendAsync(IOutgoingSnapshot snapshot, CancellationToken cancellationToken)
+    private async Task<bool> TrySendAsync(IOutgoingSnapshot snapshot, CancellationToken cancellationToken)
     {
         long begin = _time.GetTimestamp();
         bool isSent = false;
@@ -49,7 +75,7 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
         {
             if (fault.GetBaseException() is CorruptDataException damage)
                 peer.Options.OnDamage?.Invoke("a snapshot for a peer", damage);
-            Fail(snapshot.Message, fault.Message);
+            NoteFailure(snapshot.Message, fault.Message);
         }
         finally
         {
@@ -57,6 +83,8 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
             slots.Return();
             peer.Options.Observer.OnSnapshotSendEnded(peer.Id, isSent, _time.GetElapsedTime(begin));
         }
+
+        return isSent;
     }
 
     private async Task PostAsync(IOutgoingSnapshot snapshot, CancellationToken cancellationToken)
@@ -85,11 +113,10 @@ internal sealed class PeerSnapshotSender(PeerScope peer, ConcurrencyLimit slots)
             stalled.CancelAfter(isAllSent ? answerTimeout : peer.Options.SnapshotStallTimeout);
     }
 
-    private void Fail(Message message, string error)
+    private void NoteFailure(Message message, string error)
     {
         PeerLog.FailedToSendSnapshot(peer.Log, IndexOf(message), peer.Id, error);
         peer.OnLost();
-        peer.Transport.Member.ReportSnapshot(peer.Id, isSuccess: false);
     }
 
     private static ulong IndexOf(Message message) => message.Snapshot?.Id.Index ?? 0;

@@ -47,6 +47,32 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
+    public async Task A_transfer_that_fails_again_is_followed_by_a_rest()
+    {
+        var time = new ManualTime();
+        var transfer = TimeSpan.FromSeconds(13);
+        await using PeerNode one = await PeerNode.StartAsync(1, options => options with { Time = time });
+        await using PeerNode two = await PeerNode.StartAsync(2);
+        one.Transport.AddPeer(two.Id, [two.Url]);
+        one.Source.OnRead = () =>
+        {
+            time.Advance(transfer);
+            throw new IOException("the transfer fails");
+        };
+        one.Transport.SendSnapshot(one.Source.Open(Snapshot(one, two, index: 9)));
+        Assert.False(await one.NextSnapshotReportAsync());
+
+        one.Transport.SendSnapshot(one.Source.Open(Snapshot(one, two, index: 9)));
+        Task<bool> report = one.NextSnapshotReportAsync();
+        TimeSpan rest = await time.WaitForTimerAsync(2 * transfer, (2 * transfer) + TimeSpan.FromSeconds(1));
+
+        Assert.False(report.IsCompleted);
+        Assert.Equal(0, one.Source.OpenCount);
+        time.Advance(rest);
+        Assert.False(await report);
+    }
+
+    [Fact]
     public async Task Sending_to_a_stalled_peer_times_out_and_releases_the_snapshot()
     {
         var time = new ManualTime();
