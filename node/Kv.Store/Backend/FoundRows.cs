@@ -12,12 +12,12 @@ internal sealed class FoundRows : IRowLoader
 
     public ReadOnlySpan<byte> Bucket => StoreBuckets.Name(StoreBucket.Key);
 
-    /// <summary>Reads the file, and returns the rows in revision order.</summary>
+    /// <summary>Reads the file, and returns the rows in revision order, for one enumeration.</summary>
     public static IEnumerable<RowSummary> Read(ReadTransaction read, CancellationToken cancellation)
     {
         var found = new FoundRows(read.Path);
         read.RunPass(new FilePassOptions { Loader = found, Cancellation = cancellation });
-        return found._rows.Sorted();
+        return found._rows.TakeSorted();
     }
 
     /// <summary>Reads the file. A sound one has the remembered rows, so only a damaged one needs the memory for a

@@ -26,12 +26,12 @@ internal sealed class IndexLoader : IRowLoader
             SaveMemoryIfShort();
     }
 
-    /// <summary>Call it after the last row, and before <see cref="Finish"/>.</summary>
+    /// <summary>Call it once, after the last row, and before <see cref="Finish"/>.</summary>
     public RowList ListRows()
     {
         var list = new RowList.Editor(RowList.Empty);
         Revision? last = null;
-        foreach (RowSummary row in _rows.Sorted())
+        foreach (RowSummary row in _rows.TakeSorted())
         {
             // A put and a tombstone of one revision have different keys, so the tree can hold both.
             if (row.Revision == last)

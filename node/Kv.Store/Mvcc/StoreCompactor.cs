@@ -69,7 +69,7 @@ internal sealed class StoreCompactor(KeySpace space, ILane lane, CompactionOptio
         options.Observer?.OnIndexCompacted();
         if (run.Job.KeepsHash)
             run.Hash = StoreHash.OfCompaction(_file.Rows, run.Job, run.Dropped, run.IsAnyKept);
-        lane.Post(() => RowStep(run, run.Dropped.Sorted().GetEnumerator()));
+        lane.Post(() => RowStep(run, run.Dropped.TakeSorted().GetEnumerator()));
     }
 
     private void RowStep(Run run, IEnumerator<RowSummary> dropped)

@@ -8,9 +8,10 @@ internal sealed class RowSorter
 {
     // Keeps the unsorted rows out of the large object heap.
     private const int RunRows = 2048;
+    private const int BlockRows = 256;
 
     private readonly List<RowSummary> _unsorted = [];
-    private readonly List<RowBlock> _runs = [];
+    private readonly List<Queue<RowBlock>> _runs = [];
 
     public void Add(RowSummary row)
     {
@@ -19,14 +20,25 @@ internal sealed class RowSorter
             EndRun();
     }
 
-    public IEnumerable<RowSummary> Sorted()
+    public IEnumerable<RowSummary> Sorted() => Merge(static run => run);
+
+    /// <summary>Frees the rows as it returns them, so that a copy of them needs little more memory.</summary>
+    public IEnumerable<RowSummary> TakeSorted() => Merge(Drain);
+
+    private static IEnumerable<RowBlock> Drain(Queue<RowBlock> run)
+    {
+        while (run.TryDequeue(out RowBlock? block))
+            yield return block;
+    }
+
+    private IEnumerable<RowSummary> Merge(Func<Queue<RowBlock>, IEnumerable<RowBlock>> read)
     {
         if (_unsorted.Count > 0)
             EndRun();
         var waiting = new PriorityQueue<IEnumerator<RowSummary>, Revision>(_runs.Count);
-        foreach (RowBlock block in _runs)
+        foreach (Queue<RowBlock> blocks in _runs)
         {
-            IEnumerator<RowSummary> rows = block.Read().GetEnumerator();
+            IEnumerator<RowSummary> rows = read(blocks).SelectMany(static block => block.Read()).GetEnumerator();
             if (rows.MoveNext())
                 waiting.Enqueue(rows, rows.Current.Revision);
         }
@@ -45,7 +57,11 @@ internal sealed class RowSorter
     private void EndRun()
     {
         _unsorted.Sort();
-        _runs.Add(new RowBlock(CollectionsMarshal.AsSpan(_unsorted)));
+        ReadOnlySpan<RowSummary> rows = CollectionsMarshal.AsSpan(_unsorted);
+        var run = new Queue<RowBlock>(RunRows / BlockRows);
+        for (int start = 0; start < rows.Length; start += BlockRows)
+            run.Enqueue(new RowBlock(rows[start..Math.Min(rows.Length, start + BlockRows)]));
+        _runs.Add(run);
         _unsorted.Clear();
     }
 }
