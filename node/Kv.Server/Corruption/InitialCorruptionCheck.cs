@@ -19,8 +19,9 @@ internal static class InitialCorruptionCheck
         KvError error = member.Store.Kv.HashKv(0, out KeyValueHash own);
         Invariant.Require(error == KvError.None);
 
-        // The start has just verified this member's file. A peer's pass over its own ends with the timeout.
-        HashComparison comparison = await peers.CompareAsync(own, HashSource.File, isPatient: false, cancellationToken);
+        // The start has just verified this member's file. A peer that is still reading its own gives no hash.
+        HashSource source = peers.IsStoreSmall ? HashSource.File : HashSource.Memory;
+        HashComparison comparison = await peers.CompareAsync(own, source, isPatient: false, cancellationToken);
         foreach (HashReply reply in comparison.Replies)
             Tell(self, own, reply, log);
         if (!comparison.Vote.HasDifference)

@@ -22,7 +22,12 @@ internal sealed class PeerHashClient(
 
     public bool HasPeers => member.Store.Members.Members.Any(each => each.Id != member.MemberId);
 
-    private TimeSpan Patience => timeout + TimeSpan.FromSeconds(member.Store.Backend.FileBytes / BytesPerSecond);
+    /// <summary>Whether peers can be expected to read their whole files within the timeout.</summary>
+    public bool IsStoreSmall => ReadTime < timeout;
+
+    private TimeSpan ReadTime => TimeSpan.FromSeconds(member.Store.Backend.FileBytes / BytesPerSecond);
+
+    private TimeSpan Patience => timeout + ReadTime;
 
     /// <param name="isPatient">Whether to wait for peers that are behind, or that have a large store to read.</param>
     public async Task<HashComparison> CompareAsync(

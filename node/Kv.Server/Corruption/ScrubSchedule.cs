@@ -7,8 +7,8 @@ internal sealed class ScrubSchedule(TimeSpan checkTime, TimeProvider time, Actio
     private static readonly TimeSpan RestMax = TimeSpan.FromMinutes(1);
 
     /// <param name="pass">Returns whether the file is sound.</param>
-    /// <param name="isInPlace">A check that reads no data, and runs every minute. If it fails, a pass begins.</param>
-    public async Task RunAsync(Func<Task<bool>> pass, Func<Task<bool>> isInPlace, CancellationToken stop)
+    /// <param name="mayWait">A check that reads no data, and runs every minute. If it fails, a pass begins.</param>
+    public async Task RunAsync(Func<Task<bool>> pass, Func<Task<bool>> mayWait, CancellationToken stop)
     {
         TimeSpan rest = checkTime < RestMax ? checkTime : RestMax;
         (bool isSound, long begunAt) = (false, 0);
@@ -17,7 +17,7 @@ internal sealed class ScrubSchedule(TimeSpan checkTime, TimeProvider time, Actio
             await Task.Delay(rest, time, stop);
             try
             {
-                if (isSound && time.GetElapsedTime(begunAt) + rest <= checkTime && await isInPlace())
+                if (isSound && time.GetElapsedTime(begunAt) + rest <= checkTime && await mayWait())
                     continue;
                 begunAt = time.GetTimestamp();
                 isSound = await pass();

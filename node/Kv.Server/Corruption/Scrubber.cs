@@ -28,6 +28,7 @@ internal sealed class Scrubber(
 
     private readonly DataCheckMetrics _metrics = diagnostics.Metrics.DataChecks;
     private int _damagedPasses; // of the WAL, in a row
+    private long _compactedAtPass;
 
     public async Task RunAsync(Action<string, Exception> onFault, CancellationToken stop)
     {
@@ -37,9 +38,13 @@ internal sealed class Scrubber(
             new ScrubSchedule(checkTime, time, fault => CorruptionLog.SkippedScrub(diagnostics.Log, fault.Message));
         await BackgroundLoops.RunAsync(
             onFault,
-            schedule.RunAsync(() => CheckDatabaseAsync(lane, stop), () => HasDatabaseAsync().WaitAsync(stop), stop),
+            schedule.RunAsync(() => CheckDatabaseAsync(lane, stop), () => MayDatabaseWaitAsync().WaitAsync(stop), stop),
             schedule.RunAsync(() => CheckLogAsync(lane, stop), () => HasSegmentsAsync().WaitAsync(stop), stop));
     }
+
+    // etcd reads every row when it compacts. Our compactions do not, so a slow pass follows them.
+    private async Task<bool> MayDatabaseWaitAsync() =>
+        member.Store.Kv.CompactRevision == _compactedAtPass && await HasDatabaseAsync();
 
     private Task<bool> HasDatabaseAsync() =>
         AskAsync<bool>(ready => member.Lanes.Apply.Post(() => ready(member.Store.Backend.IsAtPath)));
@@ -59,6 +64,7 @@ internal sealed class Scrubber(
 
     private async Task<bool> CheckDatabaseAsync(ILane lane, CancellationToken stop)
     {
+        _compactedAtPass = member.Store.Kv.CompactRevision;
         var pace = new Pace(member.Store.Backend.FileBytes, checkTime, time);
         for (bool isLast = false; !isLast;)
         {

@@ -54,6 +54,27 @@ public sealed class SelfRepairTests
         Assert.DoesNotContain("repairing the database", cluster.Nodes["m3"].Output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    [OutsideGate("A member decides only once a minute whether to read its file.")]
+    public async Task A_compaction_makes_a_member_read_the_rows_that_it_keeps()
+    {
+        await using TestCluster cluster = await StartAsync("ours ours ours");
+        using var http = new HttpClient();
+        using var deadline = new CancellationTokenSource(Eventually.Deadline);
+        using var looks = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        const string Unchecked = "kv_node_data_check_timestamp_seconds{check=\"database\"} 0\n";
+        var metrics = new Uri(cluster.Nodes["m2"].Url, "/metrics");
+        Assert.Contains(Unchecked, await http.GetStringAsync(metrics), StringComparison.Ordinal);
+        while ((await http.GetStringAsync(metrics)).Contains(Unchecked, StringComparison.Ordinal))
+            await looks.WaitForNextTickAsync(deadline.Token);
+        cluster.ChangeOnDisk("m2", True, False);
+
+        await CompactAsync(cluster, "m1", kept: 8); // drops nothing, so it touches no leaf
+
+        Assert.True(await cluster.Nodes["m2"].WaitForOutputAsync("repaired the database", Eventually.Deadline));
+        await MustRepairAsync(cluster, "m2");
+    }
+
     /// <summary>An etcd leader raises such an alarm, and does not ask the member to check itself.</summary>
     [Fact]
     public async Task An_alarm_makes_a_member_read_its_file()
