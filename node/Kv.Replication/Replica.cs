@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Kv.Files.Log;
 using Kv.Raft;
 
 namespace Kv.Replication;
@@ -86,6 +87,14 @@ public sealed class Replica
             CampaignIfAlone();
         _rewriter.QueueIfCommitted();
         View.Publish(_raft, _applied, _ownTermStart);
+    }
+
+    /// <summary>Call it after the last events, and before the WAL is closed. etcd counts only the membership changes
+    /// up to the WAL's commit index, so it could otherwise wait for the vote of a removed member.</summary>
+    public void RecordCommitIndex()
+    {
+        if (_unwrittenState is { } state)
+            _log.Post(writer => writer.AppendState(new LogState(state.Term, state.Vote.Value, state.Commit)));
     }
 
     private void Dispatch(in ReplicaEvent replicaEvent)

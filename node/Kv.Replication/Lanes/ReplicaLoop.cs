@@ -53,6 +53,9 @@ public sealed class ReplicaLoop : IDisposable
             if (ticks.TryTake(_time.GetTimestamp()))
                 Handle(tick);
         }
+
+        if (!_hasFailed)
+            _replica.RecordCommitIndex();
     }
 
     [SuppressMessage(
