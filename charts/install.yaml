@@ -16,7 +16,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -33,7 +33,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 automountServiceAccountToken: false
 ---
 apiVersion: apiextensions.k8s.io/v1
@@ -42,7 +42,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
   name: kvclusters.kvoperator.io
 spec:
   group: kvoperator.io
@@ -3744,7 +3744,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
   name: kvrestores.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4049,7 +4049,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
   name: kvsnapshots.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4436,7 +4436,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
   name: kvusers.kvoperator.io
 spec:
   group: kvoperator.io
@@ -4638,7 +4638,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -4654,7 +4654,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
 rules:
@@ -4669,7 +4669,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 rules:
   - apiGroups:
     - kvoperator.io
@@ -4888,7 +4888,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -4906,7 +4906,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 rules:
   - apiGroups:
     - coordination.k8s.io
@@ -4926,7 +4926,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -4944,7 +4944,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 spec:
   selector:
     app.kubernetes.io/name: "kv-operator"
@@ -4961,7 +4961,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 spec:
   replicas: 2
   revisionHistoryLimit: 3
@@ -4995,7 +4995,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: kv-operator
-          image: kvoperator/kv-operator:10.4.0
+          image: kvoperator/kv-operator:10.5.0
           imagePullPolicy: Never
           args:
             - --health-address=0.0.0.0:8081
@@ -5004,7 +5004,7 @@ spec:
             - --leader-elect=true
             - --lease-namespace=kv-operator
             - --image-repository=kvoperator/kv-node
-            - --default-version=10.4.0
+            - --default-version=10.5.0
             - --member-address=0.0.0.0
             - --cluster-domain=cluster.local
             - --workers=8
@@ -5107,7 +5107,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -5134,7 +5134,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 spec:
   # Otherwise no namespace could be deleted while the CRD is missing.
   failurePolicy: Ignore
@@ -5157,7 +5157,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 spec:
   policyName: kv-operator-kv-operator-clusters
   validationActions: [Deny]
@@ -5169,7 +5169,7 @@ metadata:
   labels:
     app.kubernetes.io/name: "kv-operator"
     app.kubernetes.io/instance: "kv-operator"
-    app.kubernetes.io/version: "10.4.0"
+    app.kubernetes.io/version: "10.5.0"
 spec:
   policyName: kv-operator-kv-operator-namespaces
   paramRef: { selector: {}, parameterNotFoundAction: Allow }

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Testing;
@@ -18,15 +19,15 @@ public sealed class JobDeadlineTests : IDisposable
     }
 
     [Theory]
-    [InlineData("10.4.1", null, 7 * 86_400)]
+    [InlineData(null, null, 7 * 86_400)]
     [InlineData("10.4.0", null, 3600 + 8192)]
     [InlineData("latest", null, 3600 + 8192)]
-    [InlineData("10.4.1", "90m", 5400)]
-    public async Task The_deadline_is_the_users_or_else_allows_for_the_data(string tag, string? given, long seconds)
+    [InlineData(null, "90m", 5400)]
+    public async Task The_deadline_is_the_users_or_else_allows_for_the_data(string? tag, string? given, long seconds)
     {
         _world.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.Spec.Deadline = given);
         _world.Api.Change<V1KvCluster>("demo", cluster =>
-            (cluster.Status.Image, cluster.Status.Members![0].DbSize) = ($"kv-node:{tag}", 8L << 30));
+            (cluster.Status.Image, cluster.Status.Members![0].DbSize) = ($"kv-node:{tag ?? Releases.Current}", 8L << 30));
 
         await _world.StepAsync();
 
