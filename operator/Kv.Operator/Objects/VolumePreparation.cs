@@ -9,6 +9,8 @@ namespace Kv.Operator.Objects;
 /// the pod can restart safely. On failure, their last log line appears in the cluster's status.</summary>
 public static class VolumePreparation
 {
+    public const string DetachContainer = "detach";
+
     private const string SnapshotVolume = "snapshot";
     private const string SnapshotFolder = "/snapshot";
     private const string UsualLog = $"{MemberPod.DataDirectory}/member/wal";
@@ -110,7 +112,7 @@ public static class VolumePreparation
     {
         V1Container container = Add(
             pod,
-            "detach",
+            DetachContainer,
             [
                 "data",
                 "detach",

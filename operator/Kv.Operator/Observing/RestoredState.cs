@@ -15,6 +15,7 @@ internal static class RestoredState
     {
         IsLeftOver = !read.IsOurs && layout.IsNamedIn(pod) && pod.GetLabel(Names.Member) == pod.Name(),
         IsBeingRestored = !read.IsFinished && IsFilling(pod),
+        DetachedAt = DetachedAt(pod),
         Inspection = InspectionPod.Read(pod, layout),
     };
 
@@ -60,6 +61,14 @@ internal static class RestoredState
 
     /// <summary>Whether Velero has yet to fill the pod's volume.</summary>
     public static bool IsFilling(V1Pod pod) => (pod.Spec.InitContainers ?? []).Any(step => IsRestoring(pod, step.Name));
+
+    private static DateTimeOffset? DetachedAt(V1Pod pod) =>
+        pod.Status.InitContainerStatuses?.FirstOrDefault(each => each.Name == VolumePreparation.DetachContainer) switch
+        {
+            { State.Running: not null, RestartCount: 0 } => DateTimeOffset.MaxValue,
+            { State.Terminated: { ExitCode: 0, FinishedAt: { } end } } => ObservedStateReader.TimeOf(end),
+            _ => null,
+        };
 
     private static ObservedVolume AsCopy(ObservedVolume read) =>
         read with { IsOurs = false, IsLeftOver = true, Origin = VolumeOrigin.Copy };

@@ -31,6 +31,10 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether a backup tool is still filling the pod's volume.</summary>
     public bool IsBeingRestored { get; init; }
 
+    /// <summary>When its init container finished turning old data into a new cluster's, or the maximum while its first
+    /// attempt runs; otherwise null.</summary>
+    public DateTimeOffset? DetachedAt { get; init; }
+
     /// <summary>Null unless the pod only inspects its volume.</summary>
     public VolumeInspection? Inspection { get; init; }
 

@@ -57,6 +57,34 @@ public sealed class RestoreWayBackTests
         Assert.Equal(isAdvancing, world.Cluster!.Status.Recovery is not null);
     }
 
+    [Theory]
+    [InlineData("runs", 30, true)]
+    [InlineData("runs", 40, false)] // The volume has 1Gi.
+    [InlineData("runs again", 30, false)]
+    [InlineData("has just ended", 15, true)]
+    [InlineData("ended long ago", 15, false)]
+    public async Task The_time_to_detach_a_volume_is_added_to_the_deadline(string step, int minutes, bool waits)
+    {
+        using Harness world = await FailingSwitchAsync();
+        world.Kubelet.Frozen.Add("demo-3");
+        world.Clock.Advance(TimeSpan.FromMinutes(minutes));
+        DateTime end = world.Clock.GetUtcNow().UtcDateTime.AddMinutes(step == "ended long ago" ? -minutes : 0);
+        V1ContainerState state = step is "runs" or "runs again"
+            ? new() { Running = new() }
+            : new() { Terminated = new() { FinishedAt = end } };
+        world.Api.Change<V1Pod>("demo-3", pod =>
+        {
+            pod.Status.ContainerStatuses =
+                [new() { Name = "kv-node", State = new() { Waiting = new() { Reason = "PodInitializing" } } }];
+            pod.Status.InitContainerStatuses =
+                [new() { Name = "detach", State = state, RestartCount = step == "runs again" ? 1 : 0 }];
+        });
+
+        await world.RunAsync(minutes: 1);
+
+        Assert.Equal(waits, world.Cluster!.Status.Recovery is not null);
+    }
+
     [Fact]
     public void The_end_of_a_recovery_that_keeps_the_ID_wakes_the_schedule()
     {

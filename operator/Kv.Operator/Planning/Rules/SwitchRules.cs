@@ -30,7 +30,9 @@ internal static class SwitchRules
         int factor = pod is not null && trouble is null ? LoadingFactor : 1;
         string cause = $"{recovery.Member} does not serve the restored data{(trouble is null ? "" : $": {trouble}")}.";
         bool isAdvancing = trouble is null && pod is { IsAdvancing: true, Crashes: 0 };
-        TimeSpan deadline = isAdvancing ? TimeSpan.MaxValue : context.Desired.Times.SwitchDeadline * factor;
+        TimeSpan deadline = isAdvancing
+            ? TimeSpan.MaxValue
+            : (context.Desired.Times.SwitchDeadline * factor) + TimeToDetach(context, recovery, pod);
         string progress = pod is { IsAdvancing: true, ProblemText: [_, ..] text } ? $" ({text})" : "";
         return GiveUp(context, recovery, deadline, cause) ??
             Start(context, recovery, pod) ??
@@ -90,6 +92,16 @@ internal static class SwitchRules
                 : null;
 
         static ClusterAction End(string why) => new ClusterAction.EndRecovery($"{why} The cluster keeps its old data.");
+    }
+
+    /// <summary>Detaching an old volume reads its database, so that time does not count. An init container cannot
+    /// report progress, and may hang. So it gets at most one second for each MiB of the volume.</summary>
+    private static TimeSpan TimeToDetach(PlanContext context, RecoveryRecord recovery, ObservedPod? pod)
+    {
+        if (pod is not { DetachedAt: { } end, NodeDownSince: null, IsTerminating: false })
+            return TimeSpan.Zero;
+        long mebibytes = (RestoreChecks.VolumeOf(context, recovery)?.CapacityBytes ?? 0) >> 20;
+        return TimeSpan.FromSeconds(Math.Clamp((end - recovery.StartedAt).TotalSeconds, 0, mebibytes));
     }
 
     private static ClusterAction? Start(PlanContext context, RecoveryRecord recovery, ObservedPod? pod)
