@@ -20,10 +20,6 @@ properties:
     type: object
     additionalProperties: { type: string }
   annotations: { description: Annotations added to the KvCluster., type: object, additionalProperties: { type: string } }
-  quotaBySize:
-    description: Default for spec.storage.quota, in Mi, for each exact spelling of spec.storage.size.
-    type: object
-    additionalProperties: { type: string, pattern: "^[1-9][0-9]*Mi$" }
   keep: { description: Keep the KvCluster when the release is uninstalled., type: boolean }
   podMonitor:
     type: object

@@ -1,12 +1,11 @@
 # TLS and a network policy, without backups or authentication. For production, use values-production.yaml.
-
-# The volume holds two full databases and the log. For another size, also set spec.storage.quota, as in
-# docs/reference/sizing.md. The size is in Mi so that a size of your own, such as 20Gi, never gets this quota.
-quotaBySize: { 20480Mi: 7680Mi }
 spec:
   replicas: 3
   storage:
+    # 20 GiB hold two databases of 7.5 GiB and the log. Change both together, as in docs/reference/sizing.md.
+    # The chart recognizes this pair by its units, and omits the quota if you change only the size.
     size: 20480Mi
+    quota: 7864320Ki
   tls:
     client:
       # Clients connect with the certificate in the Secret NAME-user-tls.

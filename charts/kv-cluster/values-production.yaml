@@ -3,13 +3,13 @@
 
 # helm uninstall leaves the cluster running.
 keep: true
-# The volume holds two full databases and the log. For another size, also set spec.storage.quota, as in
-# docs/reference/sizing.md. The size is in Mi so that a size of your own, such as 20Gi, never gets this quota.
-quotaBySize: { 20480Mi: 7680Mi }
 spec:
   replicas: 3
   storage:
+    # 20 GiB hold two databases of 7.5 GiB and the log. Change both together, as in docs/reference/sizing.md.
+    # The chart recognizes this pair by its units, and omits the quota if you change only the size.
     size: 20480Mi
+    quota: 7864320Ki
   resources:
     requests: { cpu: 500m, memory: 2Gi }
     # The limit includes the page cache, which should hold all data. Raise the request as the data grows.

@@ -19,9 +19,6 @@ spec:
   storage:
     size: 1Gi
 
-# -- Default for spec.storage.quota, in Mi, for each exact spelling of spec.storage.size.
-quotaBySize: {}
-
 # -- Keep the KvCluster when the release is uninstalled.
 keep: false
 

@@ -25,20 +25,25 @@ annotations:
 {{- end -}}
 
 {{- /*
-The quota from quotaBySize, or nothing. A values file cannot set spec.storage.quota itself: that would lower the quota
-of each cluster that combines the file with a larger size. An upgrade also respects changes made with kubectl.
+The spec. The quota of the values files must not lower that of an existing cluster. So it is omitted beside a size of
+the user's own, and an upgrade respects changes made with kubectl. Unusual units tell the files' amounts from a user's.
 */ -}}
-{{- define "kv-cluster.quota" -}}
-{{- $storage := .Values.spec.storage | default dict -}}
-{{- $quota := get (.Values.quotaBySize | default dict) (toString $storage.size) -}}
-{{- if and $quota (not $storage.quota) -}}
-{{- $live := dict -}}
-{{- if .Release.IsUpgrade -}}
-{{- $namespace := default .Release.Namespace .Values.namespaceOverride -}}
-{{- $live = lookup "kvoperator.io/v1" "KvCluster" $namespace (include "kv-cluster.name" .) -}}
+{{- define "kv-cluster.spec" -}}
+{{- $spec := deepCopy .Values.spec -}}
+{{- $storage := $spec.storage | default dict -}}
+{{- if eq (toString $storage.quota) "7864320Ki" -}}
+  {{- $live := dict -}}
+  {{- if .Release.IsUpgrade -}}
+    {{- $namespace := default .Release.Namespace .Values.namespaceOverride -}}
+    {{- $live = lookup "kvoperator.io/v1" "KvCluster" $namespace (include "kv-cluster.name" .) -}}
+  {{- end -}}
+  {{- $hasOwnSize := ne (toString $storage.size) "20480Mi" -}}
+  {{- $hasLargerDefault := gt (dig "status" "defaultQuota" 0 $live | int64) (mul 7864320 1024) -}}
+  {{- if or $hasOwnSize $hasLargerDefault -}}
+    {{- $_ := unset $storage "quota" -}}
+  {{- else -}}
+    {{- $_ := set $storage "quota" (dig "spec" "storage" "quota" $storage.quota $live) -}}
+  {{- end -}}
 {{- end -}}
-{{- if le (dig "status" "defaultQuota" 0 $live | int64) (trimSuffix "Mi" $quota | mul 1048576) -}}
-{{- dig "spec" "storage" "quota" $quota $live -}}
-{{- end -}}
-{{- end -}}
+{{- toYaml $spec -}}
 {{- end -}}

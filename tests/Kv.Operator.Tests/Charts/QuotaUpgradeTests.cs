@@ -8,7 +8,7 @@ public sealed class QuotaUpgradeTests(ApiServerFixture api) : IClassFixture<ApiS
 {
     /// <param name="quota">Empty if the operator goes on with the quota in the status.</param>
     [Theory]
-    [InlineData("--subresource=status", """{"status":{"defaultQuota":8053063680}}""", "7680Mi")]
+    [InlineData("--subresource=status", """{"status":{"defaultQuota":8053063680}}""", "7864320Ki")]
     [InlineData("--subresource=status", """{"status":{"defaultQuota":16106127360}}""", "")]
     [InlineData("--subresource=", """{"spec":{"storage":{"quota":"9Gi"}}}""", "9Gi")]
     public async Task An_upgrade_to_the_values_file_never_lowers_the_quota(string part, string patch, string quota)

@@ -55,6 +55,7 @@ public sealed class SizingTests : IDisposable
     [InlineData(Production, "spec.storage.size=20Gi", "15Gi")]
     [InlineData(Production, "spec.storage.size=4Gi", "3Gi")]
     [InlineData(Production, "spec.storage.quota=9Gi", "9Gi")]
+    [InlineData(Production, "spec.storage.size=40Gi,spec.storage.quota=7680Mi", "7.5Gi")]
     [InlineData(ControlPlane, "keep=true", "7.5Gi")]
     [InlineData(ControlPlane, "spec.storage.size=100Gi", "32Gi")]
     public async Task The_values_files_keep_the_quota_of_earlier_releases(string file, string own, string quota)
@@ -62,6 +63,28 @@ public sealed class SizingTests : IDisposable
         V1KvCluster cluster = await RenderAsync(_helm, file, "--set", own);
 
         Assert.Equal(BytesOf(quota), new ClusterLayout(cluster, new OperatorDefaults()).QuotaBytes);
+    }
+
+    [Fact]
+    public async Task The_production_values_roll_out_on_volumes_of_10Gi_that_cannot_grow()
+    {
+        KvClusterSpec spec = (await RenderAsync(_helm, Production)).Spec;
+        using var world = new Harness(3);
+        world.Api.Add(new V1StorageClass { Metadata = new() { Name = "fixed" }, AllowVolumeExpansion = false });
+        world.Change(cluster => cluster.Spec.Storage = new() { Size = "10Gi", StorageClassName = "fixed" });
+        await world.SettleAsync();
+
+        spec.Storage.StorageClassName = "fixed";
+        world.Change(cluster => (cluster.Spec.Storage, cluster.Spec.Resources) = (spec.Storage, spec.Resources));
+        await world.RunAsync(minutes: 5);
+
+        Assert.Contains(world.Cluster!.Status.Conditions!, each => each is { Type: "Ready", Status: "True" });
+        Assert.Contains(world.Cluster.Status.Conditions!, each => each.Reason == "CannotGrow");
+        Assert.All(world.Api.All<V1Pod>().Select(pod => pod.Spec.Containers[0]), node =>
+        {
+            Assert.Contains($"--quota-backend-bytes={BytesOf("7.5Gi")}", node.Args);
+            Assert.Equal(BytesOf("10Gi"), node.Resources.Limits["memory"].ToInt64());
+        });
     }
 
     public void Dispose() => _helm.Dispose();
