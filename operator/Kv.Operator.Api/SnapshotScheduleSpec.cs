@@ -46,7 +46,7 @@ public sealed class SnapshotScheduleSpec : ApiModel
 
     [Description(
         "Requests and limits of the cluster's snapshot Jobs. Defaults to the members' CPU and memory limits, with " +
-        "requests of 100m and 128Mi.")]
+        "requests of 100m and 128Mi. Taking a snapshot gets at most 2Gi.")]
     public V1ResourceRequirements? Resources { get; set; }
 
     [Pattern(Patterns.ObjectName)]

@@ -5,15 +5,18 @@ using Kv.Operator.Planning;
 
 namespace Kv.Operator.Snapshots;
 
-/// <summary>Default resources of a snapshot Job. The limits are the members': a fixed limit would be too low for some
-/// database, and a quota that requires limits requires them of the members too.</summary>
+/// <summary>Default resources of a Job. The limits follow the members': a replay holds the same key index, and a quota
+/// that requires limits requires them of the members too.</summary>
 internal static class JobResources
 {
-    private const string Ephemeral = "ephemeral-storage";
+    public const string Ephemeral = "ephemeral-storage";
 
     /// <summary>GKE Autopilot's default. Less is not requested, because some kubelets offer no ephemeral storage to the
     /// scheduler.</summary>
     private const long UnrequestedMebibytes = 1024;
+
+    /// <summary>Enough to stream a snapshot of any size, even with the largest page that the scan accepts.</summary>
+    private static readonly ResourceQuantity StreamingMemory = new("2Gi");
 
     private static readonly Dictionary<string, ResourceQuantity> Small = new()
     {
@@ -33,6 +36,18 @@ internal static class JobResources
         return [new() { Limits = limits, Requests = small }, new() { Limits = limits, Requests = requests }, new()];
     }
 
+    /// <summary>Like <see cref="DefaultsFor"/>, but prefers a lower memory limit, for a Job that opens no database.
+    /// </summary>
+    public static V1ResourceRequirements[] ForStreaming(V1ResourceRequirements? member)
+    {
+        V1ResourceRequirements[] choices = DefaultsFor(member);
+        Dictionary<string, ResourceQuantity> limits = CpuAndMemory(member?.Limits) ?? [];
+        if (!limits.TryGetValue("memory", out ResourceQuantity? limit) || limit.ToInt64() <= StreamingMemory.ToInt64())
+            return choices;
+        limits["memory"] = StreamingMemory;
+        return [new() { Limits = limits, Requests = choices[0].Requests }, .. choices];
+    }
+
     /// <summary>Whether the image is known to upload a snapshot without a local copy.</summary>
     public static bool Streams(string image) => Releases.OfImage(image) >= new Version(10, 2);
 
@@ -44,7 +59,7 @@ internal static class JobResources
     public static long ScratchForCopy(V1KvCluster cluster) => (DatabaseBytesOf(cluster) / 4 * 5) + (256L << 20);
 
     /// <summary>The scratch space in which a snapshot's revisions are sorted for their hash.</summary>
-    public static long ScratchForHash(V1KvCluster cluster) => DatabaseBytesOf(cluster) / 4;
+    public static long ScratchForHash(long databaseBytes) => databaseBytes / 4;
 
     /// <summary>In order of preference: the choices with a request for scratch space, with a limit for it too, and as
     /// they are. The limit replaces a LimitRange's lower default. A user's own amount stays.</summary>

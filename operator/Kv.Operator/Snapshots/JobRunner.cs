@@ -25,15 +25,15 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(20);
 
     public Task StartAsync(V1Job job, V1KvSnapshot snapshot, ClusterLayout layout, CancellationToken token) =>
-        CreateAsync(job, layout, ChoicesOf(snapshot.Spec.Resources, layout), token);
+        CreateAsync(job, layout, snapshot.Spec.Resources, token);
 
     /// <summary>Starts a Job with the resources of the cluster's snapshots.</summary>
     public Task StartAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken) =>
-        CreateAsync(job, layout, ChoicesOf(given: null, layout), cancellationToken);
+        CreateAsync(job, layout, given: null, cancellationToken);
 
-    private static V1ResourceRequirements[] ChoicesOf(V1ResourceRequirements? given, ClusterLayout layout) =>
-        (given ?? layout.Spec.Snapshots?.Resources) is { } set
-            ? [set]
+    private static V1ResourceRequirements[] DefaultsOf(V1Container container, ClusterLayout layout) =>
+        container.Args is ["snapshot", not "restore", ..] && JobResources.Streams(container.Image)
+            ? JobResources.ForStreaming(layout.Working.Spec.Resources)
             : JobResources.DefaultsFor(layout.Working.Spec.Resources);
 
     private static long ScratchOf(V1Container container, V1KvCluster cluster)
@@ -42,18 +42,23 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         return container.Args switch
         {
             ["archive", "verify", ..] => JobResources.ScratchForCopy(cluster),
-            ["snapshot", "take", ..] when JobResources.Streams(container.Image) => JobResources.ScratchForHash(cluster),
+            ["snapshot", "take", ..] when JobResources.Streams(container.Image) =>
+                JobResources.ScratchForHash(JobResources.DatabaseBytesOf(cluster)),
             ["snapshot", "take", ..] when isToS3 => JobResources.ScratchForCopy(cluster),
             _ => 0,
         };
     }
 
     private async Task CreateAsync(
-        V1Job job, ClusterLayout layout, V1ResourceRequirements[] choices, CancellationToken cancellationToken)
+        V1Job job, ClusterLayout layout, V1ResourceRequirements? given, CancellationToken cancellationToken)
     {
         job.SetAnnotation(Settings, BackupJob.SettingsOf(layout));
         V1Container container = job.Spec.Template.Spec.Containers[0];
-        choices = JobResources.WithScratch(choices, ScratchOf(container, layout.Cluster));
+        given ??= layout.Spec.Snapshots?.Resources;
+        V1ResourceRequirements[] choices = given is null ? DefaultsOf(container, layout) : [given];
+        V1ResourceRequirements[] more = JobResources.WithScratch(choices, ScratchOf(container, layout.Cluster));
+        if (more.Length > choices.Length && await NodesOfferScratchAsync(cancellationToken))
+            choices = more;
         container.Resources = choices is [var only]
             ? only
             : await ChooseResourcesAsync(job, choices, cancellationToken);
@@ -128,6 +133,22 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     {
         if (answer.LingeringPod is { } pod)
             await client.DeleteAsync(pod, cancellationToken);
+    }
+
+    /// <summary>Some kubelets offer no ephemeral storage, so a pod that requests it is never scheduled.</summary>
+    private async Task<bool> NodesOfferScratchAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var sample = new ListOptions { Limit = 10 };
+            IList<V1Node> nodes = (await client.ListPageAsync<V1Node>(sample, cancellationToken)).Items;
+            return nodes.Count == 0 ||
+                nodes.Any(node => node.Status?.Allocatable?.ContainsKey(JobResources.Ephemeral) == true);
+        }
+        catch (KubernetesException)
+        {
+            return true; // A namespace-scoped operator may not list nodes, and nearly all nodes offer it.
+        }
     }
 
     /// <summary>The first choice that the namespace's quotas and LimitRanges admit.</summary>

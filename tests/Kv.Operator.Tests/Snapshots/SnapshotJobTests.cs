@@ -28,7 +28,7 @@ public sealed class SnapshotJobTests : IDisposable
 
     [Theory]
     [InlineData("{}", "100m 128Mi", "")]
-    [InlineData(Large, "100m 128Mi", "2 4Gi")]
+    [InlineData(Large, "100m 128Mi", "2 2Gi")]
     [InlineData("""{"resources":{"requests":{"cpu":"10m"},"limits":{"memory":"64Mi"}}}""", "10m 64Mi", "64Mi")]
     [InlineData("""{"snapshots":{"resources":{"limits":{"memory":"3Gi"}}}}""", "", "3Gi")]
     public async Task Resources_follow_the_cluster(string spec, string requests, string limits)

@@ -2081,7 +2081,7 @@ spec:
                     description: "If true, the operator creates a KvSnapshot for each file in this cluster's folder that has none. Retention then also deletes the scheduled snapshots of the cluster that this one was restored from."
                     type: boolean
                   resources:
-                    description: "Requests and limits of the cluster's snapshot Jobs. Defaults to the members' CPU and memory limits, with requests of 100m and 128Mi."
+                    description: "Requests and limits of the cluster's snapshot Jobs. Defaults to the members' CPU and memory limits, with requests of 100m and 128Mi. Taking a snapshot gets at most 2Gi."
                     type: object
                     properties:
                       claims:

@@ -8,11 +8,11 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Snapshots;
 
 [Quick]
-public sealed class JobDeadlineTests : IDisposable
+public sealed class JobLimitTests : IDisposable
 {
     private readonly SnapshotHarness _world = new() { CannotStart = _ => true };
 
-    public JobDeadlineTests()
+    public JobLimitTests()
     {
         _world.AddSecret();
         _world.AddSnapshot(SnapshotHarness.ToS3());
@@ -32,6 +32,32 @@ public sealed class JobDeadlineTests : IDisposable
         await _world.StepAsync();
 
         Assert.Equal(seconds, _world.Api.All<V1Job>().Single().Spec.ActiveDeadlineSeconds);
+    }
+
+    [Theory]
+    [InlineData("10.2.0", "10Gi", "2Gi")]
+    [InlineData("10.2.0", "1Gi", "1Gi")]
+    [InlineData("10.1.0", "10Gi", "10Gi")]
+    public async Task A_streamed_snapshot_gets_less_memory_than_a_large_member(string tag, string member, string job)
+    {
+        Dictionary<string, ResourceQuantity> limits = new() { ["memory"] = member };
+        _world.Api.Change<V1KvCluster>("demo", cluster =>
+            (cluster.Status.Image, cluster.Spec.Resources) = ($"kv-node:{tag}", new() { Limits = limits }));
+
+        Assert.Equal(job, $"{(await ResourcesAsync()).Limits["memory"]}");
+    }
+
+    [Theory]
+    [InlineData("ephemeral-storage", true)]
+    [InlineData("memory", false)]
+    public async Task Scratch_space_is_requested_only_if_the_nodes_offer_it(string offered, bool isRequested)
+    {
+        Dictionary<string, ResourceQuantity> room = new() { [offered] = "50Gi" };
+        _world.Api.Add(new V1Node { Metadata = new() { Name = "a" }, Status = new() { Allocatable = room } });
+        _world.Api.Change<V1KvCluster>("demo", cluster =>
+            (cluster.Status.Image, cluster.Status.Members![0].DbSize) = ("kv-node:10.5.0", 8L << 30));
+
+        Assert.Equal(isRequested, (await ResourcesAsync()).Requests.ContainsKey("ephemeral-storage"));
     }
 
     [Fact]
@@ -74,6 +100,12 @@ public sealed class JobDeadlineTests : IDisposable
     }
 
     public void Dispose() => _world.Dispose();
+
+    private async Task<V1ResourceRequirements> ResourcesAsync()
+    {
+        await _world.StepAsync();
+        return _world.Api.All<V1Job>().Single().Spec.Template.Spec.Containers[0].Resources;
+    }
 
     private async Task<string?> PhaseAfterAsync(int minutes)
     {
