@@ -43,7 +43,8 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         bool HasOldKey(V1Pod pod) => key is not null && pod.GetAnnotation(BucketKey) is { } held &&
             held != key.Fingerprint() && held != key.Fingerprint(layout.Uid);
         V1Pod? kept = pods.FirstOrDefault(pod => !HasOldKey(pod) &&
-            pod.GetAnnotation(Names.TemplateHash) == wanted?.GetAnnotation(Names.TemplateHash) && !IsDead(pod));
+            pod.GetAnnotation(Names.TemplateHash) == wanted?.GetAnnotation(Names.TemplateHash) && !IsDead(pod) &&
+            !LacksScratch(pod, layout));
         foreach (V1Pod pod in pods.Where(pod => pod != kept))
             await client.DeleteAsync(pod, cancellationToken);
         if (kept is not null || wanted is null)
@@ -55,14 +56,54 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
             wanted.SetAnnotation(BucketKey, key.Fingerprint());
         try
         {
-            var options = new WriteOptions { FieldManager = Names.FieldManager };
-            return (await client.CreateAsync(wanted, options, cancellationToken), null);
+            long scratch = pods.Any(pod => LacksScratch(pod, layout)) ? 0 : ScratchOf(layout);
+            return (await CreateAsync(wanted, scratch, cancellationToken), null);
         }
         catch (KubernetesException refused) when (refused.IsInvalid || refused.IsForbidden)
         {
             return (null, ("NotAllowed", $"The API server rejected the archiver's pod: {refused.Status.Message}"));
         }
     }
+
+    /// <summary>Requests the scratch space if the namespace admits that. It is not part of the template's hash, so it
+    /// restarts no archiver.</summary>
+    private async Task<V1Pod> CreateAsync(V1Pod pod, long scratchBytes, CancellationToken cancellationToken)
+    {
+        var options = new WriteOptions { FieldManager = Names.FieldManager };
+        V1Container container = pod.Spec.Containers[0];
+        var choices = new Queue<V1ResourceRequirements>(JobResources.WithScratch([container.Resources], scratchBytes));
+        while (true)
+        {
+            container.Resources = choices.Dequeue();
+            try
+            {
+                return await client.CreateAsync(pod, options, cancellationToken);
+            }
+            catch (KubernetesException refused) when (!refused.IsServerFault && choices.Count > 0)
+            {
+                // Try the next choice.
+            }
+        }
+    }
+
+    /// <summary>Whether no node has the scratch space that the operator added. An archiver without it is better than
+    /// none.</summary>
+    private static bool LacksScratch(V1Pod pod, ClusterLayout layout)
+    {
+        V1PodCondition? scheduled = pod.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
+        if (scheduled?.Message?.Contains(JobResources.Ephemeral, StringComparison.Ordinal) != true)
+            return false;
+
+        // A request from the user or from a LimitRange would come back with the next pod.
+        V1ResourceRequirements own = layout.Working.Spec.Archive?.Resources ?? new();
+        long added = ScratchOf(layout) >> 20 << 20;
+        return JobResources.WithScratch([own], added).Length > 1 && pod.Spec.Containers.Any(container =>
+            container.Resources?.Requests?.TryGetValue(JobResources.Ephemeral, out var amount) == true &&
+            amount.ToInt64() == added);
+    }
+
+    // The pod outlives the database's present size, so its scratch space follows the quota.
+    private static long ScratchOf(ClusterLayout layout) => JobResources.ScratchForHash(layout.Working.QuotaBytes);
 
     /// <returns>Null without usable credentials, so that a deleted Secret does not stop a working archiver.</returns>
     private async Task<V1Secret?> FindKeyAsync(ClusterLayout layout, CancellationToken cancellationToken)

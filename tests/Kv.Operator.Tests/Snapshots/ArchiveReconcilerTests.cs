@@ -56,6 +56,30 @@ public sealed class ArchiveReconcilerTests
                 .Select(amounts => amounts?.FirstOrDefault(each => each.Key == "ephemeral-storage").Value));
     }
 
+    [Theory]
+    [InlineData(false, "Insufficient cpu", 2L << 30)]
+    [InlineData(false, "Insufficient ephemeral-storage", null)]
+    [InlineData(true, "Insufficient ephemeral-storage", null)]
+    public async Task The_archiver_requests_scratch_space_if_it_can_get_it(bool isRefused, string lack, long? bytes)
+    {
+        using var site = new Site(new SnapshotHarness());
+        site.Change(cluster => (cluster.Spec.Storage.Size, cluster.Spec.Storage.Quota) = ("20Gi", "8Gi"));
+        site.World.Api.Forbids = made => isRefused && made is V1Pod pod && ScratchOf(pod) > 0 ? "no" : null;
+        await site.StepAsync();
+        V1Pod first = Assert.Single(site.Archivers);
+
+        site.World.Api.Change<V1Pod>(first.Name(), pod =>
+            pod.Status.Conditions = [new() { Type = "PodScheduled", Status = "False", Message = lack }]);
+        await site.StepAsync();
+
+        V1Pod last = Assert.Single(site.Archivers);
+        Assert.Equal(bytes, ScratchOf(last));
+        Assert.Equal(ScratchOf(first) == bytes, first.Uid() == last.Uid());
+
+        static long? ScratchOf(V1Pod pod) =>
+            pod.Spec.Containers[0].Resources.Requests.ToDictionary().GetValueOrDefault("ephemeral-storage")?.ToInt64();
+    }
+
     [Fact]
     public async Task An_archiver_that_falls_behind_and_a_gap_are_reported()
     {
