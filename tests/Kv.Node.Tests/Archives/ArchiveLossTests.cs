@@ -198,9 +198,32 @@ public sealed class ArchiveLossTests
         string first = world.Progress!.Bases[0].Name;
 
         world.Cluster.ConfirmsSnapshots = areConfirmed;
-        await WriteAsync(world, rounds: 30);
+        await WriteAsync(world, rounds: 4);
+        Assert.Null(world.RetentionProblem);
+        await WriteAsync(world, rounds: 26);
 
         Assert.Equal(!areConfirmed, world.Store.Keys.Any(key => key.Contains(first, StringComparison.Ordinal)));
+        Assert.Equal(areConfirmed, world.RetentionProblem is null);
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(".base")]
+    [InlineData("02.log")]
+    public async Task A_restore_uses_an_unconfirmed_base_only_if_the_confirmed_one_fails(string? damaged)
+    {
+        await using var world = new ArchiveWorld(founders: 1);
+        world.Options = world.Options with { BaseInterval = TimeSpan.FromSeconds(20) };
+        await world.CatchUpAsync();
+        world.Cluster.ConfirmsSnapshots = false;
+        await WriteAsync(world, rounds: 12);
+        if (damaged is not null)
+            world.Store[world.Store.Keys.First(key => key.EndsWith(damaged, StringComparison.Ordinal))][^1] ^= 1;
+
+        RestorePoint point = await world.RestoreAsync(new RestoreTarget());
+
+        Assert.Equal(world.Cluster.Revision, point.Revision);
+        Assert.Equal(damaged is not null, point.Warning!.Contains("No member has confirmed", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -47,6 +47,8 @@ internal sealed class ArchiveWorld : IAsyncDisposable
 
     public string? ClockProblem => Archiver(0).Log.ClockProblem;
 
+    public string? RetentionProblem => Archiver(0).Upkeep.RetentionProblem;
+
     public bool? IsReplaced => Archiver(0).Upkeep.IsReplaced;
 
     public string Story => string.Join('\n', Log.TakeLast(40));

@@ -103,9 +103,8 @@ public sealed class ArchiveReader
             .. window.Timeline.Bases.Where(each => each.Index <= index || each.Revision <= target.Revision)
                 .DefaultIfEmpty(window.Timeline.Bases[0]),
         ];
-        BaseRecord start = await replay.BeginAsync(window.Timeline, bases, warnings.Add, cancellationToken);
         bool IsReached(ReplayStore store) => store.Index >= index || store.Revision >= target.Revision;
-        if (!await replay.RunAsync(start, window.End, IsReached, cancellationToken))
+        if (!await replay.ReachAsync(window, bases, IsReached, warnings.Add, cancellationToken))
             throw Unreachable($"the log ends at revision {replay.Store.Revision}");
         if (target is { IsFixed: false, ClusterRevision: null } && choices[^1] == Windows[^1])
         {

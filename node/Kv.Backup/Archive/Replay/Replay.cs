@@ -27,6 +27,38 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
 
     public ReplayStore Store => _store ?? throw new InvalidOperationException("Nothing has been replayed.");
 
+    /// <summary>Opens a base, and applies entries until <paramref name="isReached"/> returns true. An unconfirmed base
+    /// may have wrong data, so it is used only if a confirmed one does not lead there.</summary>
+    /// <param name="bases">Oldest first.</param>
+    /// <returns>False if the log ends before that.</returns>
+    internal async Task<bool> ReachAsync(
+        TimelineWindow window,
+        BaseRecord[] bases,
+        Func<ReplayStore, bool> isReached,
+        Action<string> warn,
+        CancellationToken cancellationToken)
+    {
+        BaseRecord[] confirmed = [.. bases.Where(each => !each.IsUnconfirmed)];
+        if (confirmed.Length == 0 || confirmed.Length == bases.Length)
+            return await ReachFromAsync(bases);
+        try
+        {
+            return await ReachFromAsync(confirmed);
+        }
+        catch (Exception fault) when (fault is IOException or CommandFailedException or CorruptDataException)
+        {
+            bool hasReached = await ReachFromAsync(bases);
+            warn($"The replay from a confirmed base failed: {fault.Message}.");
+            return hasReached;
+        }
+
+        async Task<bool> ReachFromAsync(BaseRecord[] choices)
+        {
+            BaseRecord start = await BeginAsync(window.Timeline, choices, warn, cancellationToken);
+            return await RunAsync(start, window.End, isReached, cancellationToken);
+        }
+    }
+
     /// <summary>Opens the newest usable base. Falling back to an older base is safe, because replaying the log from it
     /// leads to the same state.</summary>
     /// <param name="bases">Oldest first.</param>

@@ -41,7 +41,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
             return stored with
             {
                 Problem = _problem ?? _archiver.Delay,
-                UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem,
+                UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem ?? _upkeep.RetentionProblem,
                 ClockProblem = _archiver.ClockProblem,
                 Replaced = _upkeep.IsReplaced,
                 Timelines = _timelines.With(progress),

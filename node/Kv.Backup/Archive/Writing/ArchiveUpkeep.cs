@@ -22,6 +22,22 @@ public sealed class ArchiveUpkeep(
     /// <summary>The number of finished retention passes, including failed ones. Thread-safe.</summary>
     public int TrimCount => Volatile.Read(ref _trimCount);
 
+    /// <summary>Why retention keeps more than its window although nothing fails; null if it does not. Thread-safe.
+    /// </summary>
+    public string? RetentionProblem
+    {
+        get
+        {
+            if (archiver.Progress is not { } progress)
+                return null;
+            BaseRecord? oldest = progress.Bases.Skip(1).Reverse().TakeWhile(each => each.IsUnconfirmed).LastOrDefault();
+            if (oldest is null || progress.End.Watched - oldest.Watched < options.KeepFor.TotalMilliseconds)
+                return null;
+            return $"no member has confirmed the base {oldest.Name} or a later one, so older files are kept and the "
+                + "archive grows; the archiver's log says why";
+        }
+    }
+
     // Each pass lists the archive, and listings cost money.
     private TimeSpan TrimInterval => new[] { TimeSpan.FromHours(1), options.KeepFor / 4 }.Min();
 
