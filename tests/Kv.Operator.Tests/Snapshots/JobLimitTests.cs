@@ -25,9 +25,10 @@ public sealed class JobLimitTests : IDisposable
     [InlineData(null, "90m", 5400)]
     public async Task The_deadline_is_the_users_or_else_allows_for_the_data(string? tag, string? given, long seconds)
     {
+        tag ??= Releases.Current;
         _world.Api.Change<V1KvSnapshot>("one", snapshot => snapshot.Spec.Deadline = given);
         _world.Api.Change<V1KvCluster>("demo", cluster =>
-            (cluster.Status.Image, cluster.Status.Members![0].DbSize) = ($"kv-node:{tag ?? Releases.Current}", 8L << 30));
+            (cluster.Status.Image, cluster.Status.Members![0].DbSize) = ($"kv-node:{tag}", 8L << 30));
 
         await _world.StepAsync();
 
