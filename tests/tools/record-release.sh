@@ -134,21 +134,26 @@ start_member() { # NUMBER
 
 kill_member() { kill -KILL "${members[$1]}"; wait "${members[$1]}" 2> /dev/null || true; }
 
-wait_for() { timeout 120 bash -c "until $1; do sleep 0.05; done"; }
+wait_for() { timeout 120 bash -c "until $1; do sleep 0.005; done"; }
 
-# Member 2 copies the database of member 1, and member 1 then finds damage. With member 3 absent, both markers stay.
+# Member 2 copies a peer's database, and member 1 then finds damage. The copy needs a quorum of the others. Member 3
+# stops right after it, so that both markers stay.
 record_markers() {
     local members=() db=$work/m1/member/snap/db offset
     start_member 1
     start_member 2
+    start_member 3
     wait_for "ETCDCTL_ENDPOINTS=http://127.77.0.2:2379 etcdctl put key sound-value"
     wait_for "grep -q sound-value $db && grep -q sound-value $work/m2/member/snap/db"
     kill_member 2
     dd if=/dev/zero of="$work/m2/member/snap/db" bs=8192 count=1 conv=notrunc status=none
     start_member 2
     wait_for "compgen -G '$work/m2/member/unconfirmed-*' && [ -e $work/m2/member/snap/db.damaged ]"
+    kill_member 3
     wait_for "[ -e $work/m2/member/snap/db ]"
     kill_member 2
+    compgen -G "$work/m2/member/unconfirmed-*" ||
+        { echo "record-release.sh: the copy was confirmed too soon. Run this again." >&2; exit 1; }
     for offset in $(grep -abo sound-value "$db" | cut -d: -f1); do
         printf wrong | dd of="$db" bs=1 seek="$offset" conv=notrunc,fsync status=none
     done

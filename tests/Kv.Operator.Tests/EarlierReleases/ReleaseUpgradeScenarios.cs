@@ -61,7 +61,7 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
     public async Task An_upgrade_in_the_middle_of_a_rollout_adds_no_restart()
     {
         Assert.SkipWhen(ScenarioFixture.IsForeign, "The test would replace the CRDs of this Kubernetes.");
-        await InstallPreviousAsync();
+        await InstallPreviousAsync("b47c1ac7"); // Later releases refuse a wrong flag before the rollout.
         await using ScenarioCluster good = await CreateAsync("good", spec => spec.Replicas = 3);
         await using ScenarioCluster bad = await CreateAsync("bad", spec => spec.Replicas = 3);
         await Task.WhenAll(good.UntilReadyAsync(), bad.UntilReadyAsync());
@@ -94,9 +94,9 @@ public sealed class ReleaseUpgradeScenarios(ScenarioFixture site, ITestOutputHel
             File.ReadAllText($"/proc/{ScenarioCluster.ProcessOf(pod)}/cmdline").Split('\0')[0]));
     }
 
-    private async Task<ReleaseBuild> InstallPreviousAsync()
+    private async Task<ReleaseBuild> InstallPreviousAsync(string commit = "")
     {
-        ReleaseBuild previous = await ReleaseBuild.PreviousAsync();
+        ReleaseBuild previous = await ReleaseBuild.PreviousAsync(commit);
         site.Images.Add($"kv-node:{PreviousTag}", previous.Node);
         await site.InstallAsync(previous);
         return previous;
