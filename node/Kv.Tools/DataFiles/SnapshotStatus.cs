@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text;
 using Kv.Ctl.Formats;
 using Kv.Files;
@@ -15,26 +14,20 @@ namespace Kv.Tools.DataFiles;
 /// <param name="Version">The storage version; empty before 3.6.</param>
 public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, long Bytes, string Version)
 {
-    private const int RevisionLength = 17; // a tombstone has one byte more
-
     public static SnapshotStatus Read(IDisk disk, string path)
     {
         UserFile.RequireDatabase(disk, "stat", path);
 
         using var file = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true });
-        var report = file.Verify();
-        if (!report.IsClean)
-        {
-            string faults = string.Concat(report.Faults.Take(10).Select(fault => $"\n{fault}"));
-            throw new CommandFailedException(
-                $"snapshot file integrity check failed. {report.Faults.Count} errors found.{faults}");
-        }
-
         using var read = file.BeginRead();
-        (long revision, long keys) = ReadKeys(read);
+        HistorySummary history = ReadHistory(read);
+        if (file.Verify() is { IsClean: false } report)
+            throw Damaged([.. report.Faults.Select(fault => $"{fault}")]);
+
         string version = read.TryOpenBucket("meta"u8, out var meta)
             && meta.TryGet("storageVersion"u8, out ReadOnlySpan<byte> text) ? Encoding.UTF8.GetString(text) : "";
-        return new SnapshotStatus(HashAll(read), revision, keys, read.Bytes, version);
+        return new SnapshotStatus(
+            HashAll(read, history), history.LastRevision, history.LiveKeyCount, read.Bytes, version);
     }
 
     public ResultTable ToTable() => new(
@@ -47,7 +40,7 @@ public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, lon
             new(Hash, $"{Hash:x}"), new(Revision), new(KeyCount), new(Bytes, HumanBytes.Format(Bytes)), new(Version),
         ]]);
 
-    private static uint HashAll(ReadTransaction read)
+    private static uint HashAll(ReadTransaction read, HistorySummary history)
     {
         uint hash = 0;
         var buckets = read.Root.OpenCursor();
@@ -56,6 +49,12 @@ public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, lon
             hash = Crc32C.Append(hash, buckets.Key);
             if (!buckets.IsBucket)
                 continue;
+            if (buckets.Key.SequenceEqual(history.Bucket))
+            {
+                hash = history.AppendTo(hash);
+                continue;
+            }
+
             var rows = buckets.OpenBucket().OpenCursor();
             for (bool isRow = rows.SeekFirst(); isRow; isRow = rows.Next())
                 hash = Crc32C.Append(Crc32C.Append(hash, rows.Key), rows.Value);
@@ -64,41 +63,21 @@ public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, lon
         return hash;
     }
 
-    /// <summary>Scans the whole history and counts the keys whose last entry is not a tombstone.</summary>
-    private static (long Revision, long KeyCount) ReadKeys(ReadTransaction read)
+    // The pass ends at the first damaged page. Listing all of them would take a walk of the tree.
+    private static HistorySummary ReadHistory(ReadTransaction read)
     {
-        long revision = 0;
-        var living = new HashSet<byte[]>(ByteArrayComparer.Instance);
-        if (!read.TryOpenBucket("key"u8, out var bucket))
-            return (revision, 0);
-
-        var rows = bucket.OpenCursor();
-        for (bool isThere = rows.SeekFirst(); isThere; isThere = rows.Next())
+        var history = new HistorySummary();
+        try
         {
-            revision = BinaryPrimitives.ReadInt64BigEndian(rows.Key);
-            byte[] key = Mvccpb.KeyValue.Parser.ParseFrom(rows.Value).Key.ToByteArray();
-            if (key.Length == 0)
-                continue; // a placeholder row written by restore --bump-revision
-            if (rows.Key.Length > RevisionLength)
-                living.Remove(key);
-            else
-                living.Add(key);
+            read.RunPass(new FilePassOptions { Loader = history });
+            return history;
         }
-
-        return (revision, living.Count);
-    }
-
-    private sealed class ByteArrayComparer : IEqualityComparer<byte[]>
-    {
-        public static readonly ByteArrayComparer Instance = new();
-
-        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
-
-        public int GetHashCode(byte[] obj)
+        catch (CorruptDataException damage)
         {
-            var hash = new HashCode();
-            hash.AddBytes(obj);
-            return hash.ToHashCode();
+            throw Damaged([$"{damage.Place}: {damage.Finding}"]);
         }
     }
+
+    private static CommandFailedException Damaged(string[] faults) => new(
+        $"snapshot file integrity check failed. {faults.Length} errors found.\n{string.Join('\n', faults.Take(10))}");
 }
