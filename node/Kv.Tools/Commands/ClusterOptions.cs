@@ -5,28 +5,31 @@ using Kv.Primitives;
 
 namespace Kv.Tools.Commands;
 
-/// <summary>The flags that say how to reach a running cluster.</summary>
+/// <summary>The flags that say how to reach a running cluster. etcdctl's variables are their defaults.</summary>
 /// <param name="purpose">Makes --endpoints optional, and says in its help text what it is for; null if it is
 /// required.</param>
 internal sealed class ClusterOptions(string? purpose = null)
 {
     private readonly Option<string> _endpoints = new("--endpoints")
     {
-        Description = $"comma-separated client URLs of the members{(purpose is null ? "" : $", {purpose}")}",
-        Required = purpose is null,
+        Description = "comma-separated client URLs of the members"
+            + (purpose is null ? " (default: $ETCDCTL_ENDPOINTS)" : $", {purpose}"),
     };
 
     private readonly Option<string?> _authority = new("--cacert")
     {
-        Description = "CA bundle for verifying the members (default: the system's roots)",
+        Description = "CA bundle for verifying the members (default: $ETCDCTL_CACERT, or the system's roots)",
     };
 
     private readonly Option<string?> _certificate = new("--cert")
     {
-        Description = "client certificate to present to the members",
+        Description = "client certificate to present to the members (default: $ETCDCTL_CERT)",
     };
 
-    private readonly Option<string?> _key = new("--key") { Description = "private key for --cert" };
+    private readonly Option<string?> _key = new("--key")
+    {
+        Description = "private key for --cert (default: $ETCDCTL_KEY)",
+    };
 
     private readonly Option<string?> _cluster = new("--cluster-id")
     {
@@ -51,21 +54,39 @@ internal sealed class ClusterOptions(string? purpose = null)
         return command;
     }
 
-    public ClusterAccess Read(ParseResult parsed) => new()
+    public ClusterAccess Read(ParseResult parsed)
     {
-        Endpoints = ReadEndpoints(parsed.GetValue(_endpoints) ?? ""),
-        ClusterId = ReadClusterId(parsed.GetValue(_cluster)),
-        CaFile = parsed.GetValue(_authority),
-        CertificateFile = parsed.GetValue(_certificate),
-        KeyFile = parsed.GetValue(_key),
-        Login = UserLogin.FromEnvironment(),
-    };
+        var access = new ClusterAccess
+        {
+            ClusterId = ReadClusterId(parsed.GetValue(_cluster)),
+            CaFile = parsed.GetValue(_authority) ?? Variable("ETCDCTL_CACERT"),
+            CertificateFile = parsed.GetValue(_certificate) ?? Variable("ETCDCTL_CERT"),
+            KeyFile = parsed.GetValue(_key) ?? Variable("ETCDCTL_KEY"),
+            Login = UserLogin.FromEnvironment(),
+        };
+        bool hasTls = access.CaFile is not null || access.CertificateFile is not null;
+        string endpoints = parsed.GetValue(_endpoints) ?? DefaultEndpoints();
+        return access with { Endpoints = [.. FlagItems.Split(endpoints).Select(each => ToUrl(each, hasTls))] };
+    }
 
-    private static Uri[] ReadEndpoints(string text) =>
-    [
-        .. FlagItems.Split(text).Select(each =>
-            Uri.TryCreate(each, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
-                ? url
-                : throw new CommandFailedException($"--endpoints: '{each}' is not a valid client URL")),
-    ];
+    // A restore must work while the cluster is down, also in a shell that is set up for etcdctl.
+    private string DefaultEndpoints()
+    {
+        if (purpose is not null)
+            return "";
+        return Variable("ETCDCTL_ENDPOINTS")
+            ?? throw new CommandFailedException("name the members with --endpoints or ETCDCTL_ENDPOINTS");
+    }
+
+    private static Uri ToUrl(string endpoint, bool hasTls)
+    {
+        bool hasScheme = endpoint.Contains("://", StringComparison.Ordinal);
+        string text = hasScheme ? endpoint : $"{(hasTls ? "https" : "http")}://{endpoint}";
+        return Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
+            ? url
+            : throw new CommandFailedException($"--endpoints: '{endpoint}' is not a valid client URL");
+    }
+
+    private static string? Variable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 }
