@@ -3,6 +3,7 @@ using Kv.Backup;
 using Kv.Ctl.Formats;
 using Kv.Files;
 using Kv.Primitives;
+using Kv.Tools.DataFiles;
 
 namespace Kv.Tools.Commands;
 
@@ -103,32 +104,31 @@ public sealed class ArchiveCommands
     {
         RestoreOptions options = _member.Read(parsed);
         _member.RequireNoMarker(parsed, options);
-        SnapshotDecoding decoding = _source.Encoding.CreateDecoding(parsed);
-        var staged = new StagedRestore(_disk, options, decoding, DiskSpaceCheck.FreeBytesAt);
-        RestorePoint? point = null;
 
         // Open the store only if there is something to restore, so that a restarted member does not depend on it.
-        await staged.BuildAsync(restore => _source.UseAsync(parsed, async folder =>
+        if (_member.IsAlreadyDone(parsed, _disk, options))
+        {
+            return RestoreOrigin.FindResult(_disk, options.DataDirectory)
+                ?? $"{options.DataDirectory} already exists: nothing to restore";
+        }
+
+        IDisk owned = OwnerKeepingDisk.For(_disk, options.DataDirectory);
+        SnapshotDecoding decoding = _source.Encoding.CreateDecoding(parsed);
+        var restore = new SnapshotRestore(owned, options) { Warnings = _job.Error };
+        string result = "";
+        await restore.RunAsync(file => _source.UseAsync(parsed, async folder =>
         {
             ArchiveReader archive = await _source.OpenAsync(parsed, folder, target, access, token);
-            await restore.RunAsync(async file =>
+            using var replay = new Replay(folder, decoding, owned, file) { Fetching = restore.MakeRoom };
+            RestorePoint point = await archive.ReplayAsync(target, replay, token);
+            result = SnapshotJson.Of(point);
+            long skipped = Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
+            return new ReplayedFile(skipped, replay.SourceSize)
             {
-                using var replay = new Replay(folder, decoding, _disk, file) { Fetching = staged.RequireSpace };
-                point = await archive.ReplayAsync(target, replay, token);
-                long skipped = Math.Max(0, archive.HighestRevisionNear(point) - point.Revision);
-                return new ReplayedFile(skipped, replay.SourceSize);
-            });
-            string name = $"{folder.Url}, timeline {point!.Timeline}, entry {point.Index}";
-            return (name, "", (string?)SnapshotJson.Of(point));
+                Origin = new($"{folder.Url}, timeline {point.Timeline}, entry {point.Index}", Result: result),
+            };
         }));
-        if (point is not null)
-            return SnapshotJson.Of(point);
-
-        // The directory exists. A pod, which passes --data-marker, runs this at every start, so that is no error. A
-        // manual run must fail, or the user would mistake the old directory for the restored one.
-        return _member.HasMarkerFlag(parsed)
-            ? staged.FindResult() ?? $"{options.DataDirectory} already exists: nothing to restore"
-            : throw new CommandFailedException($"data-dir \"{options.DataDirectory}\" not empty");
+        return result;
     }
 
     private static ResultTable TableOf(IEnumerable<TimelineWindow> windows) => new(

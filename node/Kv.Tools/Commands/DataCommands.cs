@@ -39,7 +39,8 @@ internal sealed class DataCommands(
             using IFile pages = disk.Open(files.PageFile, FileAccessMode.Read);
             if (!pages.TryLock())
                 throw new CommandFailedException($"{files.Root} is in use; stop the member first");
-            new MemberMarks(disk, files).MarkDamage(new("'data rejoin' has declared the WAL lost", DamageKind.Log));
+            new MemberMarks(OwnerKeepingDisk.For(disk, files.Root), files)
+                .MarkDamage(new("'data rejoin' has declared the WAL lost", DamageKind.Log));
             error.WriteLine(
                 "at its next start, the member waits for a quorum of the others, and fetches their data. To take "
                 + $"this back, stop the member and delete {files.DamageMark}");
@@ -59,7 +60,8 @@ internal sealed class DataCommands(
     {
         UserFile.RequireDatabase(disk, "open", path);
         DatabaseDamage damage = new MemberMarks(disk, files).ReadDamage() ?? new DatabaseDamage("");
-        using DatabaseRepair repair = DatabaseRepair.Begin(disk, files, damage, new LogOptions())
+        IDisk owned = OwnerKeepingDisk.For(disk, files.Root);
+        using DatabaseRepair repair = DatabaseRepair.Begin(owned, files, damage, new LogOptions())
             ?? throw new CommandFailedException($"{files.Log} has no WAL; check --data-dir and --wal-dir");
         if (repair.IsOutvotedAgain)
             throw new CommandFailedException($"cannot keep the old database: move {repair.SetAside} away");
@@ -85,9 +87,10 @@ internal sealed class DataCommands(
         {
             string place = parsed.GetRequiredValue(path);
             string wal = parsed.GetValue(_wal) ?? variables("KV_WAL_DIR") ?? "";
+            IDisk owned = OwnerKeepingDisk.For(disk, place);
             error.WriteLine(parsed.GetValue(log)
-                ? DamageAcceptance.TrustLog(disk, new MemberFiles(place, wal))
-                : DamageAcceptance.Run(disk, place, wal, IdentityOf(parsed.GetValue(ids) ?? variables("KV_IDS"))));
+                ? DamageAcceptance.TrustLog(owned, new MemberFiles(place, wal))
+                : DamageAcceptance.Run(owned, place, wal, IdentityOf(parsed.GetValue(ids) ?? variables("KV_IDS"))));
         }));
         return command;
     }
@@ -122,24 +125,33 @@ internal sealed class DataCommands(
         };
         command.SetAction(parsed => guard(() => Detach(
             FilesOf(parsed),
-            MemberOf(parsed.GetRequiredValue(name), parsed.GetRequiredValue(urls), parsed.GetRequiredValue(token)))));
+            MemberOf(parsed.GetRequiredValue(name), parsed.GetRequiredValue(urls), parsed.GetRequiredValue(token)),
+            OperatorSteps.IsDetach(parsed.GetRequiredValue(token)))));
         return command;
     }
 
-    private void Detach(MemberFiles files, ClusterMember self)
+    private void Detach(MemberFiles files, ClusterMember self, bool isRepeatable)
     {
         // The database file's lock is released between the steps, so a second detach needs a lock of its own.
         using IFile? directory = disk.DirectoryExists(files.Root) ? disk.Open(files.Root, FileAccessMode.Read) : null;
         if (directory?.TryLock() == false)
             throw new CommandFailedException($"{files.Root} is in use by another process");
 
-        var detach = new DirectoryDetach(disk, files, self)
+        var detach = new DirectoryDetach(OwnerKeepingDisk.For(disk, files.Root), files, self)
         {
             MinRevision = RestoredRevision.ReadMin(variables),
             Root = RootLogin.Read(variables),
         };
         string cluster = MemberIds.ToText(detach.ClusterId);
-        error.WriteLine(detach.Run()
+        bool isDone = detach.Run();
+        if (!isDone && !isRepeatable)
+        {
+            throw new CommandFailedException(
+                $"{files.Root} already belongs to cluster {cluster}, so nothing was detached. If it is a copy of that "
+                + "cluster's member, use a new --initial-cluster-token");
+        }
+
+        error.WriteLine(isDone
             ? $"detached {files.Root}: it is now member {MemberIds.ToText(self.Id)} of cluster {cluster}"
             : $"{files.Root} already belongs to cluster {cluster}: nothing to detach");
     }

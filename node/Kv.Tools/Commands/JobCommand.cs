@@ -13,10 +13,15 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
 
     public Option<string?> MessageFile { get; } = new("--message-file")
     {
-        Description = "also write the result or the error to this file",
+        Description = "for Jobs: also write the result or the error to this file, and accept the result of an "
+            + "earlier attempt",
     };
 
     public TextWriter Error => error;
+
+    /// <summary>Whether the caller repeats the command after an interruption, so that an earlier result is its own.
+    /// Every release of the operator passes --message-file to such commands.</summary>
+    public bool IsRepeatable(ParseResult parsed) => parsed.GetValue(MessageFile) is not null;
 
     public Command Define(Command command, Func<ParseResult, CancellationToken, Task<string>> run) =>
         DefineWithExit(command, async (parsed, cancellationToken) =>

@@ -170,8 +170,12 @@ public sealed class NodeCommands
         command.SetAction(parsed => Do(() =>
         {
             (string from, string to) = (parsed.GetRequiredValue(directory), parsed.GetRequiredValue(target));
-            var copy = new DirectoryCopy(_disk, DiskSpaceCheck.FreeBytesAt);
+            bool isRepeatable = OperatorSteps.IsCopy(to);
+            using IFile? stopped = isRepeatable ? null : new DetachFiles(_disk, new MemberFiles(from)).LockDatabase();
+            var copy = new DirectoryCopy(OwnerKeepingDisk.For(_disk, from), DiskSpaceCheck.FreeBytesAt);
             bool isDone = parsed.GetValue(moves) ? copy.Move(from, to) : copy.Run(from, to);
+            if (!isDone && !isRepeatable)
+                throw new CommandFailedException($"{to} already exists, so nothing was copied; use a new name");
             _error.WriteLine(isDone ? $"copied {from} to {to}" : $"{to} already exists: nothing to copy");
         }));
         return command;

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Kv.Backup;
 using Kv.Files;
 using Kv.Primitives;
+using Kv.Tools.DataFiles;
 
 namespace Kv.Tools.Commands;
 
@@ -29,8 +30,7 @@ internal sealed class RestoreCommand
 
     private readonly Option<string?> _from = new("--from")
     {
-        Description = $"URL to fetch the snapshot from ({StoreLocation.Forms}); the restore is skipped if the "
-            + "data directory already exists",
+        Description = $"URL to fetch the snapshot from ({StoreLocation.Forms})",
     };
 
     private readonly Option<string?> _sha256 = new("--sha256")
@@ -93,46 +93,27 @@ internal sealed class RestoreCommand
             throw new CommandFailedException("--cluster-id can only be used with --newest-in");
 
         RestoreOptions options = _member.Read(parsed) with { SkipsHashCheck = parsed.GetValue(_skip) };
-        SnapshotDecoding decoding = _encoding.CreateDecoding(parsed);
+        var restore = new SnapshotRestore(OwnerKeepingDisk.For(_disk, options.DataDirectory), options)
+        {
+            FreeBytesAt = _freeBytesAt,
+            Warnings = _error,
+        };
         string? restored = await new WorkWatch(_error, TimeProvider.System).RunAsync(
-            async token => file is null
-                ? await FetchAsync(parsed, options, decoding, token)
-                : await RestoreFileAsync(file, options, decoding, token),
+            async token =>
+            {
+                if (file is null)
+                    return await FetchAsync(parsed, options, restore, token);
+                await restore.FromFileAsync(file, _encoding.CreateDecoding(parsed), token);
+                return file;
+            },
             cancellationToken);
         _error.WriteLine(restored is null
             ? $"{options.DataDirectory} already exists: nothing to restore"
             : $"restored {restored} into {options.DataDirectory}");
     }
 
-    private async Task<string> RestoreFileAsync(
-        string file, RestoreOptions options, SnapshotDecoding decoding, CancellationToken cancellationToken)
-    {
-        var restore = new SnapshotRestore(_disk, options);
-        if (IsEncoded(file))
-        {
-            await using FileStream content = UserFile.OpenRead(file);
-            await using Stream plain = await decoding.OpenAsync(content, file, cancellationToken);
-            await restore.RunAsync(plain, file, cancellationToken);
-        }
-        else
-        {
-            restore.Run(file);
-        }
-
-        return file;
-    }
-
-    private bool IsEncoded(string path)
-    {
-        if (!_disk.FileExists(path))
-            return false;
-        using IFile file = _disk.Open(path, FileAccessMode.Read);
-        Span<byte> start = stackalloc byte[SnapshotDecoding.StartBytes];
-        return SnapshotDecoding.IsEncoded(start[..file.Read(0, start)]);
-    }
-
     private async Task<string?> FetchAsync(
-        ParseResult parsed, RestoreOptions options, SnapshotDecoding decoding, CancellationToken cancellationToken)
+        ParseResult parsed, RestoreOptions options, SnapshotRestore restore, CancellationToken cancellationToken)
     {
         string? folder = parsed.GetValue(_newest);
         string sha256 = ReadHash(parsed.GetValue(_sha256));
@@ -142,32 +123,21 @@ internal sealed class RestoreCommand
         _member.RequireNoMarker(parsed, options);
 
         // A member that restarts needs neither the store nor its credentials.
-        IObjectStore? store = null;
-        try
-        {
-            return await new StagedRestore(_disk, options, decoding, _freeBytesAt)
-                .RunAsync(OpenAsync, cancellationToken);
-        }
-        finally
-        {
-            store?.Dispose();
-        }
+        if (_member.IsAlreadyDone(parsed, _disk, options))
+            return null;
 
-        async Task<SnapshotSource> OpenAsync()
-        {
-            store = location.Open(_store.Read(parsed, location), _formats);
-            CatalogEntry? newest = folder is null
-                ? null
-                : await new SnapshotCatalog(store, location.Key)
-                    .FindNewestAsync(id == 0 ? null : $"{id:x}", cancellationToken);
-            var storage = new SnapshotStorage(store, location.Key + newest?.Path);
-            StoredSnapshotInfo info = await storage.GetAsync(cancellationToken);
-            return new SnapshotSource(
-                storage.Location,
-                await storage.OpenAsync(info, cancellationToken),
-                info.Label?.PlainSize ?? info.File.Size,
-                newest?.Sha256 ?? sha256);
-        }
+        using IObjectStore store = location.Open(_store.Read(parsed, location), _formats);
+        CatalogEntry? newest = folder is null
+            ? null
+            : await new SnapshotCatalog(store, location.Key)
+                .FindNewestAsync(id == 0 ? null : $"{id:x}", cancellationToken);
+        var storage = new SnapshotStorage(store, location.Key + newest?.Path);
+        StoredSnapshotInfo info = await storage.GetAsync(cancellationToken);
+        await using Stream content = await storage.OpenAsync(info, cancellationToken);
+        var source = new SnapshotSource(
+            storage.Location, content, info.Label?.PlainSize ?? info.File.Size, newest?.Sha256 ?? sha256);
+        await restore.FromStoreAsync(source, _encoding.CreateDecoding(parsed), cancellationToken);
+        return source.Name;
     }
 
     private static string ReadHash(string? text)

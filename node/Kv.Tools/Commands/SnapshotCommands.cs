@@ -20,7 +20,7 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
 
     private readonly Option<string> _to = new("--to")
     {
-        Description = $"where to store the snapshot: {StoreLocation.Forms}",
+        Description = $"a new name for the snapshot: {StoreLocation.Forms}",
         Required = true,
     };
 
@@ -63,6 +63,8 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
             }
 
             using IObjectStore store = Open(parsed, _to, _store, out SnapshotStorage storage);
+            if (!job.IsRepeatable(parsed))
+                await RequireFreeAsync(storage, options.OwnerUid, cancellationToken);
             return ResultOf(await new SnapshotTaker(storage, options).RunAsync(cancellationToken));
         });
     }
@@ -79,6 +81,8 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
         {
             using IObjectStore first = Open(parsed, from, sourceOptions, out SnapshotStorage source);
             using IObjectStore second = Open(parsed, _to, _store, out SnapshotStorage target);
+            if (!job.IsRepeatable(parsed))
+                await RequireFreeOrSameAsync(source, target, ReadOwner(parsed), cancellationToken);
             return ResultOf(await SnapshotCopier.RunAsync(source, target, ReadOwner(parsed), cancellationToken));
         });
     }
@@ -102,6 +106,26 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
             }
         });
     }
+
+    private static async Task RequireFreeAsync(SnapshotStorage target, string owner, CancellationToken token)
+    {
+        if (await target.FindOwnAsync(owner, token) is { Label: { } earlier })
+            throw NameInUse(target, earlier);
+    }
+
+    private static async Task RequireFreeOrSameAsync(
+        SnapshotStorage source, SnapshotStorage target, string owner, CancellationToken token)
+    {
+        if (await target.FindOwnAsync(owner, token) is not { Label: { } earlier })
+            return;
+        StoredSnapshotInfo original = await source.GetAsync(token);
+        if (original.Label?.Sha256 != earlier.Sha256)
+            throw NameInUse(target, earlier);
+    }
+
+    private static CommandFailedException NameInUse(SnapshotStorage target, SnapshotLabel earlier) => new(
+        $"{target.Location} already holds a snapshot of revision {earlier.Revision}, so nothing was stored. A "
+        + "snapshot is never replaced: use a new name, and delete the old snapshot afterwards");
 
     private static string ResultOf(TakenSnapshot taken) =>
         taken.Verified || Environment.GetEnvironmentVariable(UnconfirmedIsResult) == "true"

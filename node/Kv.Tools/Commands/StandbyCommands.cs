@@ -2,6 +2,7 @@ using System.CommandLine;
 using Kv.Backup;
 using Kv.Files;
 using Kv.Primitives;
+using Kv.Tools.DataFiles;
 
 namespace Kv.Tools.Commands;
 
@@ -16,7 +17,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
 
     private Command Follow()
     {
-        Option<string> data = Required("--data-dir", "the future data directory; the files are in DATA-DIR.standby");
+        Option<string> data = Required("--data-dir", "the future data directory, which must be empty or missing");
         var listen = new Option<string?>("--listen") { Description = "IP:PORT at which to serve /status and /metrics" };
         var timeline = new Option<string?>("--timeline")
         {
@@ -30,12 +31,16 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
             source.UseAsync(parsed, async folder =>
             {
                 using StatusPort? port = ArchiveRunCommand.Listen(parsed.GetValue(listen) ?? "");
-                using var directory = new StandbyDirectory(disk, UserFile.Clean(parsed.GetRequiredValue(data)));
-                await directory.LockAsync(job.Error, token);
-                if (directory.HasMember && directory.Read() is not { IsPromoted: true })
-                    throw new CommandFailedException($"data-dir \"{parsed.GetValue(data)}\" not empty");
+                IDisk owned = OwnerKeepingDisk.For(disk, parsed.GetRequiredValue(data));
+                using var directory = new StandbyDirectory(owned, parsed.GetRequiredValue(data));
+
+                // The operator's pod may restart after the promotion, and then only reports that state.
+                if (job.IsRepeatable(parsed) && directory.Read() is { IsPromoted: true })
+                    await directory.LockAsync(job.Error, token);
+                else
+                    await directory.LockToFollowAsync(job.Error, token);
                 using var follower = new StandbyFollower(
-                    folder, source.Encoding.CreateDecoding(parsed), disk, directory, TimeProvider.System)
+                    folder, source.Encoding.CreateDecoding(parsed), owned, directory, TimeProvider.System)
                 {
                     Timeline = (int?)TargetOptions.ReadNumber(parsed, timeline, int.MaxValue),
                 };
@@ -105,16 +110,20 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
             bool raises = options.BumpRevision > 0 || options.MinRevision > 0;
             if (parsed.GetValue(force) != parsed.GetValue(seal) is null || parsed.GetValue(force) != raises)
                 throw new CommandFailedException("pass either --seal, or --force with --bump-revision");
-            if (options.WalDirectory.Length > 0)
-                throw new CommandFailedException("--wal-dir cannot be used with a standby");
 
             // A pod runs this at every start, and its member must not depend on the standby's files.
-            using var directory = new StandbyDirectory(disk, options.DataDirectory);
-            if (directory.HasMember && member.HasMarkerFlag(parsed))
+            if (member.IsAlreadyDone(parsed, disk, options))
                 return $"{options.DataDirectory} already exists: nothing to promote";
+
+            IDisk owned = OwnerKeepingDisk.For(disk, options.DataDirectory);
+            using var directory = new StandbyDirectory(owned, options.DataDirectory);
+            directory.RequireRecord(); // before the lock creates any file
             await directory.LockAsync(job.Error, token);
-            return SnapshotJson.Of(
-                await directory.PromoteAsync(options, parsed.GetValue(seal), DiskSpaceCheck.FreeBytesAt));
+            StandbyStatus status =
+                new StandbyPromotion(owned, directory, DiskSpaceCheck.FreeBytesAt).Run(options, parsed.GetValue(seal));
+            if (!member.HasMarkerFlag(parsed))
+                directory.Delete();
+            return SnapshotJson.Of(status);
         });
     }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Kv.Backup;
 using Kv.Files;
 using Kv.Files.Pages;
 using Kv.Primitives;
@@ -47,6 +48,9 @@ internal sealed class DetachFiles(IDisk disk, MemberFiles files)
             RequireMissing(files.Root);
             return null;
         }
+
+        if (new DataDirectory(disk, files.Root).HasPlaceholder)
+            return null;
 
         string path = files.Root;
         foreach (string name in Path.GetRelativePath(files.Root, files.PageFile).Split('/'))

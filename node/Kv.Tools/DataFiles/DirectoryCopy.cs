@@ -1,4 +1,5 @@
 using Kv.Files;
+using Kv.Files.Log;
 using Kv.Primitives;
 
 namespace Kv.Tools.DataFiles;
@@ -22,7 +23,7 @@ internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
 
         if (disk.DirectoryExists(target))
             return false;
-        if (!disk.DirectoryExists(source) || disk.List(source).Count == 0)
+        if (!disk.DirectoryExists(source) || !NamesIn(source).Any())
             throw new CommandFailedException($"{source} has no data to copy");
 
         string parent = UserFile.DirectoryOf(target);
@@ -45,14 +46,44 @@ internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
     {
         if (!Run(from, to))
             return false;
-        disk.DeleteDirectory(UserFile.ToNamedDirectory(from));
+
+        string source = UserFile.ToNamedDirectory(from);
+        foreach (string path in NamesIn(source).Select(name => Path.Combine(source, name)))
+        {
+            if (disk.DirectoryExists(path))
+                disk.DeleteDirectory(path);
+            else
+                disk.DeleteFile(path);
+        }
+
+        DeleteIfPlain(source);
         return true;
     }
+
+    // A link, a mount point and a directory in another user's folder stay.
+    private void DeleteIfPlain(string directory)
+    {
+        const int NoAccess = 13; // EACCES
+        const int Busy = 16; // EBUSY
+        try
+        {
+            if (disk.List(directory).Count == 0 && new FileInfo(directory).LinkTarget is null)
+                disk.DeleteDirectory(directory);
+        }
+        catch (IOException fault) when (fault.HResult is NoAccess or Busy)
+        {
+            // The data has moved, which is all that was asked.
+        }
+    }
+
+    // Only root can read a disk's lost+found.
+    private IEnumerable<string> NamesIn(string directory) =>
+        disk.List(directory).Where(static name => name != LogCreation.LostAndFound);
 
     private long BytesOf(string path)
     {
         if (disk.DirectoryExists(path))
-            return disk.List(path).Sum(name => BytesOf(Path.Combine(path, name)));
+            return NamesIn(path).Sum(name => BytesOf(Path.Combine(path, name)));
         using IFile file = disk.Open(path, FileAccessMode.Read);
         return file.Length;
     }
@@ -60,7 +91,7 @@ internal sealed class DirectoryCopy(IDisk disk, Func<string, long> freeBytesAt)
     private void CopyDirectory(string source, string target)
     {
         disk.CreateDirectory(target);
-        foreach (string name in disk.List(source))
+        foreach (string name in NamesIn(source))
         {
             string path = Path.Combine(source, name);
             if (disk.DirectoryExists(path))

@@ -32,7 +32,7 @@ public sealed class DetachTests
         (long, long)[] lasts = await Task.WhenAll(nodes.Select(node => LastEntryAsync(node.Settings.DataDirectory)));
         string latest = nodes[Array.IndexOf(lasts, lasts.Max())].Settings.DataDirectory;
         var settings = new NodeSettings(latest) { Name = "copy" };
-        await DetachAsync(settings);
+        (await DetachAsync(settings)).MustSucceed();
 
         await using (NodeProcess etcd = await NodeProcess.StartAsync(NodeProgram.Etcd35, settings))
         {
@@ -45,7 +45,7 @@ public sealed class DetachTests
         await copy.JoinAsync("second", NodeProgram.Ours);
         await MustServeAsync(copy.Nodes["second"], acknowledged);
         await copy.KillAsync("copy");
-        Assert.Contains("nothing to detach", (await DetachAsync(settings)).Errors);
+        Assert.Contains("nothing was detached", (await DetachAsync(settings)).Errors);
         await copy.RestartAsync("copy");
         Assert.Equal(["copy", "second"], await copy.MemberNamesAsync());
         await copy.MustAgreeAsync();
@@ -64,7 +64,7 @@ public sealed class DetachTests
         using var directory = new RecordedDirectory($"{version}-{variant}");
         var settings = new NodeSettings(directory.Path) { Name = "copy" };
 
-        await DetachAsync(settings);
+        (await DetachAsync(settings)).MustSucceed();
 
         await using NodeProcess node =
             await NodeProcess.StartAsync(isOurs ? NodeProgram.Ours : NodeProgram.Etcd35, settings);
@@ -111,8 +111,7 @@ public sealed class DetachTests
         return (report.RootElement.GetProperty("term").GetInt64(), report.RootElement.GetProperty("index").GetInt64());
     }
 
-    private static async Task<ProgramRun> DetachAsync(NodeSettings settings) => (await NodeProgram.Ours.RunAsync(
+    private static Task<ProgramRun> DetachAsync(NodeSettings settings) => NodeProgram.Ours.RunAsync(
         "data", "detach", $"--data-dir={settings.DataDirectory}", $"--name={settings.Name}",
-        $"--initial-advertise-peer-urls={settings.PeerUrl}", $"--initial-cluster-token={settings.Token}"))
-        .MustSucceed();
+        $"--initial-advertise-peer-urls={settings.PeerUrl}", $"--initial-cluster-token={settings.Token}");
 }

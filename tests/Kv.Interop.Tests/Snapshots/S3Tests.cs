@@ -202,7 +202,7 @@ public sealed class S3Tests(ITestOutputHelper output)
         string url, TempDirectory folder, NodeProcess node, string owner, string to = Url) =>
     [
         "snapshot", "take", $"--endpoints={node.Url}", $"--to={to}", $"--owner={owner}", $"--scratch={folder.Path}",
-        $"--s3-endpoint={url}",
+        $"--s3-endpoint={url}", $"--message-file={folder["message"]}",
     ];
 
     private static Task<ProgramRun> RestoreAsync(string url, TempDirectory folder, string sha256) => RunAsync(

@@ -43,7 +43,8 @@ public sealed class StandbyTests
         world.Cluster.Put("refused");
         await SurvivesAsync(standby, random.Next(50), () => standby.PromoteAsync(Seal));
         standby.MustNotStartEmpty();
-        await standby.PromoteAsync(Seal);
+        if (!standby.HoldsMember)
+            await standby.PromoteAsync(Seal);
         standby.Crash();
 
         standby.MustEqualSource();

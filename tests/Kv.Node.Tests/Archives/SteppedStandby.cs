@@ -25,6 +25,8 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
     /// <summary>Gets each request to the bucket, and may throw.</summary>
     public Action<string>? Asks { get; set; }
 
+    public bool HoldsMember => new DataDirectory(Disk, Data).HoldsMember;
+
     public StandbyStatus Status => _follower?.Status ?? new StandbyStatus();
 
     /// <summary>Replays what there is.</summary>
@@ -38,7 +40,7 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
         };
         try
         {
-            _follower ??= new(Folder, new(null, () => null), Disk, await LockAsync(), world.Cluster.Clock)
+            _follower ??= new(Folder, new(null, () => null), Disk, await LockToFollowAsync(), world.Cluster.Clock)
             {
                 Timeline = Timeline,
                 FreeBytesAt = _ => long.MaxValue,
@@ -75,7 +77,7 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
         Disk.CrashAtOperation = null;
     }
 
-    public async Task PromoteAsync(string? seal)
+    public async Task PromoteAsync(string? seal, string wal = "")
     {
         const string Url = "http://127.0.0.9:2380";
         var options = new RestoreOptions
@@ -84,18 +86,21 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
             Members = RestoreOptions.ReadMembers($"m={Url}", "m", Url),
             Token = "promoted",
             DataDirectory = Data,
-            WalDirectory = "",
+            WalDirectory = wal,
+            Log = new(SegmentBytes: 64 << 10),
             SkipsHashCheck = false,
             BumpRevision = seal is null ? 1000 : 0,
         };
         Stop();
-        await (await LockAsync()).PromoteAsync(options, seal, _ => long.MaxValue);
+        _directory = new StandbyDirectory(Disk, Data);
+        await _directory.LockAsync(TextWriter.Null, TestContext.Current.CancellationToken);
+        new StandbyPromotion(Disk, _directory, _ => long.MaxValue).Run(options, seal);
     }
 
     public void MustNotStartEmpty()
     {
         var files = new MemberFiles(Data);
-        if (!Disk.FileExists(files.PageFile))
+        if (!HoldsMember && !new DataDirectory(Disk, Data).HasPlaceholder)
             Assert.Throws<BootstrapException>(() => StandbyGuard.RequirePromoted(Disk, files));
     }
 
@@ -124,11 +129,11 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
         return disk;
     }
 
-    private async Task<StandbyDirectory> LockAsync()
+    private async Task<StandbyDirectory> LockToFollowAsync()
     {
         _directory?.Dispose();
         _directory = new StandbyDirectory(Disk, Data);
-        await _directory.LockAsync(TextWriter.Null, TestContext.Current.CancellationToken);
+        await _directory.LockToFollowAsync(TextWriter.Null, TestContext.Current.CancellationToken);
         return _directory;
     }
 

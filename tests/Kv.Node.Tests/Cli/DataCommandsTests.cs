@@ -41,7 +41,7 @@ public sealed class DataCommandsTests
         Assert.Equal(IndexOf(output) + 1, IndexOf(after));
 
         files = Files(data);
-        Assert.Equal((0, "", $"{data} already belongs to cluster cdf818194e3a8c32: nothing to detach\n"), Detach(data));
+        Assert.StartsWith($"Error: {data} already belongs to cluster cdf818194e3a8c32", Detach(data).Error);
         Assert.Equal(files, Files(data));
     }
 
@@ -83,7 +83,7 @@ public sealed class DataCommandsTests
     public void A_path_that_cannot_be_read_is_not_reported_as_empty()
     {
         using var folder = new TempDirectory();
-        File.WriteAllText(folder["member"], "");
+        File.WriteAllText(folder["member"], "not a folder");
         foreach (string data in (string[])[folder["member"], folder["member/below"], folder.Path])
             Assert.Equal((1, ""), (Inspect(data).Exit, Inspect(data).Output));
     }

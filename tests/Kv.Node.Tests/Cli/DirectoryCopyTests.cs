@@ -8,12 +8,16 @@ namespace Kv.Node.Tests.Cli;
 /// <summary>Tests the <c>copy</c> command, which backs up a member's data before a forced new cluster.</summary>
 public sealed class DirectoryCopyTests
 {
-    [Fact]
-    public void A_copy_has_every_byte_and_is_made_once()
+    [Theory]
+    [InlineData("var/lib/kv/data.pre-recovery-1", true)]
+    [InlineData("var/lib/kv/data.pre-recovery-12-wal", true)]
+    [InlineData("var/lib/kv-log/wal", true)]
+    [InlineData("monday", false)]
+    public void A_copy_has_every_byte_and_is_made_once(string target, bool isOfOperator)
     {
         using TempDirectory directory = Fixture.Unpack("3.5.30-clean");
         string data = directory["m1.etcd"];
-        string copy = directory["m1.etcd.pre-recovery-1"];
+        string copy = directory[target];
 
         (int exit, string output, string error) = NodeCommandsTests.Run("copy", "--data-dir", data, "--to", copy);
 
@@ -26,7 +30,9 @@ public sealed class DirectoryCopyTests
 
         File.AppendAllText(Path.Combine(data, files[0]), "more");
         Assert.Equal(
-            (0, "", $"{copy} already exists: nothing to copy\n"),
+            isOfOperator
+                ? (0, "", $"{copy} already exists: nothing to copy\n")
+                : (1, "", $"Error: {copy} already exists, so nothing was copied; use a new name\n"),
             NodeCommandsTests.Run("copy", "--data-dir", data, "--to", copy));
         Assert.NotEqual(
             new FileInfo(Path.Combine(data, files[0])).Length, new FileInfo(Path.Combine(copy, files[0])).Length);

@@ -42,7 +42,8 @@ public sealed class MinRevisionTests
         string data = folder["m1.etcd"];
         string[] detach =
         [
-            "data", "detach", $"--data-dir={data}", "--name=copy", "--initial-cluster-token=copy",
+            "data", "detach", $"--data-dir={data}", "--name=copy",
+            "--initial-cluster-token=0b6f3c1e-52d4-4a7b-9c08-7e1d2f3a4b5c-copy", // as the operator's, which repeats
             "--initial-advertise-peer-urls=http://localhost:2380",
         ];
         (_variables["KV_RESTORE_ROOT_USER"], _variables["KV_RESTORE_ROOT_PASSWORD"]) = ("rescue", "secret");

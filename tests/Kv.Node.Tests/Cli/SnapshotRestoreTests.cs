@@ -147,7 +147,7 @@ public sealed class SnapshotRestoreTests
         Assert.Equal("Error: open nofile: no such file or directory\n", Failure(directory, "nofile"));
         Assert.False(Directory.Exists(directory["data"]));
         Assert.Equal(
-            $"Error: data-dir \"{directory.Path}\" not empty or could not be read\n",
+            $"Error: data-dir \"{directory.Path}\" not empty or could not be read: it contains 3.7.1-snapshot.db\n",
             NodeCommandsTests.Run("snapshot", "restore", file, "--data-dir", directory.Path).Error);
     }
 

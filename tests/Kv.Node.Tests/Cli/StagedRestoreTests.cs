@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Kv.Backup;
 using Kv.Files;
+using Kv.Files.Log;
 using Kv.Primitives;
 using Kv.Testing;
 using Kv.Tools.DataFiles;
@@ -23,6 +24,8 @@ public sealed class StagedRestoreTests
         using TempDirectory directory = Fixture.Decompress($"{version}-snapshot.db");
         string file = directory[$"{version}-snapshot.db"];
         string data = directory["data"];
+        Directory.CreateDirectory(Path.Combine(data, "lost+found"));
+        Directory.CreateDirectory(data + ".partial/member"); // left by an earlier release
 
         (int exit, string output, string error) = Restore(file, data);
 
@@ -31,7 +34,7 @@ public sealed class StagedRestoreTests
         Assert.Equal(
             NodeCommandsTests.Run("hashkv", file).Output,
             NodeCommandsTests.Run("hashkv", Path.Combine(data, "member/snap/db")).Output);
-        JsonNode marker = JsonNode.Parse(File.ReadAllText(Path.Combine(data, StagedRestore.MarkerName)))!;
+        JsonNode marker = JsonNode.Parse(File.ReadAllText(Path.Combine(data, RestoreOrigin.FileName)))!;
         Assert.Equal(UrlOf(file), marker["from"]!.GetValue<string>());
         Assert.Equal(Convert.ToHexStringLower(File.ReadAllBytes(file)[^32..]), marker["sha256"]!.GetValue<string>());
         Assert.False(Directory.Exists(data + ".partial"));
@@ -46,8 +49,11 @@ public sealed class StagedRestoreTests
         byte[] before = File.ReadAllBytes(Path.Combine(data, "member/snap/db"));
         File.Delete(directory[Older]);
 
-        (int exit, _, string error) = Restore(directory[Older], data);
+        (int exit, _, string error) = Restore(directory[Older], data, "--data-marker", directory["marker"]);
+        (int exitByHand, _, string errorByHand) = Restore(directory[Older], data);
 
+        Assert.Equal(1, exitByHand);
+        Assert.Contains("it holds a member", errorByHand, StringComparison.Ordinal);
         Assert.Equal((0, $"{data} already exists: nothing to restore\n"), (exit, error));
         Assert.Equal(before, File.ReadAllBytes(Path.Combine(data, "member/snap/db")));
     }
@@ -109,40 +115,68 @@ public sealed class StagedRestoreTests
     }
 
     [Theory]
-    [Seeds(30)]
-    public async Task An_interrupted_restore_is_complete_or_absent(int seed)
+    [InlineData("")]
+    [InlineData("/log/wal")]
+    [InlineData("/volume/data/wal")]
+    public async Task A_restore_that_loses_power_at_any_step_is_complete_or_can_be_repeated(string wal)
     {
-        var random = new Random(seed);
         using TempDirectory directory = Fixture.Decompress(Older);
         byte[] snapshot = File.ReadAllBytes(directory[Older]);
-        long operations;
-        using (var whole = new SimulatedDisk(new Random(seed)))
+        for (int step = 1; ; step++)
         {
-            await RestoreAsync(whole, snapshot);
-            operations = whole.OperationCount;
-        }
-
-        using var disk = new SimulatedDisk(random);
-        for (int attempt = 0; attempt < 3; attempt++)
-        {
-            disk.CrashAtOperation = disk.OperationCount + random.NextInt64(operations);
-            try
-            {
-                await RestoreAsync(disk, snapshot);
-            }
-            catch (SimulatedCrashException)
-            {
-                // The simulated power failure.
-            }
-
+            using var disk = new SimulatedDisk(new Random(step)) { CrashAtOperation = step };
+            Exception? failure = await Record.ExceptionAsync(() => RestoreAsync(disk, snapshot, wal: wal));
+            Assert.True(failure is null || disk.IsOff, $"{failure}");
             disk.Crash();
-            if (disk.DirectoryExists("/volume/data"))
-                MustBeWhole(disk);
-        }
 
-        await RestoreAsync(disk, snapshot);
-        MustBeWhole(disk);
-        Assert.DoesNotContain("data.partial", disk.List("/volume"));
+            if (failure is not null && !new DataDirectory(disk, "/volume/data").HoldsMember)
+                await RestoreAsync(disk, snapshot, wal: wal);
+            MustBeWhole(disk, wal);
+            if (failure is null)
+                return;
+        }
+    }
+
+    [Fact]
+    public void A_log_that_was_in_use_is_never_taken_for_that_of_an_interrupted_restore()
+    {
+        using TempDirectory directory = Fixture.Decompress(Older);
+        using TempDirectory old = Fixture.Unpack("3.5.30-clean");
+        string wal = old["m1.etcd/member/wal"];
+        Directory.CreateDirectory(directory["data/member.restoring"]);
+
+        (_, _, string error) = Restore(directory[Older], directory["data"], "--wal-dir", wal);
+
+        Assert.StartsWith($"Error: wal-dir \"{wal}\" not empty", error, StringComparison.Ordinal);
+        Assert.True(LogReader.Exists(new RealDisk(), wal));
+    }
+
+    [Fact]
+    public void A_second_restore_leaves_a_running_one_alone()
+    {
+        using TempDirectory directory = Fixture.Decompress(Older);
+        var data = new DataDirectory(new RealDisk(), directory["data"]);
+        Directory.CreateDirectory(data.RestoreStage);
+        using IFile running = data.LockPlaceholder();
+
+        Assert.Contains("another process", Restore(directory[Older], data.Root).Error, StringComparison.Ordinal);
+        Assert.True(Directory.Exists(data.RestoreStage) && data.HasPlaceholder);
+        Assert.Contains("\"empty\":true", NodeCommandsTests.Run("data", "inspect", "--data-dir", data.Root).Output);
+    }
+
+    [Theory]
+    [InlineData("etcd-cluster", "Warning: this restore repeats the IDs of the old cluster")]
+    [InlineData("new", "restored ")]
+    public void A_restore_with_the_old_token_warns(string token, string expected)
+    {
+        using TempDirectory directory = Fixture.Decompress(Older);
+        Restore(directory[Older], directory["old"]);
+
+        (int exit, _, string error) = Restore(
+            directory["old/member/snap/db"], directory["new"], "--skip-hash-check", "--initial-cluster-token", token);
+
+        Assert.Equal(0, exit);
+        Assert.StartsWith(expected, error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -156,10 +190,10 @@ public sealed class StagedRestoreTests
             () => RestoreAsync(disk, snapshot, freeBytes: 1_000_000));
 
         Assert.Matches(
-            "^not enough disk space in /volume: 1[0-9]+ MB needed, 1.0 MB free; expand the volume",
+            "^not enough disk space in /volume/data: 1[0-9]+ MB needed, 1.0 MB free; expand the volume",
             refused.Message);
         Assert.False(disk.DirectoryExists("/volume/data"));
-        Assert.True(await RestoreAsync(disk, snapshot));
+        await RestoreAsync(disk, snapshot);
     }
 
     [Fact]
@@ -173,7 +207,7 @@ public sealed class StagedRestoreTests
 
         Assert.False(disk.DirectoryExists("/volume/data"));
         disk.CapacityBytes = long.MaxValue;
-        Assert.True(await RestoreAsync(disk, snapshot));
+        await RestoreAsync(disk, snapshot);
         MustBeWhole(disk);
     }
 
@@ -191,7 +225,8 @@ public sealed class StagedRestoreTests
 
     private static string UrlOf(string file) => new Uri(file).AbsoluteUri;
 
-    private static async Task<bool> RestoreAsync(SimulatedDisk disk, byte[] snapshot, long freeBytes = long.MaxValue)
+    private static async Task RestoreAsync(
+        SimulatedDisk disk, byte[] snapshot, long freeBytes = long.MaxValue, string wal = "")
     {
         var options = new RestoreOptions
         {
@@ -199,21 +234,22 @@ public sealed class StagedRestoreTests
             Members = RestoreOptions.ReadMembers("a=http://a:2380", "a", "http://a:2380"),
             Token = "t",
             DataDirectory = "/volume/data",
-            WalDirectory = "",
+            WalDirectory = wal,
+            Log = new(SegmentBytes: 64 << 10),
             SkipsHashCheck = false,
             BumpRevision = 1000,
         };
         var source = new SnapshotSource("memory", new MemoryStream(snapshot), snapshot.Length, Sha256: "");
-        return await new StagedRestore(disk, options, new SnapshotDecoding(formats: null, () => null), _ => freeBytes)
-            .RunAsync(() => Task.FromResult(source), CancellationToken.None) is not null;
+        await new SnapshotRestore(disk, options) { FreeBytesAt = _ => freeBytes }
+            .FromStoreAsync(source, new SnapshotDecoding(formats: null, () => null), CancellationToken.None);
     }
 
-    private static void MustBeWhole(SimulatedDisk disk)
+    private static void MustBeWhole(SimulatedDisk disk, string wal = "")
     {
-        var check = new DirectoryCheck(disk, "/volume/data", walDirectory: null);
+        var check = new DirectoryCheck(disk, "/volume/data", wal);
         check.Run();
         Assert.False(check.FoundDamage);
-        Assert.True(disk.FileExists($"/volume/data/{StagedRestore.MarkerName}"));
+        Assert.True(disk.FileExists($"/volume/data/{RestoreOrigin.FileName}"));
         Assert.True(SnapshotStatus.Read(disk, "/volume/data/member/snap/db").Revision > 1000);
     }
 }

@@ -263,6 +263,34 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
     }
 
     [Fact]
+    public void Only_a_Job_takes_an_earlier_snapshot_for_its_own()
+    {
+        Assert.Equal((0, 0), (Take("me").Exit, Take("me").Exit));
+
+        (int exit, string output, string error) = NodeCommandsTests.Run(
+            "snapshot", "take", "--endpoints", _member.Address.Authority, "--to", Target, "--owner", "me");
+
+        Assert.Equal((1, ""), (exit, output));
+        Assert.Contains("already holds a snapshot", error, StringComparison.Ordinal);
+        Assert.Equal(_member.File, File.ReadAllBytes(Target));
+    }
+
+    [Fact]
+    public async Task An_earlier_copy_counts_only_if_it_is_of_the_same_snapshot()
+    {
+        using var store = new VolumeStore();
+        using var other = new MemoryStream([1]);
+        await new SnapshotStorage(store, _folder["other.db"][1..])
+            .PutAsync("me", other, (sha256, size) => new("me", sha256, 1, size), CancellationToken.None);
+        Take("me");
+
+        Assert.Equal((0, 0, 1), (Copy(Target), Copy(Target), Copy(_folder["other.db"])));
+
+        int Copy(string from) =>
+            NodeCommandsTests.Run("snapshot", "copy", "--from", from, "--to", _folder["copy.db"], "--owner=me").Exit;
+    }
+
+    [Fact]
     public void A_partial_file_from_a_killed_attempt_is_overwritten()
     {
         Directory.CreateDirectory(_folder["kept"]);

@@ -29,22 +29,24 @@ public sealed record StandbyRecord(
 [JsonSerializable(typeof(StandbyRecord))]
 internal sealed partial class StandbyJson : JsonSerializerContext;
 
-/// <summary>A standby's files. They are beside the data directory, so that no member can start on them.
+/// <summary>A standby's files. If the data directory exists at the first start, it may be a disk of its own, and they
+/// are in DATA-DIR/standby. Otherwise they are in DATA-DIR.standby, where a pod that returns to 10.4.0 finds them.
 /// <code>
-/// DATA-DIR.standby/lock       held by the process that follows or promotes
-///                  position   a StandbyRecord
-///                  NAME.db    the database that the position names, and perhaps the download of its successor
+/// lock       held by the process that follows or promotes
+/// position   a StandbyRecord
+/// NAME.db    the database that the position names, and perhaps the download of its successor
 /// </code></summary>
 public sealed class StandbyDirectory(IDisk disk, string dataDirectory) : IDisposable
 {
     private const string Position = "position";
 
-    private readonly string _data = UserFile.ToNamedDirectory(dataDirectory);
     private IFile? _lock;
 
-    public string Root => new MemberFiles(_data).Standby;
+    public DataDirectory Data { get; } = new(disk, dataDirectory);
 
-    public bool HasMember => disk.DirectoryExists(_data) && disk.List(_data).Count > 0;
+    public string Root { get; } = Locate(disk, new DataDirectory(disk, dataDirectory));
+
+    private bool IsInside => Root == Data.InnerStandby;
 
     public string PathOf(string name) => Path.Combine(Root, name);
 
@@ -62,6 +64,41 @@ public sealed class StandbyDirectory(IDisk disk, string dataDirectory) : IDispos
                 await notices.WriteLineAsync($"waiting for another process to leave {Root}; stop 'archive follow'");
             await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken);
         }
+    }
+
+    /// <summary>Takes the lock for a standby that is to follow, and refuses a directory in which it could not be
+    /// promoted.</summary>
+    public async Task LockToFollowAsync(TextWriter notices, CancellationToken cancellationToken)
+    {
+        // A failed promotion may have left its --wal-dir here.
+        Data.RequireNoMember();
+        if (Read() is null)
+            Data.RequireEmpty(Root, Data.PromotionStage);
+        await LockAsync(notices, cancellationToken);
+        Data.RequireNoMember(); // a promotion may have held the lock
+        if (IsInside)
+        {
+            Data.LockPlaceholder().Dispose();
+            disk.SyncDirectory(Data.Root);
+        }
+
+        if (Read() is not { IsPromoted: true } record)
+            return;
+        if (FindDatabase(record) is { } database)
+        {
+            throw new CommandFailedException(
+                "a promotion of this standby was interrupted. Repeat 'archive promote' to finish it, or delete "
+                + $"{database} to follow from the start");
+        }
+
+        disk.DeleteFile(PathOf(Position));
+    }
+
+    /// <exception cref="CommandFailedException">There is nothing to promote.</exception>
+    public StandbyRecord RequireRecord()
+    {
+        Data.RequireNoMember();
+        return Read() ?? throw new CommandFailedException($"{Root} holds no standby with data");
     }
 
     /// <returns>Null if the standby has no data yet.</returns>
@@ -101,53 +138,31 @@ public sealed class StandbyDirectory(IDisk disk, string dataDirectory) : IDispos
         }
     }
 
-    /// <summary>Turns the database into the data directory of a new cluster, without copying it and without the
-    /// archive. It can be repeated, also after a crash.</summary>
-    /// <param name="seal">The seal that the standby must match; null for a forced promotion.</param>
-    public async Task<StandbyStatus> PromoteAsync(RestoreOptions options, string? seal, Func<string, long> freeBytesAt)
+    /// <summary>Deletes what is left after a promotion, and releases the lock.</summary>
+    public void Delete()
     {
-        StandbyRecord record = Read() ?? throw new CommandFailedException($"{Root} holds no standby with data");
-        if (HasMember && !record.IsPromoted)
-            throw new CommandFailedException($"data-dir \"{_data}\" not empty");
-        if (seal is not null && record.Status.Seal != seal)
-        {
-            throw new CommandFailedException(
-                $"the standby does not match the seal {seal}; let it follow until it reports that seal");
-        }
-
-        // The same flags must not give the ID of an earlier cluster, which the archive may mark as replaced.
-        options = options with { Token = $"{options.Token}/{record.Timeline.ClusterId}" };
-        var staged = new StagedRestore(disk, options, new SnapshotDecoding(null, () => null), freeBytesAt);
-        if (!record.IsPromoted)
-        {
-            staged.RequireSpace(0);
-            Save(record with { IsPromoted = true });
-        }
-
-        // The restore deletes what an interrupted attempt has left, which may be the only database.
-        string left = new MemberFiles(staged.Partial).PageFile;
-        if (disk.FileExists(left))
-            Move(left, PathOf(record.File));
-        await staged.BuildAsync(async restore =>
-        {
-            await restore.RunAsync(file =>
-            {
-                Move(PathOf(record.File), file);
-                return Task.FromResult(new ReplayedFile(SkippedRevisions: 0, record.Source?.Size ?? default));
-            });
-            return ($"the standby of the cluster {record.Timeline.ClusterId}", "", null);
-        });
-        return record.Status with { State = StandbyState.Promoted };
+        disk.DeleteFile(PathOf(Position));
+        Sweep();
+        Dispose();
+        if (IsInside)
+            disk.DeleteDirectory(Root); // The parent of one beside the data directory may be read-only.
     }
 
-    public void Dispose() => _lock?.Dispose();
+    public void Dispose() => Interlocked.Exchange(ref _lock, null)?.Dispose();
 
-    private void Move(string from, string to)
+    /// <summary>Also looks where an interrupted promotion, of this release or of 10.4.0, has moved the database. The
+    /// original comes first, because a staged file beside it may be half a copy.</summary>
+    internal string? FindDatabase(StandbyRecord record)
     {
-        for (string above = UserFile.DirectoryOf(to); above.Length > _data.Length;)
-            disk.SyncDirectory(above = UserFile.DirectoryOf(above));
-        disk.Rename(from, to);
-        disk.SyncDirectory(UserFile.DirectoryOf(to));
-        disk.SyncDirectory(UserFile.DirectoryOf(from));
+        string[] staged = [Path.Combine(Data.PromotionStage, "snap/db"), new MemberFiles(Data.Files.Partial).PageFile];
+        return Array.Find([PathOf(record.File), .. record.IsPromoted ? staged : []], disk.FileExists);
+    }
+
+    private static string Locate(IDisk disk, DataDirectory data)
+    {
+        if (disk.DirectoryExists(data.InnerStandby))
+            return data.InnerStandby;
+        bool isBeside = disk.DirectoryExists(data.Files.Standby) || !disk.DirectoryExists(data.Root);
+        return isBeside ? data.Files.Standby : data.InnerStandby;
     }
 }

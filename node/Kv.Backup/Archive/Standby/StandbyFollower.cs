@@ -303,7 +303,7 @@ public sealed class StandbyFollower(
             Authorities = held.Source?.Authorities,
             Seal = !held.IsMismatch && held.Compared?.Revision == store.Revision ? store.Parts.Alarms.Seal : null,
             DbSize = store.Parts.Backend.FileBytes,
-            LacksRoom = FreeBytesAt(directory.Root) < StagedRestore.LogBytes,
+            LacksRoom = FreeBytesAt(directory.Root) < MemberStage.LogBytes,
             IsAuthEnabled = store.Parts.Auth.IsEnabled,
             KvUsers = store.Parts.Auth.RoleNames.Count(each => each.StartsWith(KvUserRole, StringComparison.Ordinal)),
         },

@@ -1,3 +1,4 @@
+using Kv.Files.Log;
 using Kv.Primitives;
 
 namespace Kv.Backup;
@@ -26,6 +27,9 @@ public sealed record RestoreOptions
     public long MinRevision { get; init; }
 
     public RootLogin? Root { get; init; }
+
+    /// <summary>Tests use smaller files.</summary>
+    internal LogOptions Log { get; init; } = new();
 
     /// <summary>Parses and validates the member list before any file is touched.</summary>
     public static IReadOnlyList<InitialMember> ReadMembers(string members, string name, string peerUrls)

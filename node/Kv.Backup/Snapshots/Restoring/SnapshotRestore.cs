@@ -1,200 +1,103 @@
-using System.Buffers.Binary;
-using System.Text;
-using Etcdserverpb;
-using Google.Protobuf;
 using Kv.Files;
-using Kv.Files.Log;
 using Kv.Files.Pages;
-using Kv.Files.Snap;
 using Kv.Primitives;
-using Kv.Raft;
-using Kv.Replication;
-using Kv.Store;
 
 namespace Kv.Backup;
 
-/// <summary>Creates the data directory for a member of a new cluster from a snapshot. Keys, leases, users and the
-/// version are kept. The membership is replaced, and the new WAL starts with one already applied entry per member.
-/// Every member must restore the same snapshot with the same settings.
-/// <para>The WAL is written last, so a node cannot start on a partly restored directory.</para></summary>
+/// <summary>Restores a snapshot or an archive into a data directory without a member. If it fails, it removes what it
+/// has written. If it is killed, the next run starts over; see <see cref="MemberStage"/>.</summary>
 public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
 {
-    private const ulong FirstTerm = 1;
-    private const int ShrinkStepPages = 2048;
+    private readonly DataDirectory _data = new(disk, options.DataDirectory);
 
-    private readonly MemberFiles _files = new(options.DataDirectory, options.WalDirectory);
-    private readonly ClusterMember[] _members = MemberIdentity.ToMembers(options.Members, options.Token);
+    public Func<string, long> FreeBytesAt { get; init; } = DiskSpaceCheck.FreeBytesAt;
+
+    public TextWriter Warnings { get; init; } = TextWriter.Null;
 
     /// <summary>As in a member, a quarter of the memory is left for the key index.</summary>
     internal static PageFileOptions PageOptions =>
         new() { CacheBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4 * 3 };
 
-    public void Run(string snapshot)
+    /// <summary>Restores a local file. Like etcdutl, it creates nothing but the member.</summary>
+    public Task FromFileAsync(string path, SnapshotDecoding decoding, CancellationToken token)
     {
-        UserFile.RequireDatabase(disk, "open", snapshot);
-        Prepare();
-        SnapshotCopy.Extract(disk, snapshot, _files.PageFile, options.SkipsHashCheck);
-        Finish();
+        UserFile.RequireDatabase(disk, "open", path);
+        return RunAsync(async target =>
+        {
+            if (IsEncoded(path))
+            {
+                await using FileStream content = UserFile.OpenRead(path);
+                await ExtractAsync(content, path, decoding, target, token);
+            }
+            else
+            {
+                SnapshotCopy.Extract(disk, path, target, options.SkipsHashCheck);
+            }
+
+            return new ReplayedFile(SkippedRevisions: 0, Source: null);
+        });
     }
 
-    /// <summary>Restores from a stream.</summary>
-    /// <param name="snapshot">The bytes of a snapshot file.</param>
-    /// <param name="name">The snapshot's name in error messages.</param>
-    /// <param name="cancellationToken">Aborts the restore, which leaves the directory unusable.</param>
-    /// <returns>The SHA-256 of the pages, in hexadecimal.</returns>
-    public async Task<string> RunAsync(Stream snapshot, string name, CancellationToken cancellationToken)
-    {
-        Prepare();
-        string hash = await SnapshotCopy.ExtractAsync(
-            disk, snapshot, name, _files.PageFile, options.SkipsHashCheck, cancellationToken);
-        Finish();
-        return hash;
-    }
+    /// <exception cref="CommandFailedException">The snapshot is invalid, or does not fit.</exception>
+    public Task FromStoreAsync(SnapshotSource source, SnapshotDecoding decoding, CancellationToken token) =>
+        RunAsync(async target =>
+        {
+            MakeRoom(source.Bytes);
+            string sha256 = "";
+            await using var hashed = new HashedStream(source.Content, (found, _) => Task.FromResult(sha256 = found));
+            string pagesHash = await ExtractAsync(hashed, source.Name, decoding, target, token);
 
-    /// <summary>Restores a page file that the caller writes.</summary>
+            // The embedded checksum cannot show that the file was replaced by another valid snapshot.
+            if (source.Sha256.Length > 0 && source.Sha256 != sha256)
+            {
+                throw new CommandFailedException(
+                    $"{source.Name} is not the requested snapshot: its sha256 is {sha256}, expected {source.Sha256}");
+            }
+
+            return new ReplayedFile(SkippedRevisions: 0, Source: null) { Origin = new(source.Name, pagesHash) };
+        });
+
+    /// <summary>Restores a database that the caller writes.</summary>
     /// <param name="write">Gets the file's path.</param>
     public async Task RunAsync(Func<string, Task<ReplayedFile>> write)
     {
-        Prepare();
-        Finish(await write(_files.PageFile));
-    }
-
-    private void Prepare()
-    {
-        RefuseIfNotEmpty("data-dir", options.DataDirectory);
-        RefuseIfNotEmpty("wal-dir", _files.Log);
-        disk.CreateDirectory(_files.Snapshots);
-    }
-
-    private void Finish(ReplayedFile? replayed = null)
-    {
-        RewritePages(replayed);
-        SnapDirectory.Save(disk, _files.Snapshots, ToSnapFile());
-        WriteLog();
-    }
-
-    private ulong LastIndex => (ulong)_members.Length;
-
-    private ulong ClusterId => MemberIds.OfCluster(_members.Select(member => member.Id));
-
-    private ConfState Conf => ConfState.Empty with { Voters = [.. _members.Select(member => new NodeId(member.Id))] };
-
-    private void RefuseIfNotEmpty(string option, string directory)
-    {
-        if (disk.DirectoryExists(directory) && disk.List(directory).Any(name => name != LogCreation.LostAndFound))
-            throw new CommandFailedException($"{option} \"{directory}\" not empty or could not be read");
-    }
-
-    private void RewritePages(ReplayedFile? replayed)
-    {
-        using PageFile pages = OpenPages();
-        if (replayed?.Source is { } source)
-            Shrink(pages, source.MemberBytesMax(pages.InUseBytes));
-
-        using var write = pages.BeginWrite();
-        var members = Empty(pages, write, "members"u8);
-        Empty(pages, write, "members_removed"u8);
-        DropSeal(pages, write);
-        foreach (var member in _members)
-            members.Put(Encoding.ASCII.GetBytes(MemberIds.ToText(member.Id)), MemberJson.Encode(member));
-
-        var meta = write.CreateBucketIfMissing("meta"u8);
-        PutNumber(meta, "consistent_index"u8, LastIndex);
-        PutNumber(meta, "term"u8, FirstTerm);
-        meta.Put(ConfStates.Key, ConfStates.ToJson(Conf));
-        long highest = checked(RestoredRevision.Read(pages) + (replayed?.SkippedRevisions ?? 0));
-        if (options.MinRevision > highest)
-            RestoredRevision.Raise(pages, write, options.MinRevision);
-        else if (options.BumpRevision > 0)
-            RestoredRevision.Raise(pages, write, checked(highest + options.BumpRevision));
-        options.Root?.AddTo(pages, write, ClusterId);
-        write.Commit();
-    }
-
-    // The quota counts free pages too.
-    private static void Shrink(PageFile pages, long bytesMax)
-    {
-        if (pages.FileBytes <= bytesMax)
-            return;
-        while (pages.DefragmentSome(ShrinkStepPages).Progress == DefragmentationProgress.Going)
-            WorkWatch.Note(WorkUnit.CleanupStep);
-    }
-
-    // One pass serves both to verify the file and to open it.
-    private PageFile OpenPages()
-    {
-        VerifyReport report;
-        using (var read = PageFile.Open(disk, _files.PageFile, PageOptions with { ReadOnly = true }))
-            report = read.Verify();
-        if (report.Faults is not [var fault, ..])
-            return PageFile.Open(disk, _files.PageFile, PageOptions with { EarlierPass = report.Pass });
-        if (fault.Finding != PageFile.WrongRows)
-            throw new CorruptDataException($"{_files.PageFile}, page {fault.Page}", fault.Finding);
-        throw new CorruptDataException(
-            "the snapshot",
-            $"{fault.Finding}. If no better one exists, run 'kv-node data accept' on a copy of the file");
-    }
-
-    // Deleting the bucket itself would leave the file without a checksum.
-    private static WriteBucket Empty(PageFile pages, WriteTransaction write, ReadOnlySpan<byte> name)
-    {
-        WriteBucket bucket = write.CreateBucketIfMissing(name);
-        using ReadTransaction read = pages.BeginRead();
-        if (!read.TryOpenBucket(name, out Bucket stored))
-            return bucket;
-        Cursor rows = stored.OpenCursor();
-        for (bool isThere = rows.SeekFirst(); isThere; isThere = rows.Next())
-            bucket.Delete(rows.Key);
-        return bucket;
-    }
-
-    // A seal stops one cluster, and a restore begins another.
-    private static void DropSeal(PageFile pages, WriteTransaction write)
-    {
-        using ReadTransaction read = pages.BeginRead();
-        if (!read.TryOpenBucket("alarm"u8, out Bucket stored))
-            return;
-        List<AlarmMember> raised = [];
-        Cursor rows = stored.OpenCursor();
+        using var stage = new MemberStage(disk, options, _data.RestoreStage);
         try
         {
-            for (bool isThere = rows.SeekFirst(); isThere; isThere = rows.Next())
-                raised.Add(AlarmMember.Parser.ParseUntrusted(rows.Key));
+            stage.Begin();
+            ReplayedFile file = await write(stage.PageFile);
+            new MemberWriter(disk, options, stage, Warnings).Write(file);
+            stage.Commit(file.Origin);
         }
-        catch (InvalidProtocolBufferException)
+        catch
         {
-            throw new CorruptDataException("the snapshot", "an alarm cannot be read");
+            stage.Abandon();
+            throw;
         }
-
-        foreach (AlarmMember alarm in raised.Where(each => Seals.IsPart(each, raised)))
-            write.CreateBucketIfMissing("alarm"u8).Delete(alarm.ToByteArray());
     }
 
-    private static void PutNumber(WriteBucket bucket, ReadOnlySpan<byte> key, ulong number)
+    /// <summary>Call it within <see cref="RunAsync"/>, before a database of this size is downloaded.</summary>
+    /// <exception cref="CommandFailedException">The database does not fit.</exception>
+    public void MakeRoom(long bytes)
     {
-        Span<byte> value = stackalloc byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64BigEndian(value, number);
-        bucket.Put(key, value);
+        // Releases up to 10.4.0 staged beside the directory. After their promotion, a standby's database may be there.
+        if (disk.DirectoryExists(_data.Files.Partial) && !disk.DirectoryExists(_data.Files.Standby))
+            disk.DeleteDirectory(_data.Files.Partial);
+        using var stage = new MemberStage(disk, options, _data.RestoreStage);
+        stage.RequireSpace(FreeBytesAt, bytes);
     }
 
-    private SnapFile ToSnapFile() => new(
-        LastIndex, FirstTerm, ConfStates.ToLog(Conf), V2StoreJson.Encode(_members, removed: [], version: ""));
-
-    private void WriteLog()
+    private async Task<string> ExtractAsync(
+        Stream content, string name, SnapshotDecoding decoding, string target, CancellationToken token)
     {
-        ulong self = _members.Single(member => member.Name == options.Name).Id;
-        using var log = LogWriter.Create(disk, _files.Log, new LogMetadata(self, ClusterId), new LogOptions());
-        ulong index = 0;
-        foreach (var member in _members)
-        {
-            byte[] change = ConfChangeCodec.Encode(MemberIdentity.ToChange(member));
-            log.AppendEntry((int)EntryType.ConfChange, FirstTerm, ++index, change);
-        }
+        await using Stream plain = await decoding.OpenAsync(content, name, token);
+        return await SnapshotCopy.ExtractAsync(disk, plain, name, target, options.SkipsHashCheck, token);
+    }
 
-        // The vote can be for any member, as long as all members record the same one.
-        log.AppendState(new LogState(FirstTerm, Vote: _members[0].Id, Commit: index));
-        log.AppendSnapshot(new LogSnapshot(index, FirstTerm, ConfStates.ToLog(Conf)));
-        log.Sync();
-        log.Close();
+    private bool IsEncoded(string path)
+    {
+        using IFile file = disk.Open(path, FileAccessMode.Read);
+        Span<byte> start = stackalloc byte[SnapshotDecoding.StartBytes];
+        return SnapshotDecoding.IsEncoded(start[..file.Read(0, start)]);
     }
 }

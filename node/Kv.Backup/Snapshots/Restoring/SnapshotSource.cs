@@ -1,6 +1,6 @@
 namespace Kv.Backup;
 
-/// <summary>An opened snapshot for a <see cref="StagedRestore"/>.</summary>
+/// <summary>An opened snapshot for a <see cref="SnapshotRestore"/>.</summary>
 /// <param name="Name">The name in messages.</param>
 /// <param name="Content">The file as it is stored.</param>
 /// <param name="Bytes">The size after decoding, or the stored size if that is not known.</param>
