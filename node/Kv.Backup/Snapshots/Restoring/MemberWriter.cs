@@ -93,7 +93,7 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
     {
         VerifyReport report;
         using (var read = PageFile.Open(disk, stage.PageFile, SnapshotRestore.PageOptions with { ReadOnly = true }))
-            report = read.Verify();
+            report = read.Verify(stopsAtDamage: true);
         if (report.Faults is not [var fault, ..])
             return PageFile.Open(disk, stage.PageFile, SnapshotRestore.PageOptions with { EarlierPass = report.Pass });
         if (fault.Finding != PageFile.WrongRows)
