@@ -33,7 +33,7 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
     /// <summary>Where a standby keeps the data that its promotion moves to <see cref="Root"/>.</summary>
     public string Standby => UserFile.ToNamedDirectory(Root) + ".standby";
 
-    /// <summary>Where a restore or a promotion builds the data, before it renames the directory.</summary>
+    /// <summary>Where releases up to 10.4.0 build the data of a restore or a promotion.</summary>
     public string Partial => UserFile.ToNamedDirectory(Root) + ".partial";
 
     public string PrefixQuotas => Path.Combine(Member, "prefix-quotas");

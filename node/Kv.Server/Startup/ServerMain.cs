@@ -62,7 +62,7 @@ internal static class ServerMain
         {
             if (FipsMode.LacksProvider())
                 throw new MemberExitException(ExitReason.Environment, FipsMode.MissingProvider);
-            StandbyGuard.RequirePromoted(new RealDisk(), configuration.Storage.Files);
+            EmptyStartGuard.RequireNothingPending(new RealDisk(), configuration.Storage.Files);
             using var node = new Node(configuration, log, new ProcessControl(lines.Dispose));
             return await node.RunAsync();
         }

@@ -100,8 +100,8 @@ internal sealed class SteppedStandby(ArchiveWorld world, int seed = 1) : IDispos
     public void MustNotStartEmpty()
     {
         var files = new MemberFiles(Data);
-        if (!HoldsMember && !new DataDirectory(Disk, Data).HasPlaceholder)
-            Assert.Throws<BootstrapException>(() => StandbyGuard.RequirePromoted(Disk, files));
+        if (!HoldsMember)
+            Assert.Throws<BootstrapException>(() => EmptyStartGuard.RequireNothingPending(Disk, files));
     }
 
     /// <summary>Asserts that the promoted data is the source's, without its seal.</summary>
