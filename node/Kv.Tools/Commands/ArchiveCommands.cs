@@ -106,10 +106,12 @@ public sealed class ArchiveCommands
         _member.RequireNoMarker(parsed, options);
 
         // Open the store only if there is something to restore, so that a restarted member does not depend on it.
-        if (_member.IsAlreadyDone(parsed, _disk, options))
+        if (new DataDirectory(_disk, options.DataDirectory).HoldsMember)
         {
-            return RestoreOrigin.FindResult(_disk, options.DataDirectory)
-                ?? $"{options.DataDirectory} already exists: nothing to restore";
+            // Only for the operator's pods is the earlier result their own.
+            bool isPod = _member.HasMarkerFlag(parsed);
+            string? earlier = isPod ? RestoreOrigin.FindResult(_disk, options.DataDirectory) : null;
+            return earlier ?? $"{options.DataDirectory} already exists: nothing to restore";
         }
 
         IDisk owned = OwnerKeepingDisk.For(_disk, options.DataDirectory);

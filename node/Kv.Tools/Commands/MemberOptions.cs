@@ -41,7 +41,7 @@ internal sealed class MemberOptions(Func<string, string?> variables)
     private readonly Option<string?> _marker = new("--data-marker")
     {
         Description = "the node's --data-marker file; if it exists, the member has had data before and the restore is "
-            + "refused. With this flag, a directory that holds a member counts as success (with --from)",
+            + "refused (with --from)",
     };
 
     public Command AddTo(Command command)
@@ -74,16 +74,6 @@ internal sealed class MemberOptions(Func<string, string?> variables)
     }
 
     public bool HasMarkerFlag(ParseResult parsed) => parsed.GetValue(_marker) is not null;
-
-    /// <summary>A pod, which passes --data-marker, repeats its command at every start. Any other run must fail on an
-    /// existing member, or the user would mistake the old data for the restored data.</summary>
-    public bool IsAlreadyDone(ParseResult parsed, IDisk disk, RestoreOptions options)
-    {
-        var data = new DataDirectory(disk, options.DataDirectory);
-        if (!HasMarkerFlag(parsed))
-            data.RequireNoMember();
-        return data.HoldsMember;
-    }
 
     public void RequireNoMarker(ParseResult parsed, RestoreOptions options) =>
         DataMarker.RequireNone(parsed.GetValue(_marker), options.DataDirectory);

@@ -30,7 +30,8 @@ internal sealed class RestoreCommand
 
     private readonly Option<string?> _from = new("--from")
     {
-        Description = $"URL to fetch the snapshot from ({StoreLocation.Forms})",
+        Description = $"URL to fetch the snapshot from ({StoreLocation.Forms}); the restore is skipped if the data "
+            + "directory holds a member",
     };
 
     private readonly Option<string?> _sha256 = new("--sha256")
@@ -123,7 +124,7 @@ internal sealed class RestoreCommand
         _member.RequireNoMarker(parsed, options);
 
         // A member that restarts needs neither the store nor its credentials.
-        if (_member.IsAlreadyDone(parsed, _disk, options))
+        if (new DataDirectory(_disk, options.DataDirectory).HoldsMember)
             return null;
 
         using IObjectStore store = location.Open(_store.Read(parsed, location), _formats);

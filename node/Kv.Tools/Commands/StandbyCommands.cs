@@ -112,8 +112,10 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
                 throw new CommandFailedException("pass either --seal, or --force with --bump-revision");
 
             // A pod runs this at every start, and its member must not depend on the standby's files.
-            if (member.IsAlreadyDone(parsed, disk, options))
+            var data = new DataDirectory(disk, options.DataDirectory);
+            if (data.HoldsMember && member.HasMarkerFlag(parsed))
                 return $"{options.DataDirectory} already exists: nothing to promote";
+            data.RequireNoMember();
 
             IDisk owned = OwnerKeepingDisk.For(disk, options.DataDirectory);
             using var directory = new StandbyDirectory(owned, options.DataDirectory);

@@ -85,7 +85,7 @@ snapshots() {
         snapshot=$(follow backup 'kv-node snapshot take' | grep -o '[-0-9]*\.db')
         put 1 unwanted
         stop "$member"
-        refused 'holds a member' follow backup 'kv-node snapshot restore'
+        follow backup 'kv-node snapshot restore' 2>&1 | grep 'nothing to restore'
         move_away
         follow backup 'kv-node snapshot restore'
         start 1

@@ -49,11 +49,8 @@ public sealed class StagedRestoreTests
         byte[] before = File.ReadAllBytes(Path.Combine(data, "member/snap/db"));
         File.Delete(directory[Older]);
 
-        (int exit, _, string error) = Restore(directory[Older], data, "--data-marker", directory["marker"]);
-        (int exitByHand, _, string errorByHand) = Restore(directory[Older], data);
+        (int exit, _, string error) = Restore(directory[Older], data);
 
-        Assert.Equal(1, exitByHand);
-        Assert.Contains("it holds a member", errorByHand, StringComparison.Ordinal);
         Assert.Equal((0, $"{data} already exists: nothing to restore\n"), (exit, error));
         Assert.Equal(before, File.ReadAllBytes(Path.Combine(data, "member/snap/db")));
     }
