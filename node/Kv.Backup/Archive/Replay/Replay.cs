@@ -59,9 +59,9 @@ public sealed class Replay(ArchiveFolder folder, SnapshotDecoding decoding, IDis
         }
     }
 
-    /// <summary>Opens the newest usable base. Falling back to an older base is safe, because replaying the log from it
+    /// <summary>Opens the last usable base. Falling back to an older base is safe, because replaying the log from it
     /// leads to the same state.</summary>
-    /// <param name="bases">Oldest first.</param>
+    /// <param name="bases">The preferred one last.</param>
     public async Task<BaseRecord> BeginAsync(
         Timeline timeline, IReadOnlyList<BaseRecord> bases, Action<string> warn, CancellationToken cancellationToken)
     {

@@ -147,8 +147,11 @@ public sealed class StandbyFollower(
         try
         {
             using Replay replay = CreateReplay(file);
-            BaseRecord start = await replay.BeginAsync(
-                timeline, [.. timeline.Bases.Where(each => each.Segment > after)], _ => { }, cancellationToken);
+
+            // The last one is tried first, and an unconfirmed base may have wrong data.
+            BaseRecord[] bases =
+                [.. timeline.Bases.Where(each => each.Segment > after).OrderBy(each => each.IsUnconfirmed ? 0 : 1)];
+            BaseRecord start = await replay.BeginAsync(timeline, bases, _ => { }, cancellationToken);
             disk.SyncDirectory(directory.Root);
             var status = new StandbyStatus { Timeline = timeline.Number, ClusterId = timeline.Record!.ClusterId };
             Save(Describe(new(SealedFile.Version, timeline.Record, file, start.Segment - 1, "", status), replay.Store));
