@@ -108,7 +108,7 @@ internal sealed class MaintenanceGrpcService(
     public override async Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context)
     {
         authorizer.RequireRoot(context);
-        bool skipsFile = context.RequestHeaders.GetValue("kv-skip-file-check") == "true";
+        bool skipsFile = context.RequestHeaders.GetValue(HashHeaders.SkipFileCheck) == "true";
         HashSource source = skipsFile ? HashSource.Memory : HashSource.File;
         OneAtATime queue = skipsFile ? _hashesFromMemory : _hashes;
         using OneAtATime.Exit exit = await queue.EnterAsync(context.CancellationToken);

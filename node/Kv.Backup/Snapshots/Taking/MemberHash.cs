@@ -8,8 +8,6 @@ namespace Kv.Backup;
 /// limit that grows with the database.</summary>
 internal static class MemberHash
 {
-    private const string SkipsFileCheck = "kv-skip-file-check";
-
     /// <summary>A seventh of what a walk of an aged database reaches on a cloud's ordinary disk.</summary>
     private const long BytesPerSecondMin = 2 << 20;
 
@@ -21,7 +19,7 @@ internal static class MemberHash
     public static async Task<HashKVResponse> AskAsync(
         Maintenance.MaintenanceClient member, long revision, long dbBytes, TimeSpan silenceLimit, CallOptions call)
     {
-        call = call.WithHeaders([.. call.Headers ?? [], new(SkipsFileCheck, "true")]);
+        call = call.WithHeaders([.. call.Headers ?? [], new(HashHeaders.SkipFileCheck, "true")]);
         TimeSpan limit = LimitMin + TimeSpan.FromSeconds(dbBytes / BytesPerSecondMin);
         using AsyncUnaryCall<HashKVResponse> hashing =
             member.HashKVAsync(new HashKVRequest { Revision = revision }, Within(call, limit));
