@@ -60,7 +60,7 @@ public sealed class SelfRepairTests
     {
         await using TestCluster cluster = await StartAsync("ours ours ours");
         using var http = new HttpClient();
-        using var deadline = new CancellationTokenSource(Eventually.Deadline);
+        using var deadline = new CancellationTokenSource(2 * ProgramRun.TimeMax);
         using var looks = new PeriodicTimer(TimeSpan.FromSeconds(1));
         const string Unchecked = "kv_node_data_check_timestamp_seconds{check=\"database\"} 0\n";
         var metrics = new Uri(cluster.Nodes["m2"].Url, "/metrics");
@@ -71,7 +71,7 @@ public sealed class SelfRepairTests
 
         await CompactAsync(cluster, "m1", kept: 8); // drops nothing, so it touches no leaf
 
-        Assert.True(await cluster.Nodes["m2"].WaitForOutputAsync("repaired the database", Eventually.Deadline));
+        Assert.True(await cluster.Nodes["m2"].WaitForOutputAsync("repaired the database", 2 * ProgramRun.TimeMax));
         await MustRepairAsync(cluster, "m2");
     }
 
