@@ -106,12 +106,14 @@ public sealed class ArchiveCommands
         _member.RequireNoMarker(parsed, options);
 
         // Open the store only if there is something to restore, so that a restarted member does not depend on it.
-        if (new DataDirectory(_disk, options.DataDirectory).HoldsMember)
+        // Any run but a pod's must fail on a member, or the user would mistake the old data for the restored data.
+        var data = new DataDirectory(_disk, options.DataDirectory);
+        if (!_member.HasMarkerFlag(parsed))
+            data.RequireNoMember();
+        if (data.HoldsMember)
         {
-            // Only for the operator's pods is the earlier result their own.
-            bool isPod = _member.HasMarkerFlag(parsed);
-            string? earlier = isPod ? RestoreOrigin.FindResult(_disk, options.DataDirectory) : null;
-            return earlier ?? $"{options.DataDirectory} already exists: nothing to restore";
+            return RestoreOrigin.FindResult(_disk, options.DataDirectory)
+                ?? $"{options.DataDirectory} already exists: nothing to restore";
         }
 
         IDisk owned = OwnerKeepingDisk.For(_disk, options.DataDirectory);

@@ -123,6 +123,7 @@ archive_and_standby() {
         must_serve "wanted $round"
         refused 'holds a member' follow standby 'kv-node archive follow'
         refused 'holds a member' follow standby 'kv-node archive promote --force'
+        refused 'holds a member' follow backup 'kv-node archive restore' "--dry-run=false --data-dir $data"
         move_away
 
         follow backup 'kv-node archive restore' "--dry-run=false $east --data-dir $data --wal-dir work/wal$round"
