@@ -16,16 +16,16 @@ internal sealed partial class OwnerKeepingDisk(IDisk disk, uint user, uint group
     private const int NotSupported = 95; // EOPNOTSUPP
 
     /// <summary>Returns the disk for a command that writes to this data directory. If the directory does not exist
-    /// yet, it gets the owner of its standby, or else of its parent.</summary>
+    /// yet, it gets the owner of its standby. Without one it is root's, as with etcdutl.</summary>
     public static IDisk For(IDisk disk, string dataDirectory)
     {
         if (disk is not RealDisk || !Environment.IsPrivilegedProcess || dataDirectory.Length == 0)
             return disk;
 
         var files = new MemberFiles(dataDirectory);
-        string model = Array.Find([files.Member, files.Root, files.Standby], disk.DirectoryExists) ?? files.Root;
-        while (model != "." && !disk.DirectoryExists(model))
-            model = UserFile.DirectoryOf(model);
+        string? model = Array.Find([files.Member, files.Root, files.Standby], disk.DirectoryExists);
+        if (model is null || !CanUseFilesOfOthers())
+            return disk;
 
         // Old seccomp profiles refuse statx.
         bool isKnown = GetStatus(WorkingDirectory, ToNative(model), flags: 0, UserAndGroup, out Status status) == 0;
@@ -78,6 +78,17 @@ internal sealed partial class OwnerKeepingDisk(IDisk disk, uint user, uint group
     public void SyncDirectory(string path) => disk.SyncDirectory(path);
 
     public void SyncAncestor(string path) => disk.SyncAncestor(path);
+
+    // Root without CAP_DAC_OVERRIDE could not enter a directory that it has given away.
+    private static bool CanUseFilesOfOthers()
+    {
+        const string StatusFile = "/proc/self/status";
+        const string Field = "CapEff:";
+        const ulong OverridesPermissions = 1 << 1;
+        string[] lines = File.Exists(StatusFile) ? File.ReadAllLines(StatusFile) : [];
+        string? line = Array.Find(lines, each => each.StartsWith(Field, StringComparison.Ordinal));
+        return line is null || (Convert.ToUInt64(line[Field.Length..].Trim(), 16) & OverridesPermissions) != 0;
+    }
 
     private void SetOwner(string path)
     {
