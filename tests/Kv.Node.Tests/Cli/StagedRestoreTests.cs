@@ -55,6 +55,21 @@ public sealed class StagedRestoreTests
         Assert.Equal(before, File.ReadAllBytes(Path.Combine(data, "member/snap/db")));
     }
 
+    [Fact]
+    public void Neither_a_standby_nor_a_failed_attempt_is_in_the_way()
+    {
+        using TempDirectory directory = Fixture.Decompress(Older);
+        Directory.CreateDirectory(directory["data/standby"]);
+        File.WriteAllText(directory["data/standby/1.db"], "kept");
+        File.WriteAllBytes(directory["cut"], File.ReadAllBytes(directory[Older])[..^100]);
+        Assert.Equal(1, Restore(directory["cut"], directory["data"], "--wal-dir", directory["data/log"]).Exit);
+
+        Assert.Equal(0, Restore(directory[Older], directory["data"]).Exit);
+
+        Assert.True(File.Exists(directory["data/member/snap/db"]));
+        Assert.Equal("kept", File.ReadAllText(directory["data/standby/1.db"]));
+    }
+
     [Theory]
     [Seeds(12)]
     public void One_wrong_bit_anywhere_is_refused(int seed)

@@ -25,6 +25,7 @@ internal sealed class MemberStage(IDisk disk, RestoreOptions options, string fol
     private readonly MemberFiles _final = new(options.DataDirectory, options.WalDirectory);
     private IFile? _placeholder;
     private bool _hasCreatedRoot;
+    private bool _hasCreatedLog;
 
     public string Snapshots => Staged(_final.Snapshots);
 
@@ -46,6 +47,7 @@ internal sealed class MemberStage(IDisk disk, RestoreOptions options, string fol
         Clear();
         RequireEmptyLog();
         CreateDurably(Snapshots);
+        _hasCreatedLog = !disk.DirectoryExists(Log);
         CreateDurably(Log);
     }
 
@@ -78,6 +80,8 @@ internal sealed class MemberStage(IDisk disk, RestoreOptions options, string fol
         try
         {
             Clear();
+            if (_hasCreatedLog && disk.DirectoryExists(Log) && disk.List(Log).Count == 0)
+                disk.DeleteDirectory(Log);
             if (!disk.DirectoryExists(_data.InnerStandby))
                 disk.DeleteFile(_final.Member);
             if (_hasCreatedRoot && disk.List(_data.Root).Count == 0)

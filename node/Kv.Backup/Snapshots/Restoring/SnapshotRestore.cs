@@ -64,7 +64,7 @@ public sealed class SnapshotRestore(IDisk disk, RestoreOptions options)
         using var stage = new MemberStage(disk, options, _data.RestoreStage);
         try
         {
-            stage.Begin();
+            stage.Begin(_data.InnerStandby);
             ReplayedFile file = await write(stage.PageFile);
             new MemberWriter(disk, options, stage, Warnings).Write(file);
             stage.Commit(file.Origin);
