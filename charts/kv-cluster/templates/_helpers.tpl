@@ -39,10 +39,11 @@ the user's own, and an upgrade respects changes made with kubectl. Unusual units
   {{- end -}}
   {{- $hasOwnSize := ne (toString $storage.size) "20480Mi" -}}
   {{- $hasLargerDefault := gt (dig "status" "defaultQuota" 0 $live | int64) (mul 7864320 1024) -}}
-  {{- if or $hasOwnSize $hasLargerDefault -}}
+  {{- $liveQuota := dig "spec" "storage" "quota" $storage.quota $live -}}
+  {{- if ne $liveQuota $storage.quota -}}
+    {{- $_ := set $storage "quota" $liveQuota -}}
+  {{- else if or $hasOwnSize $hasLargerDefault -}}
     {{- $_ := unset $storage "quota" -}}
-  {{- else -}}
-    {{- $_ := set $storage "quota" (dig "spec" "storage" "quota" $storage.quota $live) -}}
   {{- end -}}
 {{- end -}}
 {{- toYaml $spec -}}
