@@ -25,5 +25,10 @@ public sealed class QuotaUpgradeTests(ApiServerFixture api) : IClassFixture<ApiS
 
         const string Sizes = "-ojsonpath={.spec.storage.size}/{.spec.storage.quota}";
         Assert.Equal($"20480Mi/{quota}", await api.Kubectl.RunAsync("get", "kvc/demo", space, Sizes));
+
+        await helm.RunAsync(["upgrade", .. release, "--set", "spec.storage.size=40Gi"]);
+
+        string ownQuota = quota == "7864320Ki" ? "" : quota;
+        Assert.Equal($"40Gi/{ownQuota}", await api.Kubectl.RunAsync("get", "kvc/demo", space, Sizes));
     }
 }
