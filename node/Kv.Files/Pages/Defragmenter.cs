@@ -27,10 +27,9 @@ internal sealed class Defragmenter(PageFile file)
     // The second one takes what was deleted behind the first.
     private const int SweepsMax = 2;
 
-    // The file can grow by the first stretch, and each stretch costs a walk of the branches.
-    private const ulong StretchPagesMin = 64;
+    // Each stretch costs a walk of the branches.
+    private const ulong StretchPagesMin = 16;
     private const ulong StretchPagesMax = 4096;
-    private const ulong StretchPart = 64;
 
     private Phase _phase = Phase.Idle;
     private DefragmentationZone _zone;
@@ -103,7 +102,12 @@ internal sealed class Defragmenter(PageFile file)
         from = Math.Clamp(from, PageLayout.FirstDataPage, HighWater);
         while (Free.Contains(new PageId(from)))
             from++;
-        ulong to = Math.Min(HighWater, from + Math.Clamp(HighWater / StretchPart, StretchPagesMin, StretchPagesMax));
+
+        // A stretch that is longer than the gap behind it would grow the file, which may be at its quota.
+        ulong gap = 0;
+        while (gap < StretchPagesMax && Free.Contains(new PageId(from - gap - 1)))
+            gap++;
+        ulong to = Math.Min(HighWater, from + Math.Max(gap, StretchPagesMin));
         Free.ExcludeRange(from, to);
         ReadAhead.Load(file.Current, (long)from, (long)(to - from));
         StartRound(DefragmentationZone.Stretch(new PageId(from), new PageId(to)));

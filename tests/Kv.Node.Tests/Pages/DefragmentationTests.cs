@@ -56,7 +56,7 @@ public sealed class DefragmentationTests
         {
             step = file.DefragmentSome(256);
             movedPages += step.MovedPages;
-            Assert.InRange(file.FileBytes, 0, (before * 103 / 100) + (4 * valueBytesMax));
+            Assert.InRange(file.FileBytes, 0, before + 100_000 + (4 * valueBytesMax));
             Assert.InRange(movedPages * 4096, 0, 2 * before);
         }
 
