@@ -47,7 +47,10 @@ public sealed class DataDirectory(IDisk disk, string path)
         if (HoldsMember)
         {
             throw NotEmpty(
-                "data-dir", Root, $"it holds a member, which was left as it is. Move {Files.Member} away first");
+                "data-dir",
+                Root,
+                $"it holds a member, which was left as it is. Start that member, or move {Files.Member} away if "
+                + "its data is out of date");
         }
     }
 
