@@ -2,6 +2,7 @@ using System.Text.Json;
 using Kv.Files;
 using Kv.Files.Log;
 using Kv.Files.Snap;
+using Kv.Primitives;
 using Kv.Raft;
 using Kv.Store;
 
@@ -25,6 +26,7 @@ public static class MembershipRecovery
     /// <param name="entries">The WAL's entries, converted to Raft entries.</param>
     /// <param name="applied">The database file's applied index.</param>
     /// <exception cref="CorruptDataException">A membership record is corrupt.</exception>
+    /// <exception cref="BootstrapException">The WAL and the database belong to different clusters.</exception>
     public static RecoveredMembership Run(
         IDisk disk,
         MemberFiles files,
@@ -35,6 +37,11 @@ public static class MembershipRecovery
     {
         using var store = StoreSnapshot.Begin(backend);
         MemberList stored = store.Members;
+
+        // After a restore by etcd 3.4, the database lists the former cluster until it has applied entries.
+        if (applied > contents.From.Index && stored.Members.Count > 0)
+            RequireSameCluster(MembersNamedIn(contents, entries), stored, files);
+
         SnapFile? file = LoadFile(disk, files, contents.From);
         V2Document? document = file is null ? null : TryRead(file.Document);
         if (contents.From.Index > 0 && document is null)
@@ -87,6 +94,29 @@ public static class MembershipRecovery
         catch (JsonException)
         {
             return null;
+        }
+    }
+
+    // The database has no cluster ID, but the IDs of members derive from their cluster's token.
+    private static void RequireSameCluster(IEnumerable<ulong> logged, MemberList stored, MemberFiles files)
+    {
+        if (logged.Any(id => stored.Find(id) is not null || stored.Removed.Contains(id)))
+            return;
+        throw new BootstrapException(
+            $"the WAL in {files.Log} belongs to another cluster than {files.PageFile}, because they have no member in "
+            + "common. No entry was applied. Check --wal-dir: a restore needs the same one as the member");
+    }
+
+    private static IEnumerable<ulong> MembersNamedIn(LogContents contents, IReadOnlyList<Entry> entries)
+    {
+        yield return contents.Metadata.NodeId;
+        ConfState first = contents.From.ConfState is { } logged ? ConfStates.FromLog(logged) : ConfState.Empty;
+        foreach (NodeId voter in first.Voters)
+            yield return voter.Value;
+        foreach (Entry entry in entries)
+        {
+            if (entry.Type != EntryType.Normal && ConfChangeCodec.TryDecode(entry.Data, out ConfChange? change))
+                yield return change.Node.Value;
         }
     }
 

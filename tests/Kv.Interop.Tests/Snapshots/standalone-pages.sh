@@ -149,12 +149,17 @@ root_and_links() {
     start 1
     put 1 wanted
     snapshot=$(follow backup 'kv-node snapshot take' | grep -o '[-0-9]*\.db')
+    for round in 1 2 3 4 5 6; do put 1 unwanted; done # so that this log stays longer than the restored one
     refused 'in use' kv-node copy --data-dir link --to kept
     stop "$member"
     kv-node copy --move --data-dir "$data" --to kept
     follow backup 'kv-node snapshot restore' '--data-dir link --wal-dir logs/wal'
     [ -L link ]
     must_belong_to_service "$data" logs kept
+    must_serve wanted --wal-dir logs/wal
+
+    refused 'another cluster' timeout 60 "${as_service[@]}" kv-node --name m1 --data-dir "$data" \
+        --wal-dir kept/member/wal
     must_serve wanted --wal-dir logs/wal
 
     cp "$data/member/snap/db" other.db
