@@ -19,7 +19,11 @@ public sealed class DamagedLog : IDisposable
             foreach (SegmentName name in disk.DirectoryExists(directory) ? SegmentName.In(disk, directory) : [])
             {
                 if (name.Sequence == ulong.MaxValue)
-                    CorruptDataException.Throw(directory, "'kv-node data detach' has not finished; run it again");
+                {
+                    CorruptDataException.Throw(
+                        DamagedPart.Log, directory, "'kv-node data detach' has not finished; run it again");
+                }
+
                 _files.Add(disk.Open(Path.Combine(directory, name.ToString()), FileAccessMode.ReadWrite));
                 _segments.Add(name, _files[^1]);
             }

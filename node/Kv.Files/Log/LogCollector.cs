@@ -35,11 +35,12 @@ internal sealed class LogCollector(LogSnapshot? from)
             RecordType.Snapshot => TryAddSnapshot(frame.Content, place),
             RecordType.Checksum => frame.Content.IsEmpty,
             _ => throw new CorruptDataException(
+                DamagedPart.Segment,
                 place.ToString(),
                 $"the record has unknown type {(int)frame.Type}; a newer version may have written it"),
         };
         if (!isRight)
-            CorruptDataException.Throw(place.ToString(), $"cannot parse this {frame.Type} record");
+            CorruptDataException.Throw(DamagedPart.Segment, place.ToString(), $"cannot parse this {frame.Type} record");
     }
 
     /// <summary>Returns the contents, including the collected entries. <paramref name="place"/> is the end of the WAL.
@@ -66,6 +67,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         if (!_hasFrom)
         {
             CorruptDataException.Throw(
+                DamagedPart.Segment,
                 place.ToString(),
                 $"cannot read the WAL from index {snapshot.Index}: it has no record of the snapshot at that index");
         }
@@ -78,6 +80,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         else if (_jump.Index > 0)
         {
             CorruptDataException.Throw(
+                DamagedPart.Segment,
                 place.ToString(),
                 $"cannot read the WAL from index {snapshot.Index}: this member received the entries "
                 + $"before {_jump.Index} as a snapshot, so the WAL is readable only from there");
@@ -86,6 +89,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         if (LastIndex < State.Commit)
         {
             CorruptDataException.Throw(
+                DamagedPart.Segment,
                 place.ToString(),
                 $"the WAL ends at entry {LastIndex}, but records that entries up to {State.Commit} are committed",
                 Remedy.ReplaceMember);
@@ -99,6 +103,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         if (Metadata is LogMetadata before && before != metadata)
         {
             CorruptDataException.Throw(
+                DamagedPart.Segment,
                 place.ToString(),
                 $"this segment belongs to member {metadata.NodeId:x} of cluster {metadata.ClusterId:x}, but earlier "
                 + $"segments belong to member {before.NodeId:x} of cluster {before.ClusterId:x}; the directory mixes "
@@ -135,6 +140,7 @@ internal sealed class LogCollector(LogSnapshot? from)
         if (entry.Index > LastIndex + 1)
         {
             CorruptDataException.Throw(
+                DamagedPart.Segment,
                 place.ToString(),
                 $"entries {LastIndex + 1} to {entry.Index - 1} are missing before this record",
                 Remedy.ReplaceMember);
@@ -176,6 +182,7 @@ internal sealed class LogCollector(LogSnapshot? from)
             if (requested.Term != snapshot.Term)
             {
                 CorruptDataException.Throw(
+                    DamagedPart.Segment,
                     place.ToString(),
                     $"the snapshot at index {snapshot.Index} has term {snapshot.Term} in the WAL, "
                     + $"expected term {requested.Term}");

@@ -25,7 +25,8 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             }
             catch (IOException fault) when (LinuxCalls.IsBadSector(fault))
             {
-                throw new CorruptDataException(segments[i].Path, fault.Message) { MayBeCached = true };
+                throw new CorruptDataException(
+                    DamagedPart.Segment, segments[i].Path, fault.Message) { MayBeCached = true };
             }
         }
 
@@ -78,6 +79,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             if (!isFirst && frame.Checksum != _checksum)
             {
                 CorruptDataException.Throw(
+                    DamagedPart.Segment,
                     place.ToString(),
                     "this segment does not continue the previous segment, which was truncated or replaced",
                     Remedy.ReplaceMember);
@@ -96,6 +98,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
     {
         bool isEmpty = item is SegmentItem.EndOfFile or SegmentItem.Zero;
         CorruptDataException.Throw(
+            DamagedPart.Segment,
             place.ToString(),
             (isEmpty ? "the WAL was emptied: " : "the start of the segment is damaged: ")
             + "the record that identifies the member is missing, which a crash cannot cause",
@@ -116,6 +119,7 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             _ => "no sector is missing, so the record was altered on disk, not torn by a crash",
         };
         CorruptDataException.Throw(
+            DamagedPart.Segment,
             place.ToString(),
             $"{fault}{after}; {why}; the last good entry is {collector.LastIndex}",
             Remedy.ReplaceMember);

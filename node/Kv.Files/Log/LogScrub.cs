@@ -27,7 +27,7 @@ public sealed class LogScrub
         IReadOnlyList<SegmentName> all = disk.DirectoryExists(_directory) ? SegmentName.In(disk, _directory) : [];
         int Order(SegmentName name) => string.CompareOrdinal(name.ToString(), Path.GetFileName(end.File));
         if (all.All(name => Order(name) < 0))
-            CorruptDataException.Throw(end.File, "the segment has been deleted or moved");
+            CorruptDataException.Throw(DamagedPart.Segment, end.File, "the segment has been deleted or moved");
         _segments = new Queue<SegmentName>(all.Where(name => Order(name) <= 0));
         SegmentCount = _segments.Count;
     }
@@ -78,7 +78,8 @@ public sealed class LogScrub
         }
         catch (IOException fault) when (LinuxCalls.IsBadSector(fault))
         {
-            throw new CorruptDataException(new LogPosition(path, _offset).ToString(), fault.Message);
+            throw new CorruptDataException(
+                DamagedPart.Segment, new LogPosition(path, _offset).ToString(), fault.Message);
         }
     }
 
@@ -102,11 +103,18 @@ public sealed class LogScrub
             }
 
             if (item != SegmentItem.Record || !(_offset > 0 ? Continues(frame) : frame.Type == RecordType.Checksum))
-                CorruptDataException.Throw(new LogPosition(file.Path, _offset).ToString(), "the record is damaged");
+            {
+                CorruptDataException.Throw(
+                    DamagedPart.Segment, new LogPosition(file.Path, _offset).ToString(), "the record is damaged");
+            }
 
             // A segment begins with the previous segment's last checksum, so a mismatch reveals that its end was lost.
             if (_offset == 0 && _checksum is { } before && before != frame.Checksum)
-                CorruptDataException.Throw(file.Path, "the segment does not continue the previous one");
+            {
+                CorruptDataException.Throw(
+                    DamagedPart.Segment, file.Path, "the segment does not continue the previous one");
+            }
+
             _records.Add(frame, new LogPosition(file.Path, _offset)); // the checksum does not cover the type
             (_offset, _checksum) = (reader.End, frame.Checksum);
         }

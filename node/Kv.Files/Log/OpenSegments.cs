@@ -78,7 +78,10 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         foreach ((_, IFile file) in _open)
         {
             if (!file.IsAtPath || !disk.FileExists(file.Path))
-                CorruptDataException.Throw(file.Path, "the segment has been deleted, moved or replaced");
+            {
+                CorruptDataException.Throw(
+                    DamagedPart.Segment, file.Path, "the segment has been deleted, moved or replaced");
+            }
         }
 
         // A start needs no segment before a gap, but etcd reads them all.
@@ -86,7 +89,10 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
         for (int i = 1; i < all.Count; i++)
         {
             if (all[i - 1].Sequence + 1 != all[i].Sequence)
-                CorruptDataException.Throw(directory, $"a segment is missing between {all[i - 1]} and {all[i]}");
+            {
+                CorruptDataException.Throw(
+                    DamagedPart.Log, directory, $"a segment is missing between {all[i - 1]} and {all[i]}");
+            }
         }
     }
 

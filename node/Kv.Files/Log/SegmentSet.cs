@@ -14,6 +14,7 @@ internal static class SegmentSet
         if (first < 0)
         {
             CorruptDataException.Throw(
+                DamagedPart.Log,
                 directory,
                 $"the WAL must be read from entry {index}, but its first segment {all[0]} begins at entry "
                 + $"{all[0].FirstIndex}: earlier segments are missing",
@@ -62,7 +63,11 @@ internal static class SegmentSet
     {
         IReadOnlyList<SegmentName> all = SegmentName.In(disk, directory);
         if (all.Count == 0)
-            CorruptDataException.Throw(directory, "the WAL is missing (no *.wal file)", Remedy.ReplaceMember);
+        {
+            CorruptDataException.Throw(
+                DamagedPart.Log, directory, "the WAL is missing (no *.wal file)", Remedy.ReplaceMember);
+        }
+
         return all;
     }
 
@@ -71,6 +76,7 @@ internal static class SegmentSet
         if (before.Sequence + 1 == after.Sequence)
             return;
         CorruptDataException.Throw(
+            DamagedPart.Log,
             directory,
             $"{after.Sequence - before.Sequence - 1} segments are missing between {before} and {after}; they held "
             + $"entries up to {after.FirstIndex - 1}",

@@ -119,7 +119,7 @@ internal sealed unsafe class CommittedState
 
     [DoesNotReturn]
     public void ThrowCorrupt(PageId page, string finding) =>
-        CorruptDataException.Throw($"{_path}, page {page}", finding);
+        CorruptDataException.Throw(DamagedPart.Database, $"{_path}, page {page}", finding);
 
     private void ThrowBadHeader(PageId id, int flags)
     {

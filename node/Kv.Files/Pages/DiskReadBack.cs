@@ -142,5 +142,5 @@ internal sealed class DiskReadBack(MappedFile file, CommittedState state)
     }
 
     private CorruptDataException Differs(PageId id, string finding) =>
-        new($"{state.Path}, page {id}", finding) { MayBeCached = true };
+        new(DamagedPart.Database, $"{state.Path}, page {id}", finding) { MayBeCached = true };
 }

@@ -21,6 +21,6 @@ public sealed class FilePassResult
     public void RequireSoundRows()
     {
         if (Meta.RowSum is not null && !MatchesChecksum)
-            CorruptDataException.Throw(_path, PageFile.WrongRows);
+            CorruptDataException.Throw(DamagedPart.Database, _path, PageFile.WrongRows);
     }
 }

@@ -52,7 +52,7 @@ internal static class MetaPages
 
         if (!hasFirst && !hasSecond)
         {
-            CorruptDataException.Throw(file.Path,
+            CorruptDataException.Throw(DamagedPart.Database, file.Path,
                 "neither meta page is valid: the file is damaged or is not a database file");
         }
 
@@ -69,6 +69,7 @@ internal static class MetaPages
         if (highWater > long.MaxValue / PageSizeMax || meta.Length > file.Length)
         {
             CorruptDataException.Throw(
+                DamagedPart.Database,
                 place,
                 $"the file is truncated: it has {file.Length} bytes, but {highWater} pages of {meta.PageSize} bytes "
                 + "are in use");
@@ -77,6 +78,7 @@ internal static class MetaPages
         if (meta.Root.Value < FirstDataPage || meta.Root.Value >= highWater)
         {
             CorruptDataException.Throw(
+                DamagedPart.Database,
                 place,
                 $"the root page {meta.Root} is out of range (high water mark {highWater})");
         }
@@ -84,6 +86,7 @@ internal static class MetaPages
         if (meta.FreeList != PageId.None && (meta.FreeList.Value < FirstDataPage || meta.FreeList.Value >= highWater))
         {
             CorruptDataException.Throw(
+                DamagedPart.Database,
                 place,
                 $"the free list page {meta.FreeList} is out of range (high water mark {highWater})");
         }

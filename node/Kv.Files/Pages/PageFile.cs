@@ -319,7 +319,11 @@ public sealed class PageFile : IDisposable
             FilePassResult scan = _options.EarlierPass
                 ?? new FilePass(stored, new() { Loader = loader, OnProgress = _options.OnOpening }).Finish();
             if (scan.Meta != stored.Meta)
-                CorruptDataException.Throw(stored.Path, "the file has changed since it was checked");
+            {
+                CorruptDataException.Throw(
+                    DamagedPart.Database, stored.Path, "the file has changed since it was checked");
+            }
+
             if (!_options.AcceptsRows)
                 scan.RequireSoundRows();
             FreePages free = scan.Unreachable;

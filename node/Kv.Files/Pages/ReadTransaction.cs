@@ -74,7 +74,10 @@ public sealed class ReadTransaction : IDisposable
         if (filled < requested)
             filled += _file.ReadRaw(offset + filled, destination[filled..]);
         if (filled < requested)
-            CorruptDataException.Throw($"{State.Path}, offset {offset + filled}", "the file is truncated");
+        {
+            CorruptDataException.Throw(
+                DamagedPart.Database, $"{State.Path}, offset {offset + filled}", "the file is truncated");
+        }
 
         CheckSnapshot(offset + filled, pagesMax: 1 + (filled / BytesPerCheckedPage));
         return filled;

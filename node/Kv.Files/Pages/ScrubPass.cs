@@ -114,7 +114,7 @@ internal sealed class ScrubPass(Meta meta)
                 throw _damage;
             _sum = unchecked(_sum + sum);
             if (IsAllTaken && meta.RowSum is { } expected && expected != _sum)
-                CorruptDataException.Throw(path, PageFile.WrongRows);
+                CorruptDataException.Throw(DamagedPart.Database, path, PageFile.WrongRows);
             HasGap = false;
         }
     }

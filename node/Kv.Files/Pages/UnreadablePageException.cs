@@ -9,5 +9,5 @@ public sealed class UnreadablePageException(string path, PageId page, IOExceptio
     public PageId Page { get; } = page;
 
     public CorruptDataException Damage { get; } =
-        new($"{path}, page {page}", $"{Finding}: {cause.Message}") { MayBeCached = true };
+        new(DamagedPart.Database, $"{path}, page {page}", $"{Finding}: {cause.Message}") { MayBeCached = true };
 }

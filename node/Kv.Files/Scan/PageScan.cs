@@ -143,5 +143,6 @@ public sealed class PageScan(string name, ScanLog log, ValueDigest digest)
         }
     }
 
-    private void Damaged(ulong page, string finding) => CorruptDataException.Throw($"{name}, page {page}", finding);
+    private void Damaged(ulong page, string finding) =>
+        CorruptDataException.Throw(DamagedPart.Other, $"{name}, page {page}", finding);
 }

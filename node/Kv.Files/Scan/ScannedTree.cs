@@ -101,5 +101,6 @@ public sealed class ScannedTree
 
     private ReadOnlySpan<byte> OutlineOf(ulong page) => _outlines.Read(page);
 
-    private void Damaged(ulong page, string finding) => CorruptDataException.Throw($"{_name}, page {page}", finding);
+    private void Damaged(ulong page, string finding) =>
+        CorruptDataException.Throw(DamagedPart.Other, $"{_name}, page {page}", finding);
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Kv.Files;
-using Kv.Files.Pages;
 
 namespace Kv.Replication;
 
@@ -45,20 +44,6 @@ public sealed class MemberFiles(string dataDirectory, string walDirectory = "")
     public string DamagedPageFile => PageFile + ".damaged";
 
     public string OutvotedPageFile => PageFile + ".outvoted";
-
-    /// <summary>Whether the damage is in the database file, or in one that waits to replace it.</summary>
-    public bool IsInDatabase(CorruptDataException damage) =>
-        damage.Place.StartsWith(PageFile, StringComparison.Ordinal)
-        || (damage.Place.StartsWith(Snapshots, StringComparison.Ordinal)
-            && damage.Place.AsSpan(Snapshots.Length).Contains(".snap.db", StringComparison.Ordinal));
-
-    public bool IsInLog(CorruptDataException damage) =>
-        !IsInDatabase(damage) && damage.Place.StartsWith(Log, StringComparison.Ordinal);
-
-    /// <summary>Returns the damage behind a failed start, or null if no repair could help.</summary>
-    public CorruptDataException? DamageIn(Exception fault) =>
-        ((fault as UnreadablePageException)?.Damage ?? fault) is CorruptDataException damage
-        && (IsInDatabase(damage) || IsInLog(damage)) ? damage : null;
 
     public string ReceivedPageFile(ulong index) =>
         Path.Combine(Snapshots, index.ToString("x16", CultureInfo.InvariantCulture) + ".snap.db");

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Kv.Files;
+using Kv.Files.Pages;
 
 namespace Kv.Replication;
 
@@ -39,8 +40,16 @@ public sealed record DatabaseDamage(string Finding, DamageKind Kind = DamageKind
     public static DatabaseDamage Of(CorruptDataException damage) =>
         new(damage.Cause, damage.MayBeCached ? DamageKind.Disk : DamageKind.Rows);
 
-    public static DatabaseDamage AtStart(CorruptDataException damage, MemberFiles files) =>
-        files.IsInLog(damage) ? new(damage.Cause, DamageKind.Log) : Of(damage);
+    public static DatabaseDamage AtStart(CorruptDataException damage) =>
+        damage.Part is DamagedPart.Log or DamagedPart.Segment ? new(damage.Cause, DamageKind.Log) : Of(damage);
+
+    /// <summary>Returns the damage behind a fault, or null if no repair could help.</summary>
+    public static CorruptDataException? Behind(Exception fault) => fault switch
+    {
+        UnreadablePageException unreadable => unreadable.Damage,
+        CorruptDataException { Part: not DamagedPart.Other } damage => damage,
+        _ => null,
+    };
 
     public static DatabaseDamage Outvoted(string finding, IReadOnlyList<ulong> majority) =>
         new(finding, DamageKind.Outvoted) { OutvotedBy = majority };
@@ -153,6 +162,7 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
         if (ReadDamage() is { } damage)
         {
             CorruptDataException.Throw(
+                damage.Kind == DamageKind.Log ? DamagedPart.Log : DamagedPart.Database,
                 damage.Kind == DamageKind.Log ? files.Log : files.PageFile,
                 $"{FindingOf(damage)} (recorded in {files.DamageMark})");
         }

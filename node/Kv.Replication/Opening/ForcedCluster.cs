@@ -88,6 +88,7 @@ public static class ForcedCluster
         if (!isMember && wasRemoved)
         {
             CorruptDataException.Throw(
+                DamagedPart.Other,
                 "members",
                 $"cannot force a new cluster: member {self} was removed from its cluster. Restore its database file "
                 + "into a new data directory with 'kv-node snapshot restore --skip-hash-check'");
@@ -95,7 +96,7 @@ public static class ForcedCluster
 
         if (conf.IsJoint)
         {
-            CorruptDataException.Throw("members",
+            CorruptDataException.Throw(DamagedPart.Other, "members",
                 "cannot force a new cluster during a joint membership change: a leader must complete the change first");
         }
     }

@@ -46,6 +46,7 @@ public static class MemberLog
         if (isEmpty && disk.FileExists(files.PageFile) && StoreSnapshot.ReadIndex(disk, files.PageFile) > 0)
         {
             CorruptDataException.Throw(
+                DamagedPart.Log,
                 files.Log,
                 $"the WAL is missing or empty, but the database file {files.PageFile} exists. The latest acknowledged "
                 + "writes may be only in the WAL",
@@ -82,16 +83,29 @@ public static class MemberLog
         {
             // The records have passed their checksums, so it is the database that has lost commits.
             throw new CorruptDataException(
+                DamagedPart.Database,
                 files.PageFile,
                 $"the database file contains entries only up to {applied}, and {damage.Cause}",
                 damage.Advice);
         }
 
-        if (applied > contents.LastIndex)
+        try
+        {
+            return Continue(disk, files, writer, contents, backend);
+        }
+        catch
         {
             writer.Dispose();
-            throw LostEntries(files, contents.LastIndex, applied);
+            throw;
         }
+    }
+
+    private static OpenedLog Continue(
+        IDisk disk, MemberFiles files, LogWriter writer, LogContents contents, Backend backend)
+    {
+        ulong applied = backend.ConsistentIndex;
+        if (applied > contents.LastIndex)
+            throw LostEntries(files, contents.LastIndex, applied);
 
         Entry[] entries =
         [
@@ -122,6 +136,7 @@ public static class MemberLog
     }
 
     internal static CorruptDataException LostEntries(MemberFiles files, ulong last, ulong applied) => new(
+        DamagedPart.Log,
         files.Log,
         $"the WAL ends at index {last}, but the database file {files.PageFile} contains entries up to {applied}: "
         + $"entries {last + 1} to {applied} of the WAL are missing",
@@ -153,6 +168,7 @@ public static class MemberLog
         if (summary.Snapshots.Any(snapshot => snapshot.Index > 0) && IsBlank(disk, files))
         {
             CorruptDataException.Throw(
+                DamagedPart.Database,
                 files.PageFile,
                 $"the database file is missing or empty, but the WAL {files.Log} refers to snapshots stored in it",
                 "Put the file back, or restore a snapshot into a new data directory with 'kv-node snapshot restore'");
@@ -183,9 +199,21 @@ public static class MemberLog
                 from = snapshot;
         }
 
-        if (summary.FirstIndex > from.Index + 1)
+        bool beginsTooLate = summary.FirstIndex > from.Index + 1;
+        if (beginsTooLate && newest <= applied)
         {
             CorruptDataException.Throw(
+                DamagedPart.Log,
+                files.Log,
+                $"the WAL must be read from entry {from.Index}, but begins at entry {summary.FirstIndex}: earlier "
+                + "segments are missing",
+                "Put the missing segments back. " + IfLost(files));
+        }
+
+        if (beginsTooLate)
+        {
+            CorruptDataException.Throw(
+                DamagedPart.Database,
                 files.PageFile,
                 $"the database file contains entries up to {applied}, but the WAL {files.Log} begins at "
                 + $"{summary.FirstIndex}, after the snapshot at {newest}: the entries in between are missing",

@@ -52,8 +52,8 @@ public static class RepairProtocol
 
     /// <summary>A thread of a running member has failed. Damage can also surface as a broken invariant, so the rows are
     /// checked unless the exception has another known cause.</summary>
-    public static IEnumerable<CheckStep> OnFault(Exception fault, MemberFiles files) =>
-        files.DamageIn(fault) is { } damage && files.IsInDatabase(damage) ? [new Leave(DatabaseDamage.Of(damage))]
+    public static IEnumerable<CheckStep> OnFault(Exception fault) =>
+        DatabaseDamage.Behind(fault) is { Part: DamagedPart.Database } damage ? [new Leave(DatabaseDamage.Of(damage))]
         : fault is CorruptDataException or IOException or OutOfMemoryException ? []
         : CheckOwnRows();
 

@@ -190,7 +190,7 @@ public sealed class SnapshotFiles(IDisk disk, MemberFiles files)
         string received = files.ReceivedPageFile(index);
         ulong found = StoreSnapshot.ReadIndex(disk, received);
         if (found < index)
-            CorruptDataException.Throw(received, Mismatch(found, index));
+            CorruptDataException.Throw(DamagedPart.Database, received, Mismatch(found, index));
         disk.Rename(received, files.PageFile);
         disk.SyncDirectory(files.Snapshots);
     }

@@ -57,7 +57,7 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
     /// <summary>Returns whether a damaged database caused the exception, and if so begins the repair.</summary>
     public bool Explains(Exception fault)
     {
-        foreach (CheckStep step in IsFound ? [] : RepairProtocol.OnFault(fault, files))
+        foreach (CheckStep step in IsFound ? [] : RepairProtocol.OnFault(fault))
         {
             if (step is CheckStep.CheckRows check)
                 check.Damage = CheckOutOfService();

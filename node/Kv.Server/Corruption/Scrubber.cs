@@ -142,7 +142,7 @@ internal sealed class Scrubber(
             await pace.AfterAsync(await RunOnAsync(lane, scrub.Step), stop);
         NoteReads(_metrics.LogCached, scrub.HasOnlyCachedReads, member.Files.Log);
         if (await CheckSegmentsAsync().WaitAsync(stop) == end && scrub.HasDataAfterEnd)
-            CorruptDataException.Throw(end.ToString(), "unexpected data after the end of the WAL");
+            CorruptDataException.Throw(DamagedPart.Segment, end.ToString(), "unexpected data after the end of the WAL");
     }
 
     // Returns the end of the WAL. Only the log lane can tell a lost segment from one that it has just purged.

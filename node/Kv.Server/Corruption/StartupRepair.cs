@@ -38,7 +38,7 @@ internal sealed class StartupRepair(
             {
                 return await open();
             }
-            catch (Exception fault) when (_files.DamageIn(fault) is { } found)
+            catch (Exception fault) when (DatabaseDamage.Behind(fault) is { } found)
             {
                 await RepairAsync(found, countRepair(), stop);
             }
@@ -48,7 +48,7 @@ internal sealed class StartupRepair(
     private async Task RepairAsync(CorruptDataException found, int earlier, CancellationToken stop)
     {
         DatabaseDamage? mark = new MemberMarks(disk, _files).ReadDamage();
-        DatabaseDamage damage = mark ?? DatabaseDamage.AtStart(found, _files);
+        DatabaseDamage damage = mark ?? DatabaseDamage.AtStart(found);
         using DatabaseRepair repair = DatabaseRepair.Begin(disk, _files, damage, new LogOptions())
             ?? throw (damage.Kind == DamageKind.Log
                 ? new MemberExitException(ExitReason.EntriesLost, found.Message)
@@ -244,7 +244,7 @@ internal sealed class StartupRepair(
             ? $"No peer can repair it: {attempt.ListRefusals()}; {Replace}. If the others have no quorum for that"
             : "If there is no better copy";
         return new MemberExitException(
-            loss.Place == _files.Log ? ExitReason.EntriesLost : ExitReason.LogDamaged,
+            loss.Part == DamagedPart.Log ? ExitReason.EntriesLost : ExitReason.LogDamaged,
             $"{loss.Message}{too}. {advice}, 'kv-node data accept {_files.Root}' keeps what is left");
     }
 

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using Kv.Files;
 using Kv.Primitives;
-using Kv.Replication;
 using Kv.Server.Configuration;
 
 namespace Kv.Server.Startup;
@@ -17,18 +16,18 @@ internal static class ExitReasons
     private const int NoSpace = 28; // ENOSPC
     private const int NoQuota = 122; // EDQUOT
 
-    public static ExitReason Of(Exception fault, MemberFiles files) => fault switch
+    public static ExitReason Of(Exception fault) => fault switch
     {
         MemberExitException exit => exit.Reason,
-        CorruptDataException damage when files.IsInDatabase(damage) => ExitReason.DatabaseDamaged,
-        CorruptDataException damage when damage.Place == files.Log => ExitReason.EntriesLost,
-        CorruptDataException damage when files.IsInLog(damage) => ExitReason.LogDamaged,
+        CorruptDataException { Part: DamagedPart.Database } => ExitReason.DatabaseDamaged,
+        CorruptDataException { Part: DamagedPart.Log } => ExitReason.EntriesLost,
+        CorruptDataException { Part: DamagedPart.Segment } => ExitReason.LogDamaged,
         DiskFullException or IOException { HResult: NoSpace or NoQuota } => ExitReason.DiskFull,
         IOException { HResult: InputOutput } => ExitReason.DiskError,
         IOException { HResult: NoMemory or NoAccess or NoSystemFiles or NoFiles }
             or SocketException { NativeErrorCode: NoMemory or NoAccess or NoSystemFiles or NoFiles }
             or OutOfMemoryException or UnauthorizedAccessException => ExitReason.Environment,
-        { InnerException: { } cause } => Of(cause, files),
+        { InnerException: { } cause } => Of(cause),
         _ => ExitReason.Other,
     };
 

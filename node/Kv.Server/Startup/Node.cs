@@ -453,7 +453,7 @@ internal sealed class Node(NodeConfiguration configuration, ILogger log, Process
             return;
         try
         {
-            ExitReason reason = ExitReasons.Of(fault, configuration.Storage.Files);
+            ExitReason reason = ExitReasons.Of(fault);
             Log.Failed(log, new MemberExitException(reason, $"{what}: {fault.Message}", fault));
         }
         finally

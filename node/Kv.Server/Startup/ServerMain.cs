@@ -70,7 +70,7 @@ internal static class ServerMain
             fault is CorruptDataException or BootstrapException or IOException or UnauthorizedAccessException
                 or MemberExitException)
         {
-            ExitReason reason = ExitReasons.Of(fault, configuration.Storage.Files);
+            ExitReason reason = ExitReasons.Of(fault);
             Log.FailedToStart(log, fault as MemberExitException ?? new(reason, fault.Message, fault));
             return ExitFailed;
         }

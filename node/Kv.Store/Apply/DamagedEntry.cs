@@ -7,6 +7,7 @@ namespace Kv.Store;
 internal static class DamagedEntry
 {
     public static CorruptDataException Of(ulong index, string finding) => new(
+        DamagedPart.Other,
         $"log, entry {index}",
         $"{finding}; restore a snapshot taken before this entry (kv-node snapshot restore)");
 }

@@ -11,6 +11,7 @@ public static class DamagedRow
 
     public static CorruptDataException Of(
         string path, StoreBucket bucket, ReadOnlySpan<byte> key, string finding) => new(
+        DamagedPart.Database,
             $"{path}, bucket {Encoding.ASCII.GetString(StoreBuckets.Name(bucket))}, key {Text(key)}",
             finding,
             Remedy.ReplaceMember);

@@ -68,7 +68,7 @@ internal sealed class OpenedStore : IBucketReader
         for (bool isThere = names.SeekFirst(); isThere; isThere = names.Next())
         {
             if (!names.IsBucket || names.Key.SequenceCompareTo(previous) <= 0 || !read.TryOpenBucket(names.Key, out _))
-                CorruptDataException.Throw(read.Path, "the list of buckets is damaged");
+                CorruptDataException.Throw(DamagedPart.Database, read.Path, "the list of buckets is damaged");
             previous = names.Key;
         }
     }

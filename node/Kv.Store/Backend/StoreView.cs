@@ -90,7 +90,7 @@ internal sealed class StoreView(PinnedPages pages, PendingBatch[] batches)
 
     // The finding is that of the file's checksum, because that would fail too, and can verify a repair.
     public CorruptDataException Changed(Revision revision) =>
-        new($"{pages.Read.Path}, {NameOf(revision)}", PageFile.WrongRows);
+        new(DamagedPart.Database, $"{pages.Read.Path}, {NameOf(revision)}", PageFile.WrongRows);
 
     private string NameOf(Revision revision) => pages.File.KeyAt?.Invoke(revision) is { } key
         ? $"revision {revision} of key {DamagedRow.Text(key)}"

@@ -421,7 +421,7 @@ public sealed class MvccStore : IHistory
     private static void RequireReadable([DoesNotReturnIf(false)] bool isReadable)
     {
         if (!isReadable)
-            CorruptDataException.Throw("log", "an entry contains a malformed request");
+            CorruptDataException.Throw(DamagedPart.Other, "log", "an entry contains a malformed request");
     }
 
     private bool Exists(ReadOnlySpan<byte> key)

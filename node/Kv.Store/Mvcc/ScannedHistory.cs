@@ -141,7 +141,8 @@ public sealed class ScannedHistory
             if (!Revision.TryDecode(key, out Revision revision, out bool isDelete) || digest.IsEmpty
                 || revision <= before || revision.Sub > int.MaxValue)
             {
-                CorruptDataException.Throw($"bucket key, row {Convert.ToHexString(key)}", "the row is invalid");
+                CorruptDataException.Throw(
+                    DamagedPart.Other, $"bucket key, row {Convert.ToHexString(key)}", "the row is invalid");
             }
 
             before = revision;
@@ -155,7 +156,7 @@ public sealed class ScannedHistory
         _tree.Visit(StoreBuckets.Name(StoreBucket.Meta), (key, digest) =>
         {
             if (key.SequenceEqual(name) && !BinaryPrimitives.TryReadInt64LittleEndian(digest, out revision))
-                CorruptDataException.Throw("bucket meta", "a compaction revision is invalid");
+                CorruptDataException.Throw(DamagedPart.Other, "bucket meta", "a compaction revision is invalid");
         });
         return revision;
     }

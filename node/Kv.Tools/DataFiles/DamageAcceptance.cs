@@ -77,7 +77,7 @@ internal static class DamageAcceptance
             return LogReader.Exists(disk, files.Log)
                 && MemberLog.Continues(disk, files, StoreSnapshot.ReadIndex(disk, files.PageFile));
         }
-        catch (CorruptDataException damage) when (files.IsInLog(damage))
+        catch (CorruptDataException damage) when (damage.Part is DamagedPart.Log or DamagedPart.Segment)
         {
             return false;
         }

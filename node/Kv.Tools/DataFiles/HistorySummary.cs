@@ -21,7 +21,10 @@ internal sealed class HistorySummary : IRowLoader
     public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, uint term)
     {
         if (!Revision.TryDecode(key, out Revision revision, out bool isDelete) || ReadName(value) is not { } name)
-            throw new CorruptDataException($"bucket key, row {Convert.ToHexString(key)}", "the row is invalid");
+        {
+            throw new CorruptDataException(
+                DamagedPart.Other, $"bucket key, row {Convert.ToHexString(key)}", "the row is invalid");
+        }
 
         _rows.Add((revision, Crc32C.Append(Crc32C.Compute(key), value), key.Length + value.Length));
         LastRevision = Math.Max(LastRevision, revision.Main);

@@ -33,13 +33,17 @@ internal sealed record MemberData(
         if (log is null or { LastIndex: 0 } && stored.Applied.Index == 0)
             return null;
         if (log is null)
-            throw new CorruptDataException(files.Log, $"the WAL is missing, but {files.PageFile} exists");
+        {
+            throw new CorruptDataException(
+                DamagedPart.Log, files.Log, $"the WAL is missing, but {files.PageFile} exists");
+        }
 
         LogSnapshot from = log.Snapshots.Where(snapshot => snapshot.Index <= stored.Applied.Index)
             .DefaultIfEmpty().MaxBy(snapshot => snapshot.Index);
         if (log.FirstIndex > from.Index + 1)
         {
             throw new CorruptDataException(
+                DamagedPart.Database,
                 files.PageFile,
                 $"the database file contains entries up to {stored.Applied.Index}, but the WAL {files.Log} begins at "
                 + $"{log.FirstIndex}: the entries in between are missing");
@@ -79,14 +83,18 @@ internal sealed record MemberData(
         {
             return newest == 0
                 ? new StoredState(default, MemberList.Empty, Revision: 1)
-                : throw new CorruptDataException(path, "the database file is missing or empty");
+                : throw new CorruptDataException(DamagedPart.Database, path, "the database file is missing or empty");
         }
 
         long revision;
         using (var pages = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true }))
         {
             if (pages.Verify() is { IsClean: false } report)
-                CorruptDataException.Throw($"{path}, page {report.Faults[0].Page}", report.Faults[0].Finding);
+            {
+                CorruptDataException.Throw(
+                    DamagedPart.Database, $"{path}, page {report.Faults[0].Page}", report.Faults[0].Finding);
+            }
+
             revision = RestoredRevision.Read(pages);
         }
 

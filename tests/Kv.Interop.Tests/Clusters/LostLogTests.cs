@@ -89,6 +89,23 @@ public sealed class LostLogTests
         await MustRepairAsync(cluster, "m3");
     }
 
+    [Fact]
+    public async Task A_sole_member_heals_after_its_old_segments_were_deleted()
+    {
+        await using TestCluster cluster = await StartAsync("ours");
+        string first = SegmentOf(cluster, "m1");
+        for (int megabyte = 0; megabyte < 65; megabyte++)
+            await PutAsync(cluster, "m1", "large", new string('x', 1_000_000));
+        long revision = (await PutAsync(cluster, "m1", "b", Last)).Header.Revision;
+        await cluster.StopAsync("m1");
+        File.Delete(first);
+
+        await cluster.RestartAsync("m1");
+
+        await MustSayAsync(cluster.Nodes["m1"], "no entry or vote was lost");
+        Assert.Equal(revision, (await cluster.StatusAsync("m1")).Header.Revision);
+    }
+
     private static string SegmentOf(TestCluster cluster, string name) =>
         Directory.GetFiles(Path.Combine(cluster.DirectoryOf(name), "member", "wal"), "*.wal").Single();
 }

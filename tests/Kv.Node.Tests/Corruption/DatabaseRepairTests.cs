@@ -37,7 +37,8 @@ public sealed class DatabaseRepairTests
 
             if (Record.Exception(() => MemberLog.Find(world.Disk, Files)) is { } found)
             {
-                Assert.True(hasCrashed && Files.IsInDatabase(Assert.IsType<CorruptDataException>(found)));
+                Assert.True(hasCrashed);
+                Assert.Equal(DamagedPart.Database, Assert.IsType<CorruptDataException>(found).Part);
                 DatabaseDamage mark = new MemberMarks(world.Disk, Files).ReadDamage()!;
                 Assert.True(mark.IsLogTrusted || world.Disk.FileExists(Files.PageFile));
                 if (world.RunAlone(mark, peers: 0) is not RepairStep.Reopen)
@@ -187,7 +188,7 @@ public sealed class DatabaseRepairTests
 
         var found = Assert.Throws<CorruptDataException>(() => cluster.Start(id));
 
-        Assert.True(Files.IsInDatabase(found));
+        Assert.Equal(DamagedPart.Database, found.Part);
         Assert.Contains("missing or empty", found.Message, StringComparison.Ordinal);
     }
 
@@ -254,7 +255,7 @@ public sealed class DatabaseRepairTests
         world.Disk.BeforeRead = (path, offset, bytes) =>
             _ = path == Files.PageFile && offset + bytes > firstBadOffset ? throw new IOException("failed", 5) : 0;
         Exception fault = Assert.ThrowsAny<IOException>(() => PageFile.Open(world.Disk, Files.PageFile, new()));
-        var damage = DatabaseDamage.AtStart(Files.DamageIn(fault)!, Files);
+        var damage = DatabaseDamage.AtStart(DatabaseDamage.Behind(fault)!);
         using DatabaseRepair repair = DatabaseRepair.Begin(world.Disk, Files, damage, SteppedMember.LogOptions)!;
 
         RepairStep? last = null;

@@ -166,7 +166,7 @@ public sealed class PageScanTests
         using (var pages = PageFile.Open(disk, Path, new PageFileOptions { ReadOnly = true }))
         {
             if (pages.Verify().Faults is [var fault, ..])
-                CorruptDataException.Throw(Path, $"{fault}");
+                CorruptDataException.Throw(DamagedPart.Other, Path, $"{fault}");
         }
 
         return HistoryHash.Compute(disk, Path, revision);

@@ -48,7 +48,8 @@ public sealed class FailedReadTests
 
     private sealed class FailingSink : IHistorySink
     {
-        public bool Wants(ReadOnlySpan<byte> key) => throw new CorruptDataException("here", "as the test asked");
+        public bool Wants(ReadOnlySpan<byte> key) =>
+            throw new CorruptDataException(DamagedPart.Other, "here", "as the test asked");
 
         public void Add(in Change change) => Assert.Fail("Nothing is wanted.");
     }

@@ -35,7 +35,7 @@ internal sealed class CheckDriver(SimulatedWorld world)
 
     public bool Explains(MemberProcess process, Exception fault)
     {
-        Run(process, RepairProtocol.OnFault(fault, Host.Files), revision: 0);
+        Run(process, RepairProtocol.OnFault(fault), revision: 0);
         return process.HasEnded;
     }
 

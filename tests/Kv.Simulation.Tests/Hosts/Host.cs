@@ -97,7 +97,7 @@ internal sealed class Host
         {
             Process = MemberProcess.Start(_world, this);
         }
-        catch (Exception fault) when (Options.Repairs is not null && Files.DamageIn(fault) is { } damage)
+        catch (Exception fault) when (Options.Repairs is not null && DatabaseDamage.Behind(fault) is { } damage)
         {
             _repair = new RepairDriver(_world, this, damage);
             return;

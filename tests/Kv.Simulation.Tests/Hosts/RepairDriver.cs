@@ -27,7 +27,7 @@ internal sealed class RepairDriver : Process
         if (!host.IsRotten && !host.HadReadErrors)
             throw new SimulationFailedException($"the sound member {host.Id} does not open: {found.Message}");
         DatabaseDamage? mark = host.Marks.ReadDamage();
-        DatabaseDamage damage = mark ?? DatabaseDamage.AtStart(found, Host.Files);
+        DatabaseDamage damage = mark ?? DatabaseDamage.AtStart(found);
         _repair = DatabaseRepair.Begin(host.Disk, Host.Files, damage, host.Options.Log)
             ?? throw new SimulationFailedException($"member {host.Id} has no WAL: {found.Message}");
 

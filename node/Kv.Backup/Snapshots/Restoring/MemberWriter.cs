@@ -97,8 +97,9 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         if (report.Faults is not [var fault, ..])
             return PageFile.Open(disk, stage.PageFile, SnapshotRestore.PageOptions with { EarlierPass = report.Pass });
         if (fault.Finding != PageFile.WrongRows)
-            throw new CorruptDataException($"{stage.PageFile}, page {fault.Page}", fault.Finding);
+            throw new CorruptDataException(DamagedPart.Other, $"{stage.PageFile}, page {fault.Page}", fault.Finding);
         throw new CorruptDataException(
+            DamagedPart.Other,
             "the snapshot",
             $"{fault.Finding}. If no better one exists, run 'kv-node data accept' on a copy of the file");
     }
@@ -131,7 +132,7 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         }
         catch (InvalidProtocolBufferException)
         {
-            throw new CorruptDataException("the snapshot", "an alarm cannot be read");
+            throw new CorruptDataException(DamagedPart.Other, "the snapshot", "an alarm cannot be read");
         }
 
         foreach (AlarmMember alarm in raised.Where(each => Seals.IsPart(each, raised)))

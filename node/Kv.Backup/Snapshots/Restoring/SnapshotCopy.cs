@@ -118,7 +118,11 @@ internal static class SnapshotCopy
         {
             int count = source.Read(offset, chunk.AsSpan(0, (int)Math.Min(ChunkBytes, length - offset)));
             if (count == 0)
-                CorruptDataException.Throw($"{source.Path} at offset {offset}", "the file is truncated");
+            {
+                CorruptDataException.Throw(
+                    DamagedPart.Other, $"{source.Path} at offset {offset}", "the file is truncated");
+            }
+
             hash.AppendData(chunk, 0, count);
             target.Write(offset, chunk.AsSpan(0, count));
             if (offset / UnsyncedBytesMax != (offset + count) / UnsyncedBytesMax)
