@@ -40,7 +40,8 @@ public sealed class DamagedLog : IDisposable
     public LogRemains Read(ulong index, ulong term)
     {
         var remains = new LogRemains(index, term);
-        _files.ForEach(remains.Add);
+        foreach (IFile file in _files)
+            remains.Add(file, mayBeCut: file == _files[^1] && file.Length < _options.SegmentBytes);
         return remains;
     }
 
@@ -51,7 +52,7 @@ public sealed class DamagedLog : IDisposable
         try
         {
             int unneeded = _files.Count - SegmentSet.From(_disk, _directory, from.Index).Count;
-            if (unneeded == 0 || LogReader.Read(_disk, _directory, from).LastIndex < index)
+            if (unneeded == 0 || LogReader.Read(_disk, _directory, from, _options).LastIndex < index)
                 return false;
             foreach (IFile file in _files.Take(unneeded))
             {

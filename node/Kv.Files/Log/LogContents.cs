@@ -33,6 +33,6 @@ public sealed record LogSummary(
     ulong FirstIndex,
     ulong LastIndex);
 
-/// <summary>A torn write at the end of a WAL. <paramref name="Backup"/> is the path of the copy made before the segment
-/// was truncated, or null if none was made.</summary>
+/// <summary>A torn write at the end of a WAL. <paramref name="Backup"/> is the path of the copy made before the write
+/// was erased, or null if none was made.</summary>
 public sealed record LogTornTail(LogPosition Place, long Bytes, string? Backup);

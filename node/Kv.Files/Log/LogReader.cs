@@ -17,22 +17,23 @@ public static class LogReader
         return collector.Summarize(names[0].FirstIndex);
     }
 
-    public static LogContents Read(IDisk disk, string directory, LogSnapshot from)
+    /// <param name="options">Those of the writer. Without them, a segment that was cut passes for a torn one.</param>
+    public static LogContents Read(IDisk disk, string directory, LogSnapshot from, LogOptions? options = null)
     {
         IReadOnlyList<SegmentName> names = SegmentSet.From(disk, directory, from.Index);
         var collector = new LogCollector(from);
-        LogEnd end = Scan(disk, directory, names, collector);
+        LogEnd end = Scan(disk, directory, names, collector, options?.SegmentBytes ?? 0);
         LogTornTail? torn = end.TornBytes > 0 ? new LogTornTail(end.Place, end.TornBytes, Backup: null) : null;
         return collector.Finish(names[0].FirstIndex, end.Place, torn);
     }
 
     private static LogEnd Scan(
-        IDisk disk, string directory, IReadOnlyList<SegmentName> names, LogCollector collector)
+        IDisk disk, string directory, IReadOnlyList<SegmentName> names, LogCollector collector, long segmentBytes = 0)
     {
         IReadOnlyList<IFile> files = SegmentSet.Open(disk, directory, names, FileAccessMode.Read);
         try
         {
-            return new LogScan(files, collector).Run();
+            return new LogScan(files, collector) { SegmentBytes = segmentBytes }.Run();
         }
         finally
         {

@@ -8,15 +8,16 @@ internal static class LogRecovery
 
     private const int ChunkBytes = 1 << 20;
 
-    /// <summary>Truncates a torn last write. Returns the path of the backup copy, if one was made.</summary>
+    /// <summary>Erases a torn last write. Returns the path of the backup copy, if one was made.</summary>
+    /// <remarks>The file never gets shorter, because a short segment counts as damaged.</remarks>
     public static string? RepairTail(IDisk disk, string directory, IFile last, LogEnd end, long segmentBytes)
     {
         string? backup = null;
         if (end.TornBytes > 0)
         {
             backup = TryBackUp(disk, directory, last, end.Place.Offset + end.TornBytes);
-            last.SetLength(end.Place.Offset);
-            last.Sync(); // sync before growing, so truncated bytes cannot reappear
+            last.Write(end.Place.Offset, new byte[end.TornBytes]);
+            last.Sync(); // before growing, because zeros after a record that the file ended in would look like damage
         }
 
         TryReserve(last, segmentBytes);
@@ -58,7 +59,7 @@ internal static class LogRecovery
         }
         catch (DiskFullException)
         {
-            // Without preallocation, the file grows with each write until the disk is full.
+            file.SetLength(segmentBytes); // each write then takes its own room, until the disk is full
         }
     }
 

@@ -39,7 +39,7 @@ public sealed class LogRemains
 
     private ulong LastIndex => _applied.Index + (ulong)_entries.Count;
 
-    internal void Add(IFile segment)
+    internal void Add(IFile segment, bool mayBeCut)
     {
         byte[] bytes = Read(segment, out List<int> unreadable);
         int dataEnd = bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
@@ -57,7 +57,8 @@ public sealed class LogRemains
         while (at < dataEnd);
 
         // Only zeros that were really read show that the records end here.
-        if (unreadable.Exists(block => block + BlockBytes > at && block < at + BlockBytes))
+        bool lacksZeros = mayBeCut && segment.Length - at < Frame.HeaderBytes;
+        if (lacksZeros || unreadable.Exists(block => block + BlockBytes > at && block < at + BlockBytes))
             (_hasApplied, _hasState) = (false, false);
     }
 

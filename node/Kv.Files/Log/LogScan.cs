@@ -14,6 +14,9 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
 {
     private uint _checksum;
 
+    /// <summary>The length that the writer gives a segment before it appends to it, or 0 if that is unknown.</summary>
+    public long SegmentBytes { get; init; }
+
     public LogEnd Run()
     {
         LogEnd end = default;
@@ -65,8 +68,24 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             Tail tail = TornTail.Judge(file, reader.Offset, evidence, collector.LastIndex);
             if (tail.Kind != TailKind.Clean && (tail.Kind != TailKind.Torn || !isLast))
                 ThrowDamaged(place, fault, tail, isLast);
+            if (isLast && item is SegmentItem.EndOfFile or SegmentItem.CutShort && evidence.IsFromKvNode)
+                RequireUncut(file, place);
             return new LogEnd(place, _checksum, evidence.SyncedTo, tail.DataEnd - reader.Offset);
         }
+    }
+
+    // The records reach the end of the file. A crash explains that only if the last write made the file longer. etcd
+    // shortens a segment when it repairs one, so the length of a segment that etcd wrote last proves nothing.
+    private void RequireUncut(IFile file, LogPosition place)
+    {
+        if (file.Length >= SegmentBytes)
+            return;
+        CorruptDataException.Throw(
+            DamagedPart.Segment,
+            place.ToString(),
+            $"the segment was cut from {SegmentBytes} to {file.Length} bytes, which a crash cannot cause; the last "
+            + $"good entry is {collector.LastIndex}",
+            Remedy.ReplaceMember);
     }
 
     private string? FindFault(in Frame frame, LogPosition place, bool isFirst)

@@ -74,7 +74,7 @@ public sealed class LogWriter : IDisposable
         }
     }
 
-    /// <summary>Reads the WAL from a snapshot, truncates any torn last write and opens it for appending. The returned
+    /// <summary>Reads the WAL from a snapshot, erases any torn last write and opens it for appending. The returned
     /// contents are durable.</summary>
     public static LogContents Open(
         IDisk disk, string directory, LogSnapshot from, LogOptions options, out LogWriter writer)
@@ -89,7 +89,7 @@ public sealed class LogWriter : IDisposable
                 segments.Add(names[i], files[i]);
 
             var collector = new LogCollector(from);
-            LogEnd end = new LogScan(files, collector).Run();
+            LogEnd end = new LogScan(files, collector) { SegmentBytes = options.SegmentBytes }.Run();
             LogTornTail? torn = end.TornBytes > 0 ? new LogTornTail(end.Place, end.TornBytes, Backup: null) : null;
             LogContents contents = collector.Finish(names[0].FirstIndex, end.Place, torn);
             string? backup = LogRecovery.RepairTail(disk, directory, files[^1], end, options.SegmentBytes);

@@ -13,12 +13,22 @@ internal struct SyncEvidence
 {
     private long _entriesEnd;
     private bool _hasLeftEntries;
+    private bool _isAfterState;
 
     /// <summary>All data before this offset was on disk when the latest record was written.</summary>
     public long SyncedTo { get; private set; }
 
+    /// <summary>Whether kv-node began the latest write. Only it puts a checksum record after each hard state.</summary>
+    public bool IsFromKvNode { get; private set; }
+
     public void OnRecord(RecordType type, long offset, long end)
     {
+        if (type == RecordType.Checksum)
+            IsFromKvNode = offset > 0;
+        else if (_isAfterState)
+            IsFromKvNode = false;
+        _isAfterState = type == RecordType.State;
+
         switch (type)
         {
             case RecordType.Checksum:

@@ -22,7 +22,7 @@ internal enum TailKind
 /// nonzero byte.</summary>
 internal readonly record struct Tail(TailKind Kind, long DataEnd, int RecordsAfter, ulong LastIndexAfter);
 
-/// <summary>Distinguishes a torn last write, which is truncated, from corruption, which stops the node.
+/// <summary>Distinguishes a torn last write, which is erased, from corruption, which stops the node.
 /// <code>
 /// ... synced ... | last write, not synced      | zeros
 ///                ^ from here on, any sector may still hold its old contents: zeros

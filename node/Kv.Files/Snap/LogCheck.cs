@@ -99,7 +99,7 @@ public static class LogCheck
                 return;
             }
 
-            LogReader.Read(disk, directory, summary.Snapshots[^1]);
+            LogReader.Read(disk, directory, summary.Snapshots[^1], new LogOptions());
         });
         return summary;
     }

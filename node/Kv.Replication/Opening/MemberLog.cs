@@ -124,8 +124,11 @@ public static class MemberLog
 
     /// <summary>Whether the WAL reaches the database's last entry. Changes nothing.</summary>
     /// <exception cref="CorruptDataException">The WAL is damaged, or begins too late.</exception>
-    public static bool Continues(IDisk disk, MemberFiles files, ulong applied) => applied <=
-        LogReader.Read(disk, files.Log, StartingPoint(LogReader.Summarize(disk, files.Log), applied, files)).LastIndex;
+    public static bool Continues(IDisk disk, MemberFiles files, ulong applied, LogOptions options)
+    {
+        LogSnapshot from = StartingPoint(LogReader.Summarize(disk, files.Log), applied, files);
+        return applied <= LogReader.Read(disk, files.Log, from, options).LastIndex;
+    }
 
     internal static bool HasDatabase(IDisk disk, MemberFiles files)
     {

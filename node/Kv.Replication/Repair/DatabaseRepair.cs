@@ -28,6 +28,7 @@ public sealed class DatabaseRepair : IDisposable
     private readonly IDisk _disk;
     private readonly MemberFiles _files;
     private readonly DatabaseDamage _damage;
+    private readonly LogOptions _options;
     private readonly LogSummary _summary = new(default, default, [], 0, 0);
     private readonly LogContents _contents = new(default, default, default, [], [], 0, null);
 
@@ -39,7 +40,7 @@ public sealed class DatabaseRepair : IDisposable
 
     private DatabaseRepair(IDisk disk, MemberFiles files, DatabaseDamage damage, LogOptions options)
     {
-        (_disk, _files, _damage) = (disk, files, damage);
+        (_disk, _files, _damage, _options) = (disk, files, damage, options);
         try
         {
             if (LogReader.Exists(disk, files.Log))
@@ -226,7 +227,7 @@ public sealed class DatabaseRepair : IDisposable
         try
         {
             return LogRebuild.ReadOwn(_disk, _files, LogRebuild.SnapshotOf, () => step.HadReadErrors = true) is { } own
-                && MemberLog.Continues(_disk, _files, own.Id.Index);
+                && MemberLog.Continues(_disk, _files, own.Id.Index, _options);
         }
         catch (CorruptDataException damage)
         {

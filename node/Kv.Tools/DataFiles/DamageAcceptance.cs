@@ -75,7 +75,7 @@ internal static class DamageAcceptance
         try
         {
             return LogReader.Exists(disk, files.Log)
-                && MemberLog.Continues(disk, files, StoreSnapshot.ReadIndex(disk, files.PageFile));
+                && MemberLog.Continues(disk, files, StoreSnapshot.ReadIndex(disk, files.PageFile), new LogOptions());
         }
         catch (CorruptDataException damage) when (damage.Part is DamagedPart.Log or DamagedPart.Segment)
         {

@@ -38,6 +38,9 @@ internal enum Moment
     /// <summary>The member runs, and the page cache keeps the sound content.</summary>
     Cached,
     Stopped,
+
+    /// <summary>The member was killed before its database had the last writes, so only its log has them.</summary>
+    Behind,
 }
 
 internal enum Origin
@@ -71,14 +74,22 @@ internal sealed record Cell(Target Target, Fault Fault, Role Role, Moment Moment
 
     public int MemberCount => Role == Role.Sole ? 1 : 3;
 
+    public bool IsStopped => Moment is Moment.Stopped or Moment.Behind;
+
+    public bool IsInLog => Target.Name.StartsWith("log", StringComparison.Ordinal);
+
     public bool FailsReads => Fault is Fault.PassingReadError or Fault.LastingReadError;
 
     public bool FailsWrites => Fault is Fault.WriteError or Fault.FullDisk;
 
     /// <summary>The files are those of a sound member at an earlier time, and no running peer knows better.</summary>
-    public bool IsUndetectable => Target.Name == "data-dir"
-        && Fault is Fault.Older or Fault.Empty or Fault.Missing
-        && Role is Role.Sole or Role.All or Role.Decider;
+    public bool IsUndetectable => Role is Role.Sole or Role.All or Role.Decider && (Target.Name, Fault) switch
+    {
+        ("data-dir", Fault.Older or Fault.Empty or Fault.Missing) => true,
+        ("log-dir" or "log-last", Fault.Older) => Moment == Moment.Behind,
+        ("log-end-block", Fault.Zeros or Fault.Older) => Moment == Moment.Behind,
+        _ => false,
+    };
 
     /// <summary>Every copy of a needed row, of the database or of the log's end is destroyed. No member can know that
     /// nothing is lost, so kv-node waits for a person, even where etcd goes on and is right.</summary>
@@ -86,7 +97,8 @@ internal sealed record Cell(Target Target, Fault Fault, Role Role, Moment Moment
         && (Target.Name is "snap-dir" or "log-dir" or "log-last" or "log-block" or "log-end-block" or "log-end-entry"
             || (Moment == Moment.Stopped && Target.Name is "db-index" or "db-member"));
 
-    private bool Exists => (Role != Role.Decider || Moment == Moment.Stopped)
+    private bool Exists => (Role != Role.Decider || IsStopped)
+        && (Moment != Moment.Behind || (IsInLog && Role == Role.Decider && Fault <= Fault.Older))
         && (Target.Name != "snap" || Origin != Origin.New || FailsWrites)
         && (Moment != Moment.Cached || Target.Name == "db-leaf" || (Target.Name == "data-dir" && FailsReads));
 

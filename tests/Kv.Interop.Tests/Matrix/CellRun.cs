@@ -32,8 +32,6 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
 
     private bool HasWrongAnswer => _findings.Values.Any(each => each.Verdict is Verdict.Wrong or Verdict.LacksWrite);
 
-    private bool IsInLog => cell.Target.Name.StartsWith("log", StringComparison.Ordinal);
-
     private bool IsFaultPassing => _victims.Any(member => member.Volume.Faults.IsPassing);
 
     public async Task<CellResult> RunAsync(Site site)
@@ -71,7 +69,7 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
 
     private string[] FlagsOf(MatrixMember member) =>
     [
-        .. program.IsOurs && (_victims.Length == 0 ? cell.Moment != Moment.Stopped : _victims.Contains(member))
+        .. program.IsOurs && (_victims.Length == 0 ? !cell.IsStopped : _victims.Contains(member))
             ? (string[])[$"--data-check-time={CheckTime.TotalMilliseconds}ms"]
             : [],
         .. cell is { Target.Name: "snap", FailsWrites: true } ? (string[])["--snapshot-count=2"] : [],
@@ -81,7 +79,7 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
     {
         // A leader remembers how much of the log a stopped member had, so the peers must run before it stops.
         MatrixMember leader = cluster.Members[0];
-        if (cell.Moment != Moment.Stopped || cell.Role is Role.Leader or Role.Follower)
+        if (!cell.IsStopped || cell.Role is Role.Leader or Role.Follower)
         {
             await cluster.StartAsync(program, FlagsOf);
             await MatrixCluster.RequireAsync("a put", async () =>
@@ -100,7 +98,7 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
         };
         foreach (MatrixMember victim in _victims)
         {
-            if (cell.Moment == Moment.Stopped)
+            if (cell.IsStopped)
                 await victim.KillAsync();
             _place = Injection.Apply(cell, victim.Volume, prepared.Older[victim.Number]);
             _faultTime = DateTime.UtcNow;
@@ -124,7 +122,7 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
         if (await ExamineAsync(_victims, patience))
         {
             await Task.WhenAll(_victims.Select(WaitForChecksAsync));
-            if (await ExamineAsync(_victims, patience) && (cell.Moment != Moment.Stopped || IsInLog))
+            if (await ExamineAsync(_victims, patience) && (!cell.IsStopped || cell.IsInLog))
             {
                 Note("restarts the members with the fault");
                 _isRestarted = true;
@@ -198,7 +196,7 @@ internal sealed class CellRun(Cell cell, NodeProgram program, PreparedCluster pr
 
         // An earlier check may have begun before the fault.
         async Task<bool> HasCheckedAsync() => watch.Elapsed > CheckTime * 1.5
-            && await member.Client.ReadLastCheckAsync(IsInLog ? "wal" : "database") > _faultTime + CheckTime;
+            && await member.Client.ReadLastCheckAsync(cell.IsInLog ? "wal" : "database") > _faultTime + CheckTime;
     }
 
     private CellResult Conclude()

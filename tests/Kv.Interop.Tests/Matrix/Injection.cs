@@ -13,6 +13,8 @@ internal static class Injection
         string place = cell.Target.Name;
         volume.Change(root =>
         {
+            if (cell.Moment == Moment.Behind)
+                root.At(Target.DatabasePath).Become(older.At(Target.DatabasePath));
             volume.Faults = cell.FailsWrites ? WriteFaults(cell, root) : ReadFaults(cell);
             if (!cell.FailsWrites && cell.Fault != Fault.None)
                 place = Damage(cell, root, older);

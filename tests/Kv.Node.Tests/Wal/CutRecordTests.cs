@@ -5,7 +5,7 @@ using Kv.Testing;
 namespace Kv.Node.Tests.Wal;
 
 /// <summary>A write that extends a segment may reach the disk without the file's new length. The file then ends in the
-/// middle of a record, at any of its bytes.</summary>
+/// middle of a record, at any of its bytes. No crash makes a segment shorter than it was made.</summary>
 public sealed class CutRecordTests
 {
     private const string Wal = "/data/wal";
@@ -14,15 +14,15 @@ public sealed class CutRecordTests
     private static readonly LogOptions Options = new(SegmentBytes: 4096);
 
     [Fact]
-    public void An_unsynced_write_may_end_at_any_byte()
+    public void A_write_that_extends_the_segment_may_end_at_any_byte()
     {
         for (int kept = 1; kept < 240; kept++)
         {
             using var disk = new SimulatedDisk(new Random(1));
             disk.CreateDirectory("/data");
-            CutUnsyncedWrite(disk, kept);
+            var full = new LogOptions(SegmentBytes: CutUnsyncedWrite(disk, kept));
 
-            LogContents contents = LogWriter.Open(disk, Wal, default, Options, out LogWriter writer);
+            LogContents contents = LogWriter.Open(disk, Wal, default, full, out LogWriter writer);
             using (writer)
             {
                 Assert.Equal("synced"u8, contents.Entries[0].Data.Span);
@@ -34,16 +34,46 @@ public sealed class CutRecordTests
         }
     }
 
-    private static void CutUnsyncedWrite(SimulatedDisk disk, int kept)
+    [Fact]
+    public void A_segment_that_is_shorter_than_it_was_made_is_damaged_wherever_it_ends()
+    {
+        for (int kept = 0; kept < 240; kept++)
+        {
+            using var disk = new SimulatedDisk(new Random(1));
+            disk.CreateDirectory("/data");
+            CutUnsyncedWrite(disk, kept);
+
+            var damage = Assert.Throws<CorruptDataException>(() => LogWriter.Open(disk, Wal, default, Options, out _));
+
+            Assert.Contains("was cut from 4096", damage.Finding, StringComparison.Ordinal);
+            using var log = new DamagedLog(disk, Wal, Options);
+            Assert.False(log.Read(index: 1, term: 1).IsWhole);
+        }
+    }
+
+    [Fact]
+    public void A_segment_that_has_lost_only_zeros_is_sound()
+    {
+        using var disk = new SimulatedDisk(new Random(1));
+        disk.CreateDirectory("/data");
+        CutUnsyncedWrite(disk, kept: 1000);
+
+        Assert.Equal(3UL, LogReader.Read(disk, Wal, default, Options).LastIndex);
+    }
+
+    // Returns the length of the synced part.
+    private static long CutUnsyncedWrite(SimulatedDisk disk, int kept)
     {
         using var writer = LogWriter.Create(disk, Wal, new LogMetadata(NodeId: 1, ClusterId: 2), Options);
         using IFile file = disk.Open(Segment, FileAccessMode.ReadWrite);
         writer.AppendEntry(0, term: 1, index: 1, "synced"u8);
+        writer.AppendState(new LogState(Term: 1, Vote: 1, Commit: 1));
         writer.Sync();
         long synced = (TornTail.FindDataEnd(file, 0) + Frame.Alignment - 1) / Frame.Alignment * Frame.Alignment;
         writer.AppendEntry(0, term: 1, index: 2, "short"u8);
         writer.AppendEntry(0, term: 1, index: 3, [.. Enumerable.Repeat((byte)7, 200)]);
         writer.Flush();
         file.SetLength(synced + kept);
+        return synced;
     }
 }
