@@ -38,6 +38,8 @@ internal readonly record struct SegmentName(ulong Sequence, ulong FirstIndex)
         var segments = new List<SegmentName>();
         foreach (string name in disk.List(directory))
         {
+            if (LogFence.IsFence(name))
+                continue;
             bool isAside = withAside && name.EndsWith(AsideSuffix, StringComparison.Ordinal);
             if (TryParse(isAside ? name[..^AsideSuffix.Length] : name, out SegmentName segment))
                 segments.Add(segment with { IsAside = isAside });

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Kv.Files;
+using Kv.Files.Log;
 using Kv.Files.Pages;
 
 namespace Kv.Replication;
@@ -135,6 +136,8 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
 
         disk.Rename(unfinished, files.DamageMark);
         disk.SyncDirectory(files.Member);
+        if (damage.Kind == DamageKind.Log)
+            LogFence.Raise(disk, files.Log);
     }
 
     public DatabaseDamage? ReadDamage()
@@ -176,6 +179,7 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
     {
         if (!disk.FileExists(files.DamageMark))
             return;
+        LogFence.Remove(disk, files.Log);
         disk.DeleteFile(files.DamageMark);
         disk.SyncDirectory(files.Member);
     }

@@ -106,6 +106,7 @@ public static class MemberLog
         ulong applied = backend.ConsistentIndex;
         if (applied > contents.LastIndex)
             throw LostEntries(files, contents.LastIndex, applied);
+        LogFence.Remove(disk, files.Log); // a person may have deleted its mark
 
         Entry[] entries =
         [

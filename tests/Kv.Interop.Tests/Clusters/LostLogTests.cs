@@ -106,6 +106,22 @@ public sealed class LostLogTests
         Assert.Equal(revision, (await cluster.StatusAsync("m1")).Header.Revision);
     }
 
+    [Fact]
+    public async Task Etcd_refuses_a_log_that_was_declared_lost_until_it_is_accepted()
+    {
+        await using TestCluster cluster = await StartAsync("ours");
+        NodeSettings settings = cluster.Nodes["m1"].Settings;
+        await cluster.StopAsync("m1");
+        (await NodeProgram.Ours.RunAsync("data", "rejoin", "--data-dir", cluster.DirectoryOf("m1"))).MustSucceed();
+
+        await using (NodeProcess ended = await NodeProcess.StartToFailAsync(NodeProgram.Etcd35, settings))
+            Assert.Contains("crc mismatch", ended.Output, StringComparison.Ordinal);
+
+        (await NodeProgram.Ours.RunAsync("data", "accept", cluster.DirectoryOf("m1"))).MustSucceed();
+        await cluster.RestartAsync("m1", NodeProgram.Etcd35);
+        await PutAsync(cluster, "m1", "b", "goes on");
+    }
+
     private static string SegmentOf(TestCluster cluster, string name) =>
         Directory.GetFiles(Path.Combine(cluster.DirectoryOf(name), "member", "wal"), "*.wal").Single();
 }
