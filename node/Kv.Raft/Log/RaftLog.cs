@@ -136,7 +136,7 @@ internal sealed class RaftLog
     {
         index = previous.Index;
         bool isForeign = ConflictsWithCommitted(previous);
-        for (int i = 0; i < entries.Length && !isForeign; i++)
+        for (int i = 0; i < entries.Length && index < Committed && !isForeign; i++)
         {
             index = entries[i].Index;
             isForeign = ConflictsWithCommitted(entries[i].Id);
@@ -312,8 +312,16 @@ internal sealed class RaftLog
         return committed;
     }
 
-    private bool ConflictsWithCommitted(EntryId id) =>
-        id.Index > _compacted.Index && id.Index <= Committed && _ring[Slot(id.Index)].Term != id.Term;
+    private bool ConflictsWithCommitted(EntryId id)
+    {
+        if (id.Index > Committed)
+            return false;
+        if (id.Index > _compacted.Index)
+            return _ring[Slot(id.Index)].Term != id.Term;
+
+        // The entry is compacted, but terms never fall along a log.
+        return LastIndex > _compacted.Index && id.Term > LastId.Term;
+    }
 
     private ulong Term(ulong index)
     {

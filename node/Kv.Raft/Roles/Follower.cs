@@ -18,14 +18,16 @@ internal sealed class Follower(RaftState state)
 
         ReadOnlySpan<Entry> entries = message.Entries.Span;
         var previous = new EntryId(message.LogTerm, message.Index);
+        if (message.Index <= Log.Committed && Log.TryFindCommittedConflict(previous, entries, out ulong foreign))
+        {
+            // Do not respond: the leader would wrongly count this node as a replica of its own entries.
+            state.Contradict(ContradictionKind.CommittedDiffers, message.From, foreign);
+            return;
+        }
+
         if (message.Index < Log.Committed)
         {
-            // This is usually a stale message, so respond with the commit index. But if the leader's entries conflict
-            // with committed ones, do not respond: the leader would wrongly count this node as a replica of them.
-            if (Log.TryFindCommittedConflict(previous, entries, out ulong foreign))
-                state.Contradict(ContradictionKind.CommittedDiffers, message.From, foreign);
-            else
-                Accept(message.From, Log.Committed);
+            Accept(message.From, Log.Committed); // usually a stale message
             return;
         }
 
@@ -74,6 +76,14 @@ internal sealed class Follower(RaftState state)
             Reject = state.Disk != DiskState.Healthy || state.Rank.IsLeaving,
             Index = state.IsApplyBehind ? 0 : state.Rank.Priority,
         });
+    }
+
+    public void OnReadIndex(ulong context, ulong index)
+    {
+        // A leader answers with an entry of its own term. If this log has committed that far without one, it holds
+        // another history, and the read must not be served from it.
+        if (index > Log.Committed || Log.LastId.Term == state.Term)
+            state.ReadStates.Add(new ReadState(context, index));
     }
 
     public void OnSnapshot(Message message)

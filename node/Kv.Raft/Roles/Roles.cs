@@ -258,7 +258,7 @@ internal sealed class Roles
                     BecomeCandidate(isTransfer: true);
                 break;
             case MessageType.ReadIndexResponse when ReadContext.TryGetNumber(message, out ulong? context):
-                _state.ReadStates.Add(new ReadState(context.Value, message.Index));
+                _follower.OnReadIndex(context.Value, message.Index);
                 break;
             case MessageType.Propose:
                 _forwarder.RelayProposals(message);

@@ -2,9 +2,9 @@ using Kv.Raft;
 
 namespace Kv.Replication;
 
-/// <summary>Concludes that a running member has lost entries, for example because its directory is an older copy. Its
-/// leader then counts on them in every heartbeat, and can send it nothing. Single messages prove nothing, because they
-/// may come from a faulty peer. Not thread-safe.</summary>
+/// <summary>Concludes that a running member or its cluster has lost entries, for example because a directory is an
+/// older copy. The leader then contradicts the member's log with every heartbeat, and can send it nothing. Single
+/// messages prove nothing, because they may come from a faulty peer. Not thread-safe.</summary>
 public sealed class LostEntryWatch(TimeProvider time, TimeSpan electionTimeout)
 {
     private const int Timeouts = 3;
@@ -15,13 +15,21 @@ public sealed class LostEntryWatch(TimeProvider time, TimeSpan electionTimeout)
 
     public DatabaseDamage? OnFound(Contradiction found)
     {
-        if (found.Kind != ContradictionKind.EntryIsMissing)
+        if (found.Kind == ContradictionKind.FollowerIsAhead)
             return null;
         if (found != _first || time.GetElapsedTime(_lastAt) > electionTimeout)
             (_first, _firstAt) = (found, time.GetTimestamp());
         _lastAt = time.GetTimestamp();
-        return time.GetElapsedTime(_firstAt) < Timeouts * electionTimeout ? null : new DatabaseDamage(
-            $"the WAL ends at index {found.LastIndex}, but this member has acknowledged entry {found.Index}",
-            DamageKind.Log);
+        return time.GetElapsedTime(_firstAt) < Timeouts * electionTimeout ? null : Describe(found);
+    }
+
+    private static DatabaseDamage Describe(Contradiction found)
+    {
+        bool isAhead = found.Kind == ContradictionKind.CommittedDiffers;
+        string finding = isAhead
+            ? $"this member has committed another entry {found.Index} than its leader has, so the other members "
+                + "have probably gone back to older data"
+            : $"the WAL ends at index {found.LastIndex}, but this member has acknowledged entry {found.Index}";
+        return new DatabaseDamage(finding, DamageKind.Log) { IsAhead = isAhead };
     }
 }

@@ -136,6 +136,9 @@ internal static partial class CorruptionLog
     [LoggerMessage(LogLevel.Error, "this member has lost entries; it stops serving and restarts to fetch them")]
     public static partial void LostEntries(ILogger log, string finding);
 
+    [LoggerMessage(LogLevel.Error, "this member has writes that its cluster lacks; it stops serving and keeps them")]
+    public static partial void OtherHistory(ILogger log, string finding);
+
     [LoggerMessage(LogLevel.Warning, "repairing the WAL; this member does not vote meanwhile")]
     public static partial void StartingLogRepair(ILogger log, string finding);
 

@@ -42,7 +42,9 @@ internal sealed class DamageHandler(IDisk disk, MemberFiles files, Action restar
     {
         if (Interlocked.Exchange(ref _isFound, 1) != 0)
             return;
-        if (damage.Kind == DamageKind.Log)
+        if (damage.IsAhead)
+            CorruptionLog.OtherHistory(log, damage.Finding);
+        else if (damage.Kind == DamageKind.Log)
             CorruptionLog.LostEntries(log, damage.Finding);
         else
             CorruptionLog.DamagedDatabase(log, damage.Finding);

@@ -122,6 +122,33 @@ public sealed class LostLogTests
         await PutAsync(cluster, "m1", "b", "goes on");
     }
 
+    [Fact]
+    public async Task A_member_stops_and_keeps_its_writes_if_the_others_have_gone_back()
+    {
+        await using TestCluster cluster = await StartAsync("ours ours ours");
+        List<string> files = [];
+        foreach (string name in (string[])["m2", "m3"])
+        {
+            await cluster.StopAsync(name);
+            string[] own = [SegmentOf(cluster, name), cluster.DatabaseOf(name)];
+            Array.ForEach(own, file => File.Copy(file, file + ".older"));
+            files.AddRange(own);
+            await cluster.RestartAsync(name);
+        }
+
+        await PutAsync(cluster, "m1", "b", Last);
+        foreach (string name in (string[])["m2", "m3", "m1"])
+            await cluster.StopAsync(name);
+        files.ForEach(file => File.Move(file + ".older", file, overwrite: true));
+
+        await using NodeProcess second = cluster.Launch("m2");
+        await cluster.RestartAsync("m3");
+        await using NodeProcess ahead = cluster.Launch("m1");
+
+        await MustSayAsync(ahead, "its database has entries that the cluster lacks");
+        Assert.True(Holds(cluster, "m1", "db", Last));
+    }
+
     private static string SegmentOf(TestCluster cluster, string name) =>
         Directory.GetFiles(Path.Combine(cluster.DirectoryOf(name), "member", "wal"), "*.wal").Single();
 }
