@@ -10,8 +10,12 @@ internal sealed class Roles
     // A leader counts as silent after this many heartbeat intervals, which tolerates one late heartbeat.
     private const int SilentHeartbeats = 2;
 
-    // A follower whose turn is late leaves the others this long to notice that.
-    private const int LateHeartbeats = 6;
+    // A follower campaigns after this part of its election timeout, if the leader has exited. So a member with a longer
+    // timeout leads less often, as in etcd.
+    private const int EarlyTimeoutDivisor = 5;
+
+    // A follower whose turn is late waits this many times as long.
+    private const int LateFactor = 3;
 
     // A stalled node waits this many more election timeouts, which gives the others two attempts. It must campaign in
     // the end, because its log may be the only one that can win.
@@ -131,14 +135,16 @@ internal sealed class Roles
     public void OnRefused(NodeId id)
     {
         bool isLeader = id == (Role == RaftRole.PreCandidate ? _ended : _state.Leader);
-        bool isSilent = _electionElapsed >= SilentHeartbeats * _state.Options.HeartbeatTicks;
+        int silentTicks = SilentHeartbeats * _state.Options.HeartbeatTicks;
+        bool isSilent = _electionElapsed >= silentTicks;
         if (id == NodeId.None || id == Id || !isLeader || !isSilent || !_state.Options.PreVote)
             return;
 
         // The election timer keeps running, so if the pre-vote fails, this node still campaigns at the usual time.
         _ended = id;
         Trace?.OnDecided(RaftDecision.LeaderRefusesConnections, id);
-        bool isDue = _turn != CampaignTurn.Late || _electionElapsed >= LateHeartbeats * _state.Options.HeartbeatTicks;
+        int waitTicks = Math.Max(silentTicks, _state.Options.ElectionTicks / EarlyTimeoutDivisor);
+        bool isDue = _electionElapsed >= (_turn == CampaignTurn.Late ? LateFactor * waitTicks : waitTicks);
         if (isDue && CanCampaign() && _state.Disk == DiskState.Healthy && !_state.Log.HasUnappliedConfChange())
             BecomePreCandidate();
     }

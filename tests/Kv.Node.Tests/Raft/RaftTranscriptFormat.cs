@@ -12,6 +12,7 @@ internal static class RaftTranscriptFormat
     {
         Id = id,
         Random = random,
+        ElectionTicks = (int)settings.Number("election-ticks", 10),
         PreVote = settings.Text("prevote", "on") == "on",
         CheckQuorum = settings.Text("checkquorum", "on") == "on",
         MessageBytesMax = (long)settings.Number("message-bytes", 1024 * 1024),
