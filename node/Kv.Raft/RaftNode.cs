@@ -251,6 +251,9 @@ public sealed class RaftNode
             _leader.OnUnreachable(id);
     }
 
+    /// <summary>Reports to how many voters this node has no connection. They would not serve while it leads.</summary>
+    public void ReportUnreachedVoters(int count) => _state.UnreachedVoters = (ulong)count;
+
     /// <summary>Reports that the given node refused a connection, which suggests that its process has exited.
     /// </summary>
     public void ReportRefused(NodeId id) => _roles.OnRefused(id);

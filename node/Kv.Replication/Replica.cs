@@ -236,6 +236,7 @@ public sealed class Replica
     private void OnTick()
     {
         CheckDisk();
+        _raft.ReportUnreachedVoters(CountUnreachedVoters());
         _raft.Tick();
         _ticks++;
         _store.Tick(_ticks * _options.TickInterval);
@@ -245,6 +246,19 @@ public sealed class Replica
         _sends.Expire(_ticks);
         _retention.OnTick(_options);
         Compact();
+    }
+
+    private int CountUnreachedVoters()
+    {
+        IReadOnlyList<NodeId> voters = _raft.Conf.Voters;
+        int count = 0;
+        for (int i = 0; i < voters.Count; i++)
+        {
+            if (voters[i] != _raft.Id && !_network.IsConnected(voters[i], since: TimeSpan.Zero))
+                count++;
+        }
+
+        return count;
     }
 
     private void CheckDisk()

@@ -47,6 +47,21 @@ public sealed class PreferredLeaderTests
     }
 
     [Fact]
+    public void A_member_does_not_lead_while_it_reaches_fewer_voters_than_the_leader()
+    {
+        using var quiet = new QuietCluster();
+        (MemberProcess leader, MemberProcess preferred) = (quiet.Leader, quiet.Followers[0]);
+        var link = quiet.Cluster.Network[preferred.Host.Id, quiet.Followers[1].Host.Id];
+        (preferred.View.Rank.IsPreferred, link.IsCut) = (true, true);
+
+        quiet.WriteFor(15, leader);
+        Assert.Same(leader, quiet.Leader);
+
+        link.IsCut = false;
+        quiet.Require(() => preferred.View.IsLeader, seconds: 7);
+    }
+
+    [Fact]
     public void A_member_leads_only_once_it_has_applied_the_log()
     {
         using var quiet = new QuietCluster();

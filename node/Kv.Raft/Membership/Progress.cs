@@ -57,6 +57,9 @@ internal sealed class Progress(NodeId id, Inflights inflights)
     /// <summary>The priority in the member's last heartbeat response.</summary>
     public ulong Priority { get; set; }
 
+    /// <summary>To how many voters the member had no connection at that time.</summary>
+    public ulong UnreachedVoters { get; set; }
+
     /// <summary>Whether a heartbeat response has come in this round of <see cref="PreferredHandover"/>.</summary>
     public bool HasAnswered { get; set; }
 

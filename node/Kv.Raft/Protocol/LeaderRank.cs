@@ -6,7 +6,8 @@ public enum Succession
     /// <summary>It knows of no such voter.</summary>
     None,
 
-    /// <summary>The voter is silent, behind, stopping or has a slow disk, or was so a moment ago.</summary>
+    /// <summary>The voter is silent, behind, stopping or has a slow disk, or was so a moment ago. Or it reaches fewer
+    /// voters than the leader.</summary>
     NotSteady,
 
     /// <summary>A transfer has just made this member the leader, or an attempt of its own is too recent.</summary>

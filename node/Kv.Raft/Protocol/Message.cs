@@ -54,7 +54,8 @@ public sealed class Message
     /// that it is stopping; etcd neither sets nor reads it there.</summary>
     public bool Reject { get; init; }
 
-    /// <summary>In an append rejection: the last index at which the follower's log may match the leader's.</summary>
+    /// <summary>In an append rejection: the last index at which the follower's log may match the leader's. In a
+    /// heartbeat response: to how many voters the sender has no connection; etcd does not use it there.</summary>
     public ulong RejectHint { get; init; }
 
     /// <summary>Opaque bytes that a heartbeat response echoes. In a vote request, they mark a leadership transfer.

@@ -75,6 +75,7 @@ internal sealed class Follower(RaftState state)
             Context = message.Context,
             Reject = state.Disk != DiskState.Healthy || state.Rank.IsLeaving,
             Index = state.IsApplyBehind ? 0 : state.Rank.Priority,
+            RejectHint = state.UnreachedVoters,
         });
     }
 

@@ -100,6 +100,7 @@ internal sealed class Leader
         // The follower is alive, so unanswered appends were lost or delayed. Retry.
         follower.IsActive = true;
         follower.HasSlowDisk = message.Reject;
+        follower.UnreachedVoters = message.RejectHint;
         if (follower.Priority != message.Index)
             follower.SoundRounds = 0; // the others' priorities may be about to change too
         (follower.Priority, follower.HasAnswered) = (message.Index, true);

@@ -82,7 +82,8 @@ internal sealed class PreferredHandover(RaftState state, Leader leader)
                 continue;
             if (highest is null || member.Priority > highest.Priority)
                 highest = member;
-            if (member.SoundRounds == SteadyRounds && (heir is null || member.Priority > heir.Priority
+            bool isFit = member.SoundRounds == SteadyRounds && member.UnreachedVoters <= state.UnreachedVoters;
+            if (isFit && (heir is null || member.Priority > heir.Priority
                 || (member.Priority == heir.Priority && heir.Id == _tried)))
             {
                 heir = member;

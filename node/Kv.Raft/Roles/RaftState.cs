@@ -46,6 +46,9 @@ internal sealed class RaftState
     /// <summary>Whether committed entries wait long to be applied. The node then claims no priority.</summary>
     public bool IsApplyBehind { get; set; }
 
+    /// <summary>See <see cref="RaftNode.ReportUnreachedVoters"/>.</summary>
+    public ulong UnreachedVoters { get; set; }
+
     /// <summary>The first entry that all members should keep for one that is behind, or zero. The leader's owner sets
     /// it, and heartbeats carry it to the followers. It is only advice to the owners, and Raft does not act on it.
     /// </summary>

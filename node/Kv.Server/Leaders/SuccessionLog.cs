@@ -12,7 +12,8 @@ internal static partial class SuccessionLog
         string member = MemberIds.ToText(voter.Value);
         Outranked(log, member, succession switch
         {
-            Succession.NotSteady => "waiting until it has answered and kept up for a while, without a slow disk",
+            Succession.NotSteady => "waiting until it has answered and kept up for a while, without a slow disk, and "
+                + "reaches as many voters as this member",
             Succession.Holding => "waiting, because the last transfer is too recent",
             _ => "transferring leadership",
         });
