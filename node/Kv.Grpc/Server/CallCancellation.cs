@@ -7,9 +7,12 @@ internal sealed class CallCancellation(TimeProvider time)
     // A timeout beyond the range of a timer is treated as no deadline.
     private static readonly TimeSpan LongestTimeout = TimeSpan.FromDays(40);
 
+    // Timers count whole milliseconds on a clock that moves in steps of up to 10 ms, so they can fire that much early.
+    // Go's client repeats a call that the server ends before its deadline, even a write.
+    private static readonly TimeSpan TimerError = TimeSpan.FromMilliseconds(12);
+
     private CancellationTokenSource? _source;
     private CancellationTokenRegistration _abort;
-    private CancellationToken _aborted;
     private CancellationToken _cancellationToken;
     private bool _isMade;
     private bool _hasSource;
@@ -17,10 +20,7 @@ internal sealed class CallCancellation(TimeProvider time)
 
     public bool HasDeadline => _dueTimestamp != 0;
 
-    /// <summary>Whether the deadline has passed or its timer has fired. The timer may fire slightly early.</summary>
-    public bool IsDeadlineOver => HasDeadline
-        && (time.GetTimestamp() >= _dueTimestamp
-            || (_isMade && _cancellationToken.IsCancellationRequested && !_aborted.IsCancellationRequested));
+    public bool IsDeadlineOver => HasDeadline && time.GetTimestamp() >= _dueTimestamp;
 
     /// <summary>The deadline as UTC time, for passing to other calls. The maximum value if there is no deadline.
     /// </summary>
@@ -78,12 +78,12 @@ internal sealed class CallCancellation(TimeProvider time)
     {
         _source ??= new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         _hasSource = true;
-        TimeSpan remaining = HasDeadline ? Remaining : Timeout.InfiniteTimeSpan;
-        if (remaining > TimeSpan.Zero || !HasDeadline)
-            _source.CancelAfter(remaining);
+        if (!HasDeadline)
+            _source.CancelAfter(Timeout.InfiniteTimeSpan);
+        else if (Remaining is { Ticks: > 0 } remaining)
+            _source.CancelAfter(remaining + TimerError);
         else
             _source.Cancel();
-        _aborted = cancellationToken;
         _abort =
             cancellationToken.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), _source);
         return _source.Token;
