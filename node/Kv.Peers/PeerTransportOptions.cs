@@ -21,7 +21,7 @@ public sealed record PeerTransportOptions
     /// <summary>Whether a request is refused unless its process is confirmed as the member that it names.</summary>
     public bool VerifiesProcesses { get; init; } = true;
 
-    /// <summary>The connect timeout: one second plus the election timeout.</summary>
+    /// <summary>The timeout for the name lookup and TCP: one second plus the election timeout.</summary>
     public TimeSpan DialTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>A stream that receives nothing for this long is considered dead. Senders write three heartbeats in this

@@ -12,6 +12,9 @@ public sealed class PeerHttp : IDisposable
     private const int TcpKeepAliveSeconds = 30;
     private const int ProcessDigits = 32;
 
+    // As in etcd, a TLS handshake has its own limit. With little CPU it takes longer than any dial.
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
+
     private readonly HttpMessageInvoker _http;
     private readonly HttpMessageInvoker _streams;
     private readonly (string Name, string Value)[] _identity;
@@ -55,7 +58,7 @@ public sealed class PeerHttp : IDisposable
 
     /// <summary>Sends a request and returns once the response headers have arrived.</summary>
     /// <exception cref="HttpRequestException">The peer is unreachable or its response is not valid HTTP.</exception>
-    /// <exception cref="OperationCanceledException">The call was cancelled or the connect timed out.</exception>
+    /// <exception cref="OperationCanceledException">The call was cancelled or the handshake timed out.</exception>
     public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
         _http.SendAsync(request, cancellationToken);
 
@@ -74,8 +77,9 @@ public sealed class PeerHttp : IDisposable
     public static SocketsHttpHandler CreateSockets(
         TimeSpan dialTimeout, Func<string, Task<SslClientAuthenticationOptions>>? tls, bool isPolled = false) => new()
         {
-            ConnectTimeout = dialTimeout,
-            ConnectCallback = (context, cancellationToken) => ConnectAsync(context, tls, isPolled, cancellationToken),
+            ConnectTimeout = dialTimeout + HandshakeTimeout,
+            ConnectCallback = (context, cancellationToken) =>
+                ConnectAsync(context, dialTimeout, tls, isPolled, cancellationToken),
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,
@@ -84,6 +88,10 @@ public sealed class PeerHttp : IDisposable
             PlaintextStreamFilter = static (context, _) =>
                 ValueTask.FromResult<Stream>(new ReadAheadStream(context.PlaintextStream)),
         };
+
+    /// <summary>The time that a new connection to the URL may need after the dial.</summary>
+    internal static TimeSpan HandshakeTimeoutOf(Uri url) =>
+        url.Scheme == Uri.UriSchemeHttps ? HandshakeTimeout : TimeSpan.Zero;
 
     /// <summary>Sends small writes at once, and detects a dead host on an idle connection.</summary>
     public static void ConfigureTcp(Socket socket)
@@ -98,17 +106,32 @@ public sealed class PeerHttp : IDisposable
     // done here, and the handler skips its own.
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context,
+        TimeSpan dialTimeout,
         Func<string, Task<SslClientAuthenticationOptions>>? tls,
         bool isPolled,
         CancellationToken cancellationToken)
     {
         (EndPoint address, string host) = PeerUrl.Locate(context.DnsEndPoint);
-        var plain = new NetworkStream(await PeerConnector.ConnectAsync(address, cancellationToken), ownsSocket: true);
+        var plain = new NetworkStream(await DialAsync(address, dialTimeout, cancellationToken), ownsSocket: true);
         bool isSecured = tls is not null && context.InitialRequestMessage.RequestUri!.Scheme == Uri.UriSchemeHttps;
         Stream stream = isSecured ? await SecureAsync(plain, () => tls!(host), cancellationToken) : plain;
         if (isPolled)
             TryContinueOnPollingThread(plain.Socket);
         return stream;
+    }
+
+    private static async Task<Socket> DialAsync(EndPoint address, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(limit);
+        try
+        {
+            return await PeerConnector.ConnectAsync(address, timeout.Token);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new TimeoutException("the name lookup or the connection timed out");
+        }
     }
 
     // Without this, three members take 15% more CPU for the puts of one client. The setter is private, but the

@@ -87,7 +87,8 @@ internal sealed class ProcessLookup(PeerScope claimed, string process, bool isLi
     private async Task<Answer> AskAsync(NodeId member, Uri url)
     {
         TransportScope transport = claimed.Transport;
-        using var timeout = new CancellationTokenSource(transport.Options.DialTimeout * 1.5, transport.Options.Time);
+        TimeSpan limit = (transport.Options.DialTimeout * 1.5) + PeerHttp.HandshakeTimeoutOf(url);
+        using var timeout = new CancellationTokenSource(limit, transport.Options.Time);
         try
         {
             PeerIdentity identity =

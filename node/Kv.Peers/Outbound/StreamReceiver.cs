@@ -80,7 +80,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         if (kind != StreamKind.Messages || _time.GetElapsedTime(_failingSince.Value) < QuietTime)
             return;
         string cause = fault is OperationCanceledException
-            ? "the name lookup, the connection or the response timed out"
+            ? "the TLS handshake or the response timed out"
             : fault.Message;
         if (_warnings.TryPass())
             PeerLog.CannotConnect(peer.Log, peer.Id, PeerUrl.ToText(url), cause);
@@ -127,7 +127,10 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         using HttpRequestMessage request = peer.Transport.Http.Create(HttpMethod.Get, url, _path);
         request.Headers.TryAddWithoutValidation(PeerHeaders.To, peer.Id.ToString());
         using var timeout = new LinkedTimeout(_time, cancellationToken);
-        timeout.CancelAfter(peer.Options.DialTimeout + peer.Options.ReadTimeout);
+
+        // The peer connects back before it responds, to confirm this process. That is a second handshake.
+        timeout.CancelAfter(
+            peer.Options.DialTimeout + (2 * PeerHttp.HandshakeTimeoutOf(url)) + peer.Options.ReadTimeout);
         HttpResponseMessage? response = null;
         try
         {
