@@ -15,15 +15,11 @@ public static class ChannelTls
     {
         SocketsHttpHandler handler = ClientChannel.CreateHandler();
         SslClientAuthenticationOptions tls = handler.SslOptions;
-        if (authorities is not null)
-        {
-            var anchors = TrustAnchors.FromPem(authorities);
-            tls.CertificateChainPolicy = anchors.NewPolicy();
-            tls.RemoteCertificateValidationCallback = (stream, shown, chain, _) =>
-                shown is X509Certificate2 certificate && chain is not null
-                && CertificateNames.MatchesHost(certificate, ((SslStream)stream).TargetHostName)
-                && anchors.FindFault(certificate, chain, CertificateUse.Serving) is null;
-        }
+        TrustAnchors? anchors = authorities is null ? null : TrustAnchors.FromPem(authorities);
+        tls.CertificateChainPolicy = anchors?.NewPolicy();
+        tls.RemoteCertificateValidationCallback = (stream, shown, chain, errors) =>
+            (anchors is null && errors == SslPolicyErrors.None)
+            || RequireTrusted(((SslStream)stream).TargetHostName, anchors, shown, chain, errors);
 
         if (own is not null)
         {
@@ -35,5 +31,22 @@ public static class ChannelTls
         }
 
         return new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true };
+    }
+
+    /// <summary>Verifies a server's certificate for SslStream, and returns true.</summary>
+    /// <param name="anchors">Null for the system's roots.</param>
+    /// <exception cref="UntrustedServerException">The certificate is refused.</exception>
+    public static bool RequireTrusted(
+        string host, TrustAnchors? anchors, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (shown is not X509Certificate2 certificate || chain is null)
+            throw new UntrustedServerException("tls: the server sent no certificate");
+        if (!CertificateNames.MatchesHost(certificate, host))
+            throw new UntrustedServerException($"x509: certificate is not valid for {host}");
+        if (anchors?.FindFault(certificate, chain, CertificateUse.Serving) is { } fault)
+            throw new UntrustedServerException(fault);
+        if (anchors is null && errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
+            throw new UntrustedServerException("x509: certificate signed by unknown authority, or expired");
+        return true;
     }
 }

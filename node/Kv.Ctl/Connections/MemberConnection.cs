@@ -22,11 +22,13 @@ internal sealed class MemberConnection : IDisposable
     private readonly SocketsHttpHandler _handler;
     private readonly ClientChannel _channel;
     private readonly CallInvoker _calls;
+    private readonly bool _hasCertificate;
 
     public MemberConnection(string endpoint, ClientSettings settings)
     {
         Arguments flags = settings.Flags;
         Endpoint = endpoint;
+        _hasCertificate = settings.Tls.HasCertificate;
         _address = EndpointAddress.Parse(endpoint, settings.Tls.IsRequested);
         _handler = new SocketsHttpHandler
         {
@@ -78,7 +80,8 @@ internal sealed class MemberConnection : IDisposable
         {
             if (cancellationToken.IsCancellationRequested)
                 return false;
-            error = failure.Status.DebugException?.GetBaseException().Message;
+            if (failure.Status.DebugException is { } cause)
+                error = ConnectionHint.For(cause, _address.Url, _hasCertificate);
         }
 
         LastError = error;

@@ -1,6 +1,6 @@
 using System.Net.Security;
-using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Kv.Client;
 using Kv.Client.Tls;
 using Kv.Ctl.Options;
 using Kv.Ctl.Parsing;
@@ -38,6 +38,8 @@ internal sealed class TlsSettings
         }
     }
 
+    public bool HasCertificate => _identity is not null;
+
     public bool SkipsVerification { get; init; }
 
     /// <summary>The name that server certificates must have; null for the host of each endpoint.</summary>
@@ -51,25 +53,9 @@ internal sealed class TlsSettings
         CertificateChainPolicy = _anchors?.NewPolicy()
             ?? new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true },
         ClientCertificateContext = _identity,
-
-        // Throwing, unlike returning false, brings the reason into the error message.
-        RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-            FindFault(ServerName ?? _usualName ?? host, certificate as X509Certificate2, chain, errors) is { } fault
-                && !SkipsVerification ? throw new AuthenticationException(fault) : true,
+        RemoteCertificateValidationCallback = (_, certificate, chain, errors) => SkipsVerification
+            || ChannelTls.RequireTrusted(ServerName ?? _usualName ?? host, _anchors, certificate, chain, errors),
     };
-
-    private string? FindFault(string host, X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
-    {
-        if (certificate is null || chain is null)
-            return "tls: the server sent no certificate";
-        if (!CertificateNames.MatchesHost(certificate, host))
-            return $"x509: certificate is not valid for {host}";
-        if (_anchors is not null)
-            return _anchors.FindFault(certificate, chain, CertificateUse.Serving);
-        return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
-            ? "x509: certificate signed by unknown authority, or expired"
-            : null;
-    }
 
     private static string? PathOf(Arguments flags, Flag flag) => flags.Text(flag) switch
     {

@@ -36,8 +36,8 @@ public sealed class CtlConnectionTests
         await Task.WhenAll(
             MustTimeOutAsync(endpoint, $"get a {own} --cacert {node["other.crt"]}", "unknown authority"),
             MustTimeOutAsync(endpoint, $"get a {own}", "unknown authority"),
-            MustTimeOutAsync(endpoint, $"get a --cacert {node["ca.crt"]}", endpoint),
-            MustTimeOutAsync(endpoint, "get a", endpoint),
+            MustTimeOutAsync(endpoint, $"get a --cacert {node["ca.crt"]}", "may require a client certificate"),
+            MustTimeOutAsync(endpoint, "get a", "use https://"),
             MustTimeOutAsync(misnamed.Process.Endpoint, $"get a --cacert {misnamed["ca.crt"]}", "not valid for"));
     }));
 

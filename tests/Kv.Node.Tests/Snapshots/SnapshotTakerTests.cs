@@ -328,9 +328,7 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
         (int exit, _, string error) = NodeCommandsTests.Run(
             "snapshot", "take", "--endpoints", "http://127.0.0.1:1", "--to", $"file://{Target}", "--owner", "me");
 
-        Assert.Equal((1,
-            "Error: no member responded at http://127.0.0.1:1/; check the endpoints and the TLS "
-            + "settings\n"), (exit, error));
+        Assert.Equal((1, "Error: no member responded at http://127.0.0.1:1/: Connection refused\n"), (exit, error));
     }
 
     public async ValueTask InitializeAsync()

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Kv.Client;
@@ -34,6 +35,12 @@ public record ClusterAccess
     internal static bool IsTimeout(RpcException fault) => fault.StatusCode == StatusCode.DeadlineExceeded ||
         fault.Status.DebugException?.InnerException is TimeoutException;
 
+    /// <summary>Returns the likely cause if the first call to an endpoint has not reached it, or else null.</summary>
+    internal string? ExplainConnection(RpcException fault, Uri endpoint) =>
+        fault.Status.DebugException is { } cause && !IsTimeout(fault)
+            ? ConnectionHint.For(cause, endpoint, hasCertificate: CertificateFile is not null)
+            : null;
+
     /// <summary>Reads the TLS files again each time.</summary>
     internal ClientChannel Connect(Uri endpoint)
     {
@@ -51,6 +58,15 @@ public record ClusterAccess
             (null, null) => null,
             _ => throw new CommandFailedException("--cert and --key must be used together"),
         };
-        return ChannelTls.CreateOptions(CaFile is { } file ? UserFile.ReadText(file) : null, own);
+        try
+        {
+            return ChannelTls.CreateOptions(CaFile is { } file ? UserFile.ReadText(file) : null, own);
+        }
+        catch (Exception fault) when (fault is ArgumentException or CryptographicException)
+        {
+            throw new CommandFailedException(
+                "cannot use the TLS files: --cacert, --cert and --key must be PEM files, and the key must be the "
+                + "certificate's RSA or ECDSA key, without a password");
+        }
     }
 }

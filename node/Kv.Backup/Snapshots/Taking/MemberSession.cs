@@ -53,6 +53,8 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
                 bool mayPass = ClusterAccess.IsTimeout(fault) || fault.StatusCode == StatusCode.Unavailable;
                 if (mayPass && attempt + 1 < access.AnswerTimeouts.Length)
                     waiting.Enqueue((endpoint, attempt + 1));
+                else if (access.ExplainConnection(fault, endpoint) is { } cause)
+                    faults.Add($"{endpoint}: {cause}");
                 else
                     faults.Add(session.Describe(fault));
             }

@@ -24,8 +24,8 @@ internal sealed class SnapshotSourceMember(
 
     public ulong AppliedIndex => status.RaftAppliedIndex;
 
-    /// <summary>Connects to a member and fetches its status. The member is null if it does not respond.</summary>
-    public static async Task<(SnapshotSourceMember? Member, bool HasTimedOut)> AskAsync(
+    /// <summary>Connects to a member and fetches its status.</summary>
+    public static async Task<Answer> AskAsync(
         Uri endpoint, TakeOptions options, TimeSpan timeout, CancellationToken cancellationToken)
     {
         ClientChannel channel = options.Connect(endpoint);
@@ -38,14 +38,15 @@ internal sealed class SnapshotSourceMember(
                 cancellationToken);
             StatusResponse status =
                 await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), limit);
-            return (new SnapshotSourceMember(endpoint, channel, status, options), false);
+            return new Answer(new SnapshotSourceMember(endpoint, channel, status, options));
         }
         catch (RpcException refused) when (!cancellationToken.IsCancellationRequested)
         {
             channel.Dispose();
-            return Logins.IsDenied(refused)
-                ? throw UserLogin.Denial(endpoint, refused)
-                : (null, ClusterAccess.IsTimeout(refused));
+            if (Logins.IsDenied(refused))
+                throw UserLogin.Denial(endpoint, refused);
+            string cause = options.ExplainConnection(refused, endpoint) ?? refused.Status.Detail;
+            return new Answer(Member: null, cause, ClusterAccess.IsTimeout(refused));
         }
     }
 
@@ -83,4 +84,7 @@ internal sealed class SnapshotSourceMember(
     }
 
     public void Dispose() => channel.Dispose();
+
+    /// <param name="Member">Null if it has not responded.</param>
+    public sealed record Answer(SnapshotSourceMember? Member, string Failure = "", bool HasTimedOut = false);
 }

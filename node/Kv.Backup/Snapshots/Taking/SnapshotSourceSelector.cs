@@ -25,11 +25,13 @@ internal sealed class SnapshotSourceSelector : IDisposable
         while (true)
         {
             TimeSpan timeout = timeouts.Dequeue();
-            (SnapshotSourceMember? Member, bool HasTimedOut)[] answers = await Task.WhenAll(options.Endpoints
+            SnapshotSourceMember.Answer[] answers = await Task.WhenAll(options.Endpoints
                 .Select(each => SnapshotSourceMember.AskAsync(each, options, timeout, cancellationToken)));
             SnapshotSourceMember[] members = [.. answers.Select(each => each.Member).OfType<SnapshotSourceMember>()];
             try
             {
+                if (members.Length == 0)
+                    throw NoneResponded(options, answers);
                 return new SnapshotSourceSelector(members, Choose(members, options));
             }
             catch (CommandFailedException)
@@ -48,15 +50,12 @@ internal sealed class SnapshotSourceSelector : IDisposable
             member.Dispose();
     }
 
+    private static CommandFailedException NoneResponded(TakeOptions options, SnapshotSourceMember.Answer[] answers) =>
+        new($"no member responded at {string.Join(',', options.Endpoints)}: "
+            + string.Join("; ", answers.Select(each => each.Failure).Distinct()));
+
     private static SnapshotSourceMember[] Choose(SnapshotSourceMember[] members, TakeOptions options)
     {
-        if (members.Length == 0)
-        {
-            throw new CommandFailedException(
-                $"no member responded at {string.Join(',', options.Endpoints)}; check the endpoints and the TLS "
-                + "settings");
-        }
-
         ulong[] clusters = [.. members.Select(member => member.ClusterId).Distinct()];
         if (clusters.Length > 1)
         {
