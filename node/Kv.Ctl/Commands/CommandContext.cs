@@ -19,7 +19,7 @@ internal sealed class CommandContext(Arguments arguments, Terminal terminal) : I
         new(terminal, arguments.Text(GlobalFlags.Format), arguments.IsOn(GlobalFlags.Hex));
 
     /// <summary>Read on first use, so that wrong arguments are reported before a password prompt.</summary>
-    public ClientSettings Settings => field ??= ClientSettings.ForSource(arguments, terminal);
+    public ClientSettings Settings => field ??= ReadSettings();
 
     /// <summary>A client that fails over between all endpoints.</summary>
     public ClusterClient Client => field ??= Connect(Settings);
@@ -37,4 +37,12 @@ internal sealed class CommandContext(Arguments arguments, Terminal terminal) : I
         arguments.Words.Length == count ? arguments.Words : throw CommandException.BadArguments(message);
 
     public void Dispose() => _clients.ForEach(client => client.Dispose());
+
+    private ClientSettings ReadSettings()
+    {
+        // An earlier client is for a mirror's destination, which has its own CAs or needs the system's.
+        if (_clients.Count == 0 && arguments.Text(GlobalFlags.Credentials.Authority).Length > 0)
+            terminal.IgnoreSystemAuthorities();
+        return ClientSettings.ForSource(arguments, terminal);
+    }
 }

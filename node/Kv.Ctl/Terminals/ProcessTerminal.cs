@@ -31,6 +31,8 @@ internal sealed class ProcessTerminal : Terminal, IDisposable
 
     public override void TrapSignals() => _isTrapping = true;
 
+    public override void IgnoreSystemAuthorities() => SystemAuthorities.Ignore();
+
     public override void Write(ReadOnlySpan<byte> bytes)
     {
         int error = WriteAll(StandardOutput, bytes);

@@ -23,6 +23,11 @@ internal abstract class Terminal(ICertificateReader certificates, OfflineCommand
     /// <summary>Lets the command clean up after a signal. By default a signal ends the process at once.</summary>
     public abstract void TrapSignals();
 
+    /// <summary>Says that the command trusts only the CAs in its flags. A process of its own then saves work.</summary>
+    public virtual void IgnoreSystemAuthorities()
+    {
+    }
+
     public abstract void Write(ReadOnlySpan<byte> bytes);
 
     public void Write(string text) => Write(RawText.Encode(text).Span);

@@ -39,6 +39,9 @@ public sealed record ConfigurationSources(
 
     public Func<string, IReadOnlyList<SrvRecord>> LookupSrv { get; init; } = SrvRecord.Lookup;
 
+    /// <summary>Is called before any certificate is read, if the member will trust only CAs in its own files.</summary>
+    public Action? IgnoreSystemAuthorities { get; init; }
+
     /// <summary>The name under which the program was invoked.</summary>
     public string Program { get; init; } = InvokedName.Own;
 }
@@ -74,6 +77,8 @@ public static class ConfigurationReader
         if (!hasData)
             BootstrapRules.Check(settings, configuration);
         TlsRules.Check(settings, configuration.Tls, configuration.Member);
+        if (configuration is { Tls.Peer.TrustedAuthorities.Length: > 0, Telemetry.IsOn: false })
+            sources.IgnoreSystemAuthorities?.Invoke();
         TlsRules.CheckFiles(configuration.Tls, configuration.Member, sources.ReadBytes, settings.Faults);
         TlsRules.AddNotices(configuration.Tls, configuration.Member, settings.Notices);
         return settings.Faults.Count > 0

@@ -94,5 +94,6 @@ internal static class ServerMain
         HasData)
     {
         Program = program,
+        IgnoreSystemAuthorities = SystemAuthorities.Ignore,
     };
 }
