@@ -17,6 +17,8 @@ internal static class ChildProcess
         var start = new ProcessStartInfo(Locate(command[0]), command[1..]) { RedirectStandardInput = true };
         foreach ((string name, string value) in variables)
             start.Environment[name] = value;
+        if (!OperatingSystem.IsWindows())
+            Libc.KeepPipeSignalForChildren();
         try
         {
             using Process child = Process.Start(start)!;

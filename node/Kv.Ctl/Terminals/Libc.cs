@@ -12,6 +12,7 @@ internal static partial class Libc
     public const int LocalFlagsIndex = 3; // c_lflag
     public const uint Echo = 8;
 
+    private const int PipeSignal = 13; // SIGPIPE
     private const int Interrupted = 4; // EINTR
     private const int WouldBlock = 11; // EAGAIN
 
@@ -24,6 +25,11 @@ internal static partial class Libc
         return true;
     }
 
+    /// <summary>.NET ignores SIGPIPE, and a child would inherit that. It inherits no handler, so the signal gets one
+    /// that has no effect. A handler must not be managed code.</summary>
+    public static void KeepPipeSignalForChildren() =>
+        _ = SetHandler(PipeSignal, NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), "getpid"));
+
     [LibraryImport("libc", EntryPoint = "read", SetLastError = true)]
     public static partial nint Read(int descriptor, Span<byte> buffer, nint length);
 
@@ -35,6 +41,9 @@ internal static partial class Libc
 
     [LibraryImport("libc", EntryPoint = "tcsetattr")]
     public static partial int SetTerminalMode(int descriptor, int when, ReadOnlySpan<uint> mode);
+
+    [LibraryImport("libc", EntryPoint = "signal")]
+    private static partial nint SetHandler(int signal, nint handler);
 
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll(Span<int> request, nint count, int milliseconds);

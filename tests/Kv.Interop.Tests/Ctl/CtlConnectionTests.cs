@@ -133,6 +133,18 @@ public sealed class CtlConnectionTests
         await refused;
     }
 
+    [Fact]
+    public async Task A_child_of_lock_gets_default_signals_and_the_systems_authorities()
+    {
+        await using SecuredNode node = await SecuredNode.StartAsync(NodeProgram.Ours, []);
+
+        ProgramRun run = await NodeProgram.Ours.RunAsync(
+            "etcdctl", "--endpoints", node.Process.Endpoint, "--cacert", node["ca.crt"], "lock", "name", "--",
+            "bash", "-c", "yes | true; echo ${PIPESTATUS[0]} \"$SSL_CERT_DIR\"");
+
+        Assert.Equal($"141 {System.Environment.GetEnvironmentVariable("SSL_CERT_DIR")}\n", run.MustSucceed().Output);
+    }
+
     private static async Task MustTimeOutAsync(string endpoint, string command, string cause)
     {
         ProgramRun run = await TryAsync(endpoint, command);
