@@ -25,6 +25,13 @@ public static partial class BackupProgram
         string path = File.Exists(published) ? published : Path.Combine(AppContext.BaseDirectory, Name);
         if (!File.Exists(path))
             throw new CommandFailedException($"{Name} is needed for {purpose}, but {published} does not exist");
+        if (UnitLimits.DeniesNewCode(path))
+        {
+            throw new CommandFailedException(
+                $"{Name} is needed for {purpose}, but may not make memory executable here; remove "
+                + "MemoryDenyWriteExecute from the systemd unit, or noexec from the mount");
+        }
+
         nint[] words = [.. arguments.Prepend(path).Select(RawText.ToNative), 0];
         _ = Execute(path, in words[0]);
         throw new CommandFailedException($"could not start {path}: {Marshal.GetLastPInvokeErrorMessage()}");

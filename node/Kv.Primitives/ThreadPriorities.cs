@@ -22,7 +22,7 @@ public static partial class ThreadPriorities
 
     /// <summary>Lowers the priority of the calling thread and of any threads it starts later. Failure is ignored.
     /// </summary>
-    public static void LowerPriority() => _ = SetPriority(Process, Self, Niceness);
+    public static void LowerPriority() => Lower(Self);
 
     /// <summary>Also lowers the threads that exist already, such as the runtime's own.</summary>
     public static void LowerProcessPriority()
@@ -30,7 +30,14 @@ public static partial class ThreadPriorities
         const string Threads = "/proc/self/task";
         LowerPriority();
         foreach (string thread in Directory.Exists(Threads) ? Directory.GetDirectories(Threads) : [])
-            _ = SetPriority(Process, uint.Parse(Path.GetFileName(thread), CultureInfo.InvariantCulture), Niceness);
+            Lower(uint.Parse(Path.GetFileName(thread), CultureInfo.InvariantCulture));
+    }
+
+    // SystemCallFilter=~@resources kills a process for this call.
+    private static void Lower(uint thread)
+    {
+        if (!UnitLimits.MayKillForCalls())
+            _ = SetPriority(Process, thread, Niceness);
     }
 
     [LibraryImport("libc", EntryPoint = "setpriority")]
