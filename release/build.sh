@@ -126,7 +126,7 @@ write_tarball() { # ARCHITECTURE
     done
     mv "$layout/files/app" "$layout/$name"
     cp -r release/host "$layout/$name/systemd"
-    cp LICENSE "$layout/$name"
+    cp LICENSE release/README.txt "$layout/$name"
     ln -s kv-node "$layout/$name/etcdctl"
     ln -s kv-node "$layout/$name/etcdutl"
     tar -czf "$draft/$name.tar.gz" -C "$layout" --owner 0 --group 0 --mode 'u+rwX,go=rX' "$name"

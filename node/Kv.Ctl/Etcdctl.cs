@@ -72,8 +72,8 @@ public static class Etcdctl
         var path = CommandPath.Find(CommandTree.CreateRoot(), arguments);
         string name = string.Join(' ', path.Commands.Select(command => command.Name));
         string hint = $"\nRun '{name} --help' for usage.";
-        if (path.UnknownWord is { } unknown)
-            throw new CommandException(ExitCode.Error, $"unknown command \"{unknown}\" for \"{name}\"{hint}");
+        if (path.UnknownWord is not null)
+            throw new CommandException(ExitCode.Error, path.UnknownCommand(name) + hint);
 
         Arguments parsed = path.Parse();
         if (parsed.IsOn(Flag.Help))

@@ -16,6 +16,8 @@ public static class InvokedName
     public static (string Program, string[] Arguments) Resolve(string[] arguments)
     {
         string link = Of(File.Exists(CommandLine) ? File.ReadAllText(CommandLine).Split('\0')[0] : "");
+        if (link is Own or Etcd && arguments is ["help", [not '-', ..], ..])
+            arguments = [.. arguments[1..], "--help"];
         return link == Own && arguments is [string first, ..] && !first.StartsWith('-') && Of(first) != Own
             ? (Of(first), arguments[1..])
             : (link, arguments);

@@ -1,4 +1,5 @@
 using Kv.Ctl.Parsing;
+using Kv.Primitives;
 
 namespace Kv.Ctl.Commands;
 
@@ -39,6 +40,14 @@ internal sealed record CommandPath(IReadOnlyList<Command> Commands, IReadOnlyLis
     /// <summary>The error for a command line that ends at a group of commands.</summary>
     public string MissingCommand(string typed) =>
         $"\"{typed}\" needs a command: {string.Join(", ", Command.Children.Select(child => child.Name))}";
+
+    /// <summary>The error for <see cref="UnknownWord"/>.</summary>
+    public string UnknownCommand(string typed)
+    {
+        string error = $"unknown command \"{UnknownWord}\" for \"{typed}\"";
+        string? nearest = Spelling.Nearest(UnknownWord ?? "", Command.Children.Select(child => child.Name));
+        return nearest is null ? error : $"{error}\nDid you mean \"{nearest}\"?";
+    }
 
     public Arguments Parse()
     {

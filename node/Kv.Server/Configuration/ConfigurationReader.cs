@@ -16,7 +16,7 @@ public abstract record ConfigurationOutcome
         IReadOnlyList<KeyValuePair<string, object?>> Summary) : ConfigurationOutcome;
 
     /// <summary>Help or version: exit code 0.</summary>
-    public sealed record Print(string Output, string Error) : ConfigurationOutcome;
+    public sealed record Print(string Output) : ConfigurationOutcome;
 
     /// <summary>One message that lists all errors: exit code 2.</summary>
     public sealed record Refuse(string Error) : ConfigurationOutcome;
@@ -52,11 +52,21 @@ public static class ConfigurationReader
 {
     public static ConfigurationOutcome Read(IReadOnlyList<string> arguments, ConfigurationSources sources)
     {
+        if (arguments is ["help"] or ["help" or "version", "--help"])
+            return new ConfigurationOutcome.Print(ProductText.Usage(sources.Program));
+        if (arguments is ["version"])
+            return new ConfigurationOutcome.Print(ProductText.Version());
+        if (FindMistypedCommand(arguments) is { } meant)
+        {
+            return new ConfigurationOutcome.Refuse(
+                $"unknown command \"{arguments[0]}\"; did you mean '{InvokedName.Own} {meant}'?\n");
+        }
+
         var settings = new Settings();
         if (!CommandLineReader.Read(arguments, settings))
-            return new ConfigurationOutcome.Print(FlagTable.ToUsage(), ProductText.Usage(sources.Program));
+            return new ConfigurationOutcome.Print(ProductText.Usage(sources.Program) + FlagTable.ToUsage());
         if (settings.Faults.Count == 0 && settings.Switch("version"))
-            return new ConfigurationOutcome.Print(ProductText.Version(), "");
+            return new ConfigurationOutcome.Print(ProductText.Version());
 
         ReadBeyondFlags(settings, sources);
         settings.Notices.AddRange(FlagNotices.Of(settings));
@@ -86,6 +96,11 @@ public static class ConfigurationReader
             : new ConfigurationOutcome.Start(
                 configuration, settings.Notices, new StartSummary(settings, configuration, hasData).ToFields());
     }
+
+    private static string? FindMistypedCommand(IReadOnlyList<string> arguments) =>
+        arguments is [string first, ..] && !first.StartsWith('-')
+            ? Spelling.Nearest(first, ProductText.Commands.Select(command => command.Name))
+            : null;
 
     private static long ReadMinRevision(Settings settings, ConfigurationSources sources)
     {

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Text;
+using Kv.Primitives;
 
 namespace Kv.Server.Configuration;
 
@@ -30,13 +31,8 @@ public static class FlagTable
         if (name.StartsWith(Experimental, StringComparison.Ordinal) && ByName.ContainsKey(name[Experimental.Length..]))
             return name[Experimental.Length..];
 
-        int distanceMax = Math.Min(2, name.Length / 4);
-        return All.Where(flag => flag.State != FlagState.Removed)
-            .Select(flag => (flag.Name, Distance: EditDistance(name, flag.Name)))
-            .Where(candidate => candidate.Distance <= distanceMax)
-            .OrderBy(candidate => candidate.Distance)
-            .Select(candidate => candidate.Name)
-            .FirstOrDefault();
+        IEnumerable<string> names = All.Where(flag => flag.State != FlagState.Removed).Select(flag => flag.Name);
+        return Spelling.Nearest(name, names, editsMax: Math.Min(2, name.Length / 4));
     }
 
     public static string ToUsage()
@@ -67,23 +63,4 @@ public static class FlagTable
         FlagState.Gone => $"removed: {flag.Reason}",
         _ => "ignored, as in etcd",
     };
-
-    /// <summary>Levenshtein distance, computed one matrix row at a time.</summary>
-    private static int EditDistance(string left, string right)
-    {
-        int[] row = [.. Enumerable.Range(0, right.Length + 1)];
-        for (int i = 1; i <= left.Length; i++)
-        {
-            int diagonal = row[0];
-            row[0] = i;
-            for (int j = 1; j <= right.Length; j++)
-            {
-                int replaced = diagonal + (left[i - 1] == right[j - 1] ? 0 : 1);
-                diagonal = row[j];
-                row[j] = Math.Min(replaced, Math.Min(row[j], row[j - 1]) + 1);
-            }
-        }
-
-        return row[^1];
-    }
 }

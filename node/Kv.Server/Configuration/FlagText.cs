@@ -69,7 +69,7 @@ internal static class FlagText
     private static string? FaultInInteger(string text, long min, ulong max)
     {
         if (!TryParseInteger(text, out Int128 value) || (min == 0 && text.StartsWith('-')))
-            return ParseError;
+            return text is [>= '0' and <= '9', .., >= 'A'] ? $"{ParseError}: use a number without a unit" : ParseError;
         return value < min || value > max ? OutOfRange : null;
     }
 

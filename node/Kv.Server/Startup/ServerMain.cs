@@ -22,7 +22,6 @@ internal static class ServerMain
         {
             case ConfigurationOutcome.Print print:
                 Console.Out.Write(print.Output);
-                Console.Error.Write(print.Error);
                 return 0;
             case ConfigurationOutcome.Refuse refusal:
                 Console.Error.Write(refusal.Error);

@@ -26,8 +26,8 @@ public static class GoCommandLine
             var flags = new Arguments(path.Flags, path.Rest);
             if (flags.IsOn(Flag.Help) && (path.UnknownWord is null || names.Length > 0))
                 return root.Parse([.. names, "--help"], Literal);
-            if (path.UnknownWord is { } unknown)
-                return Refuse(error, $"unknown command \"{unknown}\" for \"{typed}\"", typed);
+            if (path.UnknownWord is not null)
+                return Refuse(error, path.UnknownCommand(typed), typed);
 
             ParseResult parsed = root.Parse(
                 [.. names, .. path.Flags.Where(flags.Has).SelectMany(flag => Spell(flag, flags)), .. Words(flags)],
@@ -40,7 +40,7 @@ public static class GoCommandLine
         }
         catch (CommandException failure)
         {
-            string message = path.UnknownWord is { } word ? $"unknown command \"{word}\"" : failure.Message;
+            string message = path.UnknownWord is null ? failure.Message : path.UnknownCommand(typed);
             return Refuse(error, message, typed);
         }
     }
