@@ -39,6 +39,7 @@ public sealed class WorkWatch(TextWriter log, TimeProvider clock)
         using var timer = new PeriodicTimer(TimeSpan.FromMinutes(1), clock);
         CancellationToken token = stop.Token;
         string before = Describe();
+        using IDisposable? shown = TerminalProgress.Show(Describe);
         Task<T> running = Task.Run(() => work(token), CancellationToken.None);
         for (int minutes = 1, idle = 0; idle < IdleMinutesMax; minutes++)
         {

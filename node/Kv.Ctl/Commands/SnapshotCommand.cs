@@ -6,6 +6,7 @@ using Kv.Ctl.Options;
 using Kv.Ctl.Output;
 using Kv.Ctl.Parsing;
 using Kv.Files;
+using Kv.Primitives;
 
 namespace Kv.Ctl.Commands;
 
@@ -73,10 +74,13 @@ internal static class SnapshotCommand
     {
         using var call = member.Maintenance.Snapshot(new SnapshotRequest(), options);
         string? version = null;
+        long received = 0;
+        using IDisposable? shown = TerminalProgress.Show(() => $"{received >> 20} MiB received");
         await foreach (SnapshotResponse chunk in call.ResponseStream.ReadAllAsync())
         {
             version ??= chunk.Version;
             file.Write(chunk.Blob.Span);
+            received += chunk.Blob.Length;
         }
 
         return version ?? "";

@@ -313,6 +313,7 @@ public sealed class NodeCommands
 
     private int Do(Action run)
     {
+        using IDisposable? shown = TerminalProgress.Show(() => $"{ProcessReads.CountBytes() >> 20} MiB read from disk");
         try
         {
             run();
