@@ -98,9 +98,18 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
             "/metrics" => runner.Status.ToMetrics(),
             _ => null,
         };
+        await using ITimer collecting = CollectGarbageEachMinute();
         await runner.RunAsync(port is null ? null : token => port.ServeAsync(Page, token), cancellationToken);
         return 0;
     }
+
+    // The runtime would let segments, closed connections and the buffers of past bases pile up for an hour. The heap is
+    // small, and no client notices a pause.
+    private static ITimer CollectGarbageEachMinute() => TimeProvider.System.CreateTimer(
+        static _ => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true),
+        state: null,
+        TimeSpan.FromMinutes(1),
+        TimeSpan.FromMinutes(1));
 
     private static string? ReadAuthorities(string? file) => file is not null && UserFile.Exists(file)
         ? string.Join(',', Thumbprints.Of(UserFile.ReadText(file)))
