@@ -9,6 +9,8 @@
 #                         on a follower
 #             watchers    the leader's CPU per event for 500 watchers, each on its own connection
 #             reconnect   300 clients with certificates connect to the leader at once: alone, then beside puts
+#             boot        CPU of three new members until they serve, and of one etcdctl call with certificates; needs an
+#                         etcdctl beside etcd
 #             rest        CPU and thread switches of an idle member
 #             cold        bytes that one member reads from a database of three times its memory; needs root and cgroup v1
 # Settings:   those of measure.sh
@@ -17,7 +19,7 @@ set -euo pipefail
 members=3
 TLS=1
 scenarios=("$@")
-[ $# -gt 0 ] || scenarios=(writes keys renewals watchers reconnect rest cold)
+[ $# -gt 0 ] || scenarios=(writes keys renewals watchers reconnect boot rest cold)
 source "$(dirname "$0")/measure.sh"
 
 grpc=(timeout 120 h2load -H 'content-type: application/grpc' -H 'te: trailers')
@@ -121,6 +123,20 @@ run_reconnect() {
     connect_all
     note_each cpu_us $((($(leader_ticks) - ticks) * 10000)) 300
     measure_during storm connect_all
+}
+
+flags_boot() { flags_reconnect; }
+
+run_boot() {
+    local etcdctl=("${node[@]}" etcdctl) calls=20 TIMEFORMAT='%U %S'
+    note start_cpu_ms $(($(cpu_ticks) * 10))
+    [ "$side" = ours ] || etcdctl=("$(dirname "$etcd")/etcdctl")
+    {
+        time for _ in $(seq "$calls"); do
+            "${etcdctl[@]}" --endpoints "$(url_of "$leader")" --cert "$data/member.crt" --key "$data/member.key" get k
+        done
+    } 2> "$data/out"
+    note_each etcdctl_cpu_ms "$(awk 'END { print ($1 + $2) * 1000 }' "$data/out")" "$calls"
 }
 
 run_rest() {
