@@ -33,7 +33,7 @@ public static class LogReader
         IReadOnlyList<IFile> files = SegmentSet.Open(disk, directory, names, FileAccessMode.Read);
         try
         {
-            return new LogScan(files, collector) { SegmentBytes = segmentBytes }.Run();
+            return LogScan.ToEnd(disk, files, collector, segmentBytes);
         }
         finally
         {

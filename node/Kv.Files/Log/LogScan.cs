@@ -15,7 +15,17 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
     private uint _checksum;
 
     /// <summary>The length that the writer gives a segment before it appends to it, or 0 if that is unknown.</summary>
-    public long SegmentBytes { get; init; }
+    private long SegmentBytes { get; init; }
+
+    /// <summary>Whether the last segment has had a torn write. etcd and earlier releases then truncated it.</summary>
+    private bool WasRepaired { get; init; }
+
+    /// <summary>Scans the segments up to the WAL's last one.</summary>
+    public static LogEnd ToEnd(IDisk disk, IReadOnlyList<IFile> files, LogCollector collector, long segmentBytes)
+    {
+        bool wasRepaired = disk.FileExists(files[^1].Path + LogRecovery.BackupSuffix);
+        return new LogScan(files, collector) { SegmentBytes = segmentBytes, WasRepaired = wasRepaired }.Run();
+    }
 
     public LogEnd Run()
     {
@@ -68,7 +78,8 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             Tail tail = TornTail.Judge(file, reader.Offset, evidence, collector.LastIndex);
             if (tail.Kind != TailKind.Clean && (tail.Kind != TailKind.Torn || !isLast))
                 ThrowDamaged(place, fault, tail, isLast);
-            if (isLast && item is SegmentItem.EndOfFile or SegmentItem.CutShort && evidence.IsFromKvNode)
+            bool mayBeCut = item == SegmentItem.CutShort || (item == SegmentItem.EndOfFile && !WasRepaired);
+            if (isLast && mayBeCut && evidence.IsFromKvNode)
                 RequireUncut(file, place);
             return new LogEnd(place, _checksum, evidence.SyncedTo, tail.DataEnd - reader.Offset);
         }

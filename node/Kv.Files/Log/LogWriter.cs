@@ -89,7 +89,7 @@ public sealed class LogWriter : IDisposable
                 segments.Add(names[i], files[i]);
 
             var collector = new LogCollector(from);
-            LogEnd end = new LogScan(files, collector) { SegmentBytes = options.SegmentBytes }.Run();
+            LogEnd end = LogScan.ToEnd(disk, files, collector, options.SegmentBytes);
             LogTornTail? torn = end.TornBytes > 0 ? new LogTornTail(end.Place, end.TornBytes, Backup: null) : null;
             LogContents contents = collector.Finish(names[0].FirstIndex, end.Place, torn);
             string? backup = LogRecovery.RepairTail(disk, directory, files[^1], end, options.SegmentBytes);

@@ -49,7 +49,7 @@ internal sealed record MemberData(
                 + $"{log.FirstIndex}: the entries in between are missing");
         }
 
-        LogContents contents = LogReader.Read(disk, files.Log, from);
+        LogContents contents = LogReader.Read(disk, files.Log, from, new LogOptions());
         var last = new EntryId(contents.Entries.Count > 0 ? contents.Entries[^1].Term : from.Term, contents.LastIndex);
         MembershipReplay replay = ReplayMembership(disk, files, contents, stored);
         var data = new MemberData(log, contents.Entries, last, replay.Members, replay.Keys)

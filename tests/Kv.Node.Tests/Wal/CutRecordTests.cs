@@ -61,6 +61,17 @@ public sealed class CutRecordTests
         Assert.Equal(3UL, LogReader.Read(disk, Wal, default, Options).LastIndex);
     }
 
+    [Fact]
+    public void A_segment_that_etcd_has_truncated_in_a_repair_is_sound()
+    {
+        using var disk = new SimulatedDisk(new Random(1));
+        disk.CreateDirectory("/data");
+        CutUnsyncedWrite(disk, kept: 0);
+        disk.Open(Segment + ".broken", FileAccessMode.Create).Dispose();
+
+        Assert.Equal(1UL, LogReader.Read(disk, Wal, default, Options).LastIndex);
+    }
+
     // Returns the length of the synced part.
     private static long CutUnsyncedWrite(SimulatedDisk disk, int kept)
     {
