@@ -5,13 +5,16 @@ namespace Kv.Files.Log;
 /// </summary>
 public static class LogFence
 {
-    private const string Ending = "-ffffffffffffffff.wal";
+    public const string Ending = "-ffffffffffffffff.wal";
 
-    /// <summary>Does nothing if there is no WAL.</summary>
+    /// <summary>Does nothing if there is no WAL, or if it has a fence.</summary>
     public static void Raise(IDisk disk, string directory)
     {
-        if (!LogReader.Exists(disk, directory))
+        if (!LogReader.Exists(disk, directory) || disk.List(directory).Any(IsStanding))
             return;
+        ulong last = SegmentName.In(disk, directory)[^1].Sequence;
+        if (last == ulong.MaxValue)
+            return; // the placeholder of an unfinished detach, which no program starts with
 
         // A whole record with a wrong checksum. etcd would repair a segment that is empty or cut, and append to it.
         var records = new RecordBuffer();
@@ -23,8 +26,7 @@ public static class LogFence
             file.Sync();
         }
 
-        ulong sequence = SegmentName.In(disk, directory)[^1].Sequence + 2;
-        disk.Rename(draft, Path.Combine(directory, $"{sequence:x16}{Ending}"));
+        disk.Rename(draft, Path.Combine(directory, $"{last + 2:x16}{Ending}"));
         disk.SyncDirectory(directory);
     }
 
@@ -41,4 +43,6 @@ public static class LogFence
 
     /// <summary>Also true for a fence that an earlier release has set aside.</summary>
     internal static bool IsFence(string name) => name.Contains(Ending, StringComparison.Ordinal);
+
+    private static bool IsStanding(string name) => name.EndsWith(Ending, StringComparison.Ordinal);
 }

@@ -35,6 +35,9 @@ public sealed class LogRemains
 
     public bool HasReadErrors { get; private set; }
 
+    /// <summary>Whether the last segment has data, but is shorter than it was made.</summary>
+    public bool IsCut { get; private set; }
+
     public bool IsWhole => _hasApplied && _hasState && State.Commit <= LastIndex;
 
     private ulong LastIndex => _applied.Index + (ulong)_entries.Count;
@@ -44,6 +47,7 @@ public sealed class LogRemains
         byte[] bytes = Read(segment, out List<int> unreadable);
         int dataEnd = bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
         HasReadErrors |= unreadable.Count > 0;
+        IsCut = mayBeCut && dataEnd > 0;
         int at = 0;
         do
         {

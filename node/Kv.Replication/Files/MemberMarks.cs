@@ -177,9 +177,9 @@ public sealed class MemberMarks(IDisk disk, MemberFiles files)
 
     public void ClearDamage()
     {
+        LogFence.Remove(disk, files.Log);
         if (!disk.FileExists(files.DamageMark))
             return;
-        LogFence.Remove(disk, files.Log);
         disk.DeleteFile(files.DamageMark);
         disk.SyncDirectory(files.Member);
     }

@@ -131,6 +131,7 @@ public sealed class DatabaseRepair : IDisposable
                 break;
             case RepairStep.FindLostEntries evidence:
                 evidence.Result = FindEvidence();
+                FenceLostLog();
                 if (_damage.IsLogTrusted && evidence.Result != LogEvidence.Lost)
                     evidence.Result = LogEvidence.Whole;
                 break;
@@ -208,6 +209,21 @@ public sealed class DatabaseRepair : IDisposable
         catch (IOException)
         {
             return FileCondition.Unreadable;
+        }
+    }
+
+    // Other programs would take a cut for a torn write. And 10.4.0 leaves its marks without a fence.
+    private void FenceLostLog()
+    {
+        bool isMarked = _damage.Kind == DamageKind.Log && _disk.FileExists(_files.DamageMark);
+        try
+        {
+            if (isMarked || _rebuild is { Remains: { IsCut: true, IsForeign: false } })
+                LogFence.Raise(_disk, _files.Log);
+        }
+        catch (DiskFullException)
+        {
+            // The repair may make room, and its next round tries again.
         }
     }
 

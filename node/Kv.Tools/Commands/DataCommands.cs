@@ -32,20 +32,30 @@ internal sealed class DataCommands(
         {
             _data, _wal,
         };
-        command.SetAction(parsed => guard(() =>
-        {
-            MemberFiles files = FilesOf(parsed);
-            UserFile.RequireDatabase(disk, "open", files.PageFile);
-            using IFile pages = disk.Open(files.PageFile, FileAccessMode.Read);
-            if (!pages.TryLock())
-                throw new CommandFailedException($"{files.Root} is in use; stop the member first");
-            new MemberMarks(OwnerKeepingDisk.For(disk, files.Root), files)
-                .MarkDamage(new("'data rejoin' has declared the WAL lost", DamageKind.Log));
-            error.WriteLine(
-                "at its next start, the member waits for a quorum of the others, and fetches their data. To take "
-                + $"this back, stop the member and delete {files.DamageMark}");
-        }));
+        command.SetAction(parsed => guard(() => Rejoin(FilesOf(parsed))));
         return command;
+    }
+
+    private void Rejoin(MemberFiles files)
+    {
+        UserFile.RequireDatabase(disk, "open", files.PageFile);
+        using IFile pages = disk.Open(files.PageFile, FileAccessMode.Read);
+        if (!pages.TryLock())
+            throw new CommandFailedException($"{files.Root} is in use; stop the member first");
+        var marks = new MemberMarks(OwnerKeepingDisk.For(disk, files.Root), files);
+        if (marks.ReadDamage() is { IsAhead: true })
+        {
+            throw new CommandFailedException(
+                $"{files.Root} has writes that its cluster lacks. Keep a copy; then remove the member, and add it "
+                + "with an empty data directory");
+        }
+
+        marks.MarkDamage(new("'data rejoin' has declared the WAL lost", DamageKind.Log));
+        error.WriteLine(
+            "at its next start, the member waits for a quorum of the others, and fetches their data. To take this "
+            + $"back, stop the member and delete {files.DamageMark} and {files.Log}/*{LogFence.Ending}");
+        if (!LogReader.Exists(disk, files.Log))
+            error.WriteLine($"{files.Log} has no WAL. If the member has one elsewhere, run this again with --wal-dir");
     }
 
     private Command Install()
