@@ -320,7 +320,7 @@ internal sealed class RaftLog
             return _ring[Slot(id.Index)].Term != id.Term;
 
         // The entry is compacted, but terms never fall along a log.
-        return LastIndex > _compacted.Index && id.Term > LastId.Term;
+        return id.Term > LastId.Term;
     }
 
     private ulong Term(ulong index)

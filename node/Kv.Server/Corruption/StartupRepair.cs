@@ -55,6 +55,8 @@ internal sealed class StartupRepair(
                 : CannotRepair(ExitReason.EntriesLost, found, "it has no WAL", Remedy.ReplaceMember));
         string[] urls = configuration.Bootstrap.ForcesNewCluster ? [] : FindSources(repair);
         var attempt = new Attempt(found, damage.Kind, repair, urls, disk.FileExists(_files.PageFile));
+        if (damage.IsAhead && !configuration.Bootstrap.ForcesNewCluster)
+            throw Explain(RepairObstacle.AheadOfPeers, attempt);
         if (urls.Length > 0 && damage.Kind == DamageKind.Log)
             CorruptionLog.StartingLogRepair(diagnostics.Log, found.Cause);
         else if (urls.Length > 0 || mark is not null)
@@ -215,7 +217,7 @@ internal sealed class StartupRepair(
             RepairObstacle.AheadOfPeers => new MemberExitException(
                 ExitReason.EntriesLost,
                 $"{found.Cause}. The member does not repair itself, because its database has entries that the "
-                + $"cluster lacks. Keep a copy of {_files.PageFile}; then {Replace}"),
+                + $"cluster lacks. Keep a copy of {_files.Root}; then {Replace}"),
             RepairObstacle.OutvotedBefore => CannotRepair(
                 reason, found, "it was outvoted before", $"move {attempt.Repair.SetAside} away, or {Replace}"),
             RepairObstacle.NoRoom => CannotRepair(

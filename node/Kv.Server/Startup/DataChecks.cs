@@ -1,6 +1,7 @@
 using Kv.Files;
 using Kv.Peers;
 using Kv.Peers.Outbound;
+using Kv.Raft;
 using Kv.Replication;
 using Kv.Server.Configuration;
 using Kv.Server.Corruption;
@@ -74,7 +75,8 @@ internal sealed class DataChecks(
             // One of two voters can elect no leader without the other, which has every committed entry.
             IReadOnlyList<ClusterMember> members = member.Store.Members.Members;
             bool isOneOfTwo = members.Count > 0 && !RepairProtocol.CanCommitWithout(member.MemberId, members);
-            if (!isOneOfTwo && losses.OnFound(contradiction) is { } loss)
+            bool isHarmless = isOneOfTwo && contradiction.Kind == ContradictionKind.EntryIsMissing;
+            if (!isHarmless && losses.OnFound(contradiction) is { } loss)
                 damage.OnFound(loss);
         };
         return resolver;
