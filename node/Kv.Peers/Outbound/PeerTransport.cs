@@ -71,7 +71,8 @@ public sealed class PeerTransport : INetwork, IAsyncDisposable
     }
 
     public bool IsConnected(NodeId member, TimeSpan since) =>
-        ActiveSince(member) is { } start && _scope.Options.Time.GetUtcNow() - start >= since;
+        ActiveSince(member) is { } start
+        && (since == TimeSpan.Zero || _scope.Options.Time.GetUtcNow() - start >= since); // the clock may step back
 
     /// <summary>Adds a peer and starts connecting to it. Does nothing if the ID is already known.</summary>
     /// <param name="urls">The peer URLs. Schemes other than http and https are ignored.</param>

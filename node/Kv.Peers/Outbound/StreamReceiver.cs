@@ -28,6 +28,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
     private PipeReader? _reading;
     private long _silentSince;
     private long? _failingSince;
+    private bool _hasTimedOut;
 
     /// <summary>Runs until stopped.</summary>
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
@@ -128,9 +129,10 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         request.Headers.TryAddWithoutValidation(PeerHeaders.To, peer.Id.ToString());
         using var timeout = new LinkedTimeout(_time, cancellationToken);
 
-        // The peer connects back before it responds, to confirm this process. That is a second handshake.
-        timeout.CancelAfter(
-            peer.Options.DialTimeout + (2 * PeerHttp.HandshakeTimeoutOf(url)) + peer.Options.ReadTimeout);
+        // A silent peer may only be slow. It connects back before it responds, which makes two handshakes.
+        TimeSpan handshakes = _hasTimedOut ? 2 * PeerHttp.HandshakeTimeoutOf(url) : TimeSpan.Zero;
+        timeout.CancelAfter(peer.Options.DialTimeout + handshakes + peer.Options.ReadTimeout);
+        _hasTimedOut = false;
         HttpResponseMessage? response = null;
         try
         {
@@ -142,6 +144,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         }
         catch
         {
+            _hasTimedOut = timeout.Token.IsCancellationRequested;
             response?.Dispose();
             peer.Urls.Avoid(url);
             throw;
