@@ -52,9 +52,9 @@ public static class ConfigurationReader
 {
     public static ConfigurationOutcome Read(IReadOnlyList<string> arguments, ConfigurationSources sources)
     {
-        if (arguments is ["help"] or ["help" or "version", "--help"])
+        if (arguments is ["help", ..] or ["version", "--help"])
             return new ConfigurationOutcome.Print(ProductText.Usage(sources.Program));
-        if (arguments is ["version"])
+        if (arguments is ["version", ..])
             return new ConfigurationOutcome.Print(ProductText.Version());
         if (FindMistypedCommand(arguments) is { } meant)
         {

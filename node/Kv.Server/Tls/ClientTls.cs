@@ -50,7 +50,7 @@ internal sealed class ClientTls(TlsFiles files, TlsMaterial material, TlsPolicy 
         {
             return errors == SslPolicyErrors.None
                 ? _rules.FindFaultBesides(shown, chain, now)
-                : $"tls: failed to verify certificate: {errors}";
+                : "tls: failed to verify certificate: x509: certificate signed by unknown authority, or expired";
         }
 
         return _rules.FindFault(shown, chain, CertificateUse.Serving, now);

@@ -181,7 +181,7 @@ public sealed class NodeCommands
         return command;
     }
 
-    // Matches "etcdutl version", because this program can be invoked as etcdutl. The server uses --version instead.
+    // Matches "etcdutl version", because this program can be invoked as etcdutl.
     private Command Version()
     {
         var command = new Command("version", "Prints the version of etcdutl");
