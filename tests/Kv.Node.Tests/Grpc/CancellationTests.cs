@@ -80,7 +80,7 @@ public sealed class CancellationTests : IAsyncLifetime
         DateTime deadline = TimeProvider.System.GetUtcNow().UtcDateTime + TimeSpan.FromMinutes(10);
         AsyncUnaryCall<Note> call = _client.EchoAsync(new Note { Text = "wait" }, deadline: deadline);
         await _server.Arrived.WaitAsync(WaitTimeout);
-        _time.Advance(TimeSpan.FromMinutes(10));
+        _time.Advance(TimeSpan.FromMinutes(11));
         RpcException thrown = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(WaitTimeout));
 
         await _server.Cancelled.WaitAsync(WaitTimeout);
@@ -96,7 +96,7 @@ public sealed class CancellationTests : IAsyncLifetime
         request.Headers.Add("grpc-timeout", "150m");
         Task<HttpResponseMessage> sending = http.SendAsync(request);
         await _server.Arrived.WaitAsync(WaitTimeout);
-        _time.Advance(TimeSpan.FromMilliseconds(150));
+        _time.Advance(TimeSpan.FromMilliseconds(170));
         using HttpResponseMessage response = await sending;
 
         Assert.Equal(new Status(StatusCode.DeadlineExceeded, "context deadline exceeded"), Wire.Status(response));

@@ -115,7 +115,7 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
         else
             log[name] = log[name][..(world.Chance(0.5) ? 0 : at)];
         WriteLog(host.Disk, log);
-        if (Record.Exception(() => LogReader.Summarize(host.Disk, Host.Files.Log)) is null)
+        if (Record.Exception(() => ReadAsAStartDoes(host)) is null)
         {
             WriteLog(host.Disk, whole);
             return;
@@ -124,6 +124,13 @@ internal sealed class Rot(SimulatedWorld world, Cluster cluster, int hostsMax)
         world.Trace.Note(world.Now, host.Id, TraceKind.Fault, at, more: $"a damaged {name}");
         (host.IsRotten, host.CommittedBeforeFault) = (true, committed);
         host.PutLogBack = () => WriteLog(host.Disk, whole);
+    }
+
+    private static void ReadAsAStartDoes(Host host)
+    {
+        LogSummary summary = LogReader.Summarize(host.Disk, Host.Files.Log);
+        LogSnapshot newest = summary.Snapshots.DefaultIfEmpty().MaxBy(static snapshot => snapshot.Index);
+        LogReader.Read(host.Disk, Host.Files.Log, newest, host.Options.Log);
     }
 
     private void LoseDatabase(Host host)
