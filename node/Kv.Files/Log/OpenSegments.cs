@@ -187,8 +187,16 @@ internal sealed class OpenSegments(IDisk disk, string directory, long segmentByt
     private void Reserve()
     {
         _spare = disk.Open(SparePath, FileAccessMode.Create);
-        Lock(_spare);
-        _spare.Preallocate(segmentBytes);
+        try
+        {
+            Lock(_spare);
+            _spare.Preallocate(segmentBytes);
+        }
+        catch (IOException)
+        {
+            ForgetSpare(); // a segment without its full length would count as cut
+            throw;
+        }
     }
 
     private static void Lock(IFile file)
