@@ -4,7 +4,7 @@
 #   tests/Kv.Benchmarks/nodes-carried.sh [pods9] [same] [disk] [idle] [heartbeats] [pods30]
 #
 # A search moves up or down in steps of 15%, until one size is carried and the next is not. Each trial gets fresh
-# members, and takes one to four minutes. Each search starts where the last one of the same program ended.
+# members, and takes two to seven minutes. Each search starts where the last one of the same program ended.
 # "same" runs one trial of SAME (1000) nodes with 9 pods each, to compare CPU and memory. "idle" compares idle members.
 # "disk" is that trial again, and counts what the device of DATA writes for each member.
 # Settings: AGE (6 compaction periods that a store has behind it; 0 for one without free pages),
@@ -115,7 +115,7 @@ search() { # pods per node, first sizes
 }
 
 run_heartbeats() { search 0 "60000 20000"; }
-run_pods9() { search 9 "6087 1300"; }
+run_pods9() { search 9 "6087 1495"; }
 run_pods30() { search 30 "4000 800"; }
 
 run_same() {
