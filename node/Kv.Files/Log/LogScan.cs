@@ -38,8 +38,10 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             }
             catch (IOException fault) when (LinuxCalls.IsBadSector(fault))
             {
-                throw new CorruptDataException(
-                    DamagedPart.Segment, segments[i].Path, fault.Message) { MayBeCached = true };
+                throw new CorruptDataException(DamagedPart.Segment, segments[i].Path, fault.Message)
+                {
+                    MayBeCached = true,
+                };
             }
         }
 

@@ -46,7 +46,9 @@ public sealed class CancelledStreamTests
         using Socket socket = RawHttp2.Connect(server.Server.EndPoints[0]);
 
         socket.Send([.. RawHttp2.Opening(), .. RawHttp2.Call(1, KeepAlive, ("grpc-timeout", "50m"))]);
-        time.Advance(await time.WaitForTimerAsync(TimeSpan.Zero, TimeSpan.FromMilliseconds(51)));
+
+        // A real timer can fire 10 ms early, and must still not end the call before its deadline.
+        time.Advance(await time.WaitForTimerAsync(TimeSpan.FromMilliseconds(61), TimeSpan.FromMilliseconds(70)));
 
         CallCounts counts = CountsOf(server.Server, KeepAlive);
         await Eventually.HoldsAsync(() => counts.Handled(StatusCode.DeadlineExceeded) == 1, "the call has ended");

@@ -52,7 +52,7 @@ public sealed class SlowReaderTests
         using HttpResponseMessage response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         await SettlesAsync(server);
 
-        time.Advance(TimeSpan.FromMilliseconds(300));
+        time.Advance(TimeSpan.FromMilliseconds(320));
 
         await server.Cancelled.WaitAsync(WaitTimeout);
     }
