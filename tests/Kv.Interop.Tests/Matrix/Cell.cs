@@ -87,7 +87,7 @@ internal sealed record Cell(Target Target, Fault Fault, Role Role, Moment Moment
     {
         ("data-dir", Fault.Older or Fault.Empty or Fault.Missing) => true,
         ("log-dir" or "log-last", Fault.Older) => Moment == Moment.Behind,
-        ("log-end-block", Fault.Zeros or Fault.Older) => Moment == Moment.Behind,
+        ("log-end-block" or "log-end-entry", Fault.Zeros or Fault.Older) => Moment == Moment.Behind,
         _ => false,
     };
 
