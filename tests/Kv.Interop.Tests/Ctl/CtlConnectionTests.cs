@@ -149,6 +149,7 @@ public sealed class CtlConnectionTests
     {
         ProgramRun run = await TryAsync(endpoint, command);
         Assert.Equal((1, ""), (run.ExitCode, run.Output));
+        Assert.Contains(endpoint, run.Errors);
         Assert.Contains(cause, run.Errors);
         Assert.EndsWith("Error: context deadline exceeded\n", run.Errors);
     }
