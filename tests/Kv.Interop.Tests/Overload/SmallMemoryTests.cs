@@ -37,11 +37,19 @@ public sealed class SmallMemoryTests
         var kv = new KV.KVClient(channel);
         CancellationToken cancellationToken = TestContext.Current.CancellationToken;
 
+        // At the threshold, a member has room again when it frees the buffers of its last writes. Then it is refilled.
         string padding = new('x', 8000);
-        for (int count = 0; await TryPutAsync(kv, new PutRequest { Key = Bytes($"{count:d5}{padding}") }); count++)
-            Assert.InRange(count, 0, 20_000);
+        string[] missing;
+        int count = 0;
+        do
+        {
+            while (await TryPutAsync(kv, new PutRequest { Key = Bytes($"{count:d5}{padding}") }))
+                Assert.InRange(++count, 0, 20_000);
+            missing = await FindMissingReportsAsync(node, channel);
+        }
+        while (missing.Length > 0 && await TryPutAsync(kv, new PutRequest { Key = Bytes($"{count++:d5}{padding}") }));
+        Assert.Empty(missing);
         Assert.True(await node.WaitForOutputAsync("memory is nearly full", WaitTimeout));
-        await AssertReportsFullAsync(node, channel);
         await PutAllAsync(kv, [new PutRequest { Key = Bytes("compact_rev_key"), Value = Bytes("0") }]);
 
         long revision = 0;
@@ -52,6 +60,7 @@ public sealed class SmallMemoryTests
         }
 
         await kv.CompactAsync(new CompactionRequest { Revision = revision }, cancellationToken: cancellationToken);
+        await Metrics.WaitForAsync(node.Url, "kv_node_memory_full", 0);
         Assert.True(await node.WaitForOutputAsync("memory is available again", WaitTimeout));
     }
 
@@ -111,21 +120,28 @@ public sealed class SmallMemoryTests
         new TxnRequest { Success = { puts.Select(put => new RequestOp { RequestPut = put }) } },
         deadline: DateTime.UtcNow + WaitTimeout);
 
-    // An operator's probes must keep a full member in its Service.
-    private static async Task AssertReportsFullAsync(NodeProcess node, ClientChannel channel)
+    /// <summary>Returns the reports that do not say that the member is full.</summary>
+    private static async Task<string[]> FindMissingReportsAsync(NodeProcess node, ClientChannel channel)
     {
         CancellationToken cancellationToken = TestContext.Current.CancellationToken;
         using var http = new HttpClient { BaseAddress = node.Url };
         using HttpResponseMessage health = await http.GetAsync("/health", cancellationToken);
-        Assert.Contains(
-            "MEMORY FULL", await health.Content.ReadAsStringAsync(cancellationToken), StringComparison.Ordinal);
-        Assert.Contains(
-            "[!]writable", await http.GetStringAsync("/readyz", cancellationToken), StringComparison.Ordinal);
-        string metrics = await http.GetStringAsync("/metrics", cancellationToken);
-        Assert.Contains("kv_node_memory_full 1", metrics, StringComparison.Ordinal);
         StatusResponse status = await new Maintenance.MaintenanceClient(channel)
             .StatusAsync(new StatusRequest(), cancellationToken: cancellationToken);
-        Assert.Equal("etcdserver: memory is nearly full, so writes are rejected", Assert.Single(status.Errors));
+        (string Report, string Expected)[] reports =
+        [
+            (await health.Content.ReadAsStringAsync(cancellationToken), "MEMORY FULL"),
+            (status.Errors.SingleOrDefault(""), "etcdserver: memory is nearly full, so writes are rejected"),
+            (await http.GetStringAsync("/metrics", cancellationToken), "kv_node_memory_full 1"),
+
+            // This call must succeed, because an operator's probes must keep a full member in its Service.
+            (await http.GetStringAsync("/readyz", cancellationToken), "[!]writable"),
+        ];
+        return
+        [
+            .. reports.Where(each => !each.Report.Contains(each.Expected, StringComparison.Ordinal))
+                .Select(each => each.Expected),
+        ];
     }
 
     private static async Task AssertRejectedAsync(Task call) =>
