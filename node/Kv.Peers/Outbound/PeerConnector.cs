@@ -82,7 +82,7 @@ internal static class PeerConnector
         {
             if (socket.ProtocolType == ProtocolType.Tcp)
                 PeerHttp.ConfigureTcp(socket);
-            await socket.ConnectAsync(address, cancellationToken);
+            await ConnectSocketAsync(socket, address, cancellationToken);
             return socket;
         }
         catch
@@ -90,5 +90,23 @@ internal static class PeerConnector
             socket.Dispose();
             throw;
         }
+    }
+
+    // If the peer refuses, the socket's awaitable method formats a stack trace. The first one makes the native program
+    // sort the names of all its methods, which is a tenth of a start's CPU time.
+    private static async Task ConnectSocketAsync(Socket socket, EndPoint address, CancellationToken cancellationToken)
+    {
+        var ended = new TaskCompletionSource();
+        using var attempt = new SocketAsyncEventArgs { RemoteEndPoint = address };
+        attempt.Completed += (_, _) => ended.SetResult();
+        if (socket.ConnectAsync(attempt))
+        {
+            await using CancellationTokenRegistration closing = cancellationToken.Register(socket.Dispose);
+            await ended.Task;
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        if (attempt.SocketError != SocketError.Success)
+            throw new SocketException((int)attempt.SocketError);
     }
 }

@@ -93,6 +93,22 @@ public sealed class PeerHttp : IDisposable
     internal static TimeSpan HandshakeTimeoutOf(Uri url) =>
         url.Scheme == Uri.UriSchemeHttps ? HandshakeTimeout : TimeSpan.Zero;
 
+    /// <summary>Describes a failed request. If a peer closes the connection, .NET gives only a general text. With TLS
+    /// 1.3, that is also all that a member sees when its certificate is refused.</summary>
+    internal static string Describe(Exception fault, Uri url)
+    {
+        bool isClosed = fault is HttpRequestException
+        {
+            HttpRequestError: HttpRequestError.Unknown or HttpRequestError.ResponseEnded,
+            InnerException: IOException or ObjectDisposedException,
+        };
+        if (!isClosed)
+            return fault.Message;
+        return url.Scheme == Uri.UriSchemeHttps
+            ? "the peer closed the connection; it may not accept this member's certificate, and its log then says why"
+            : "the peer closed the connection; if it uses TLS, its peer URL must begin with https://";
+    }
+
     /// <summary>Sends small writes at once, and detects a dead host on an idle connection.</summary>
     public static void ConfigureTcp(Socket socket)
     {

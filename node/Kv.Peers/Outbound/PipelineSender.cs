@@ -7,8 +7,9 @@ using Kv.Raft;
 
 namespace Kv.Peers.Outbound;
 
-/// <summary>Sends each message as a separate POST when there is no stream to the peer, like etcd's pipeline. A few
-/// requests run in parallel.</summary>
+/// <summary>Sends each message as a separate POST when there is no stream to the peer, like etcd's pipeline. While
+/// the peer answers, a few requests run in parallel. Otherwise they take turns, because each would open a connection,
+/// and a member with little CPU finishes none of its TLS handshakes if it has too many.</summary>
 internal sealed class PipelineSender(PeerScope peer)
 {
     private const string Path = "/raft";
@@ -20,23 +21,31 @@ internal sealed class PipelineSender(PeerScope peer)
     private readonly Channel<Message> _queue = Channel.CreateBounded<Message>(
         new BoundedChannelOptions(peer.Options.PostQueueMax) { FullMode = BoundedChannelFullMode.Wait });
 
+    private volatile bool _isAnswering;
+
     /// <summary>Returns false if the queue is full.</summary>
     public bool TrySend(Message message) => _queue.Writer.TryWrite(message);
 
     /// <summary>Runs until stopped.</summary>
-    public Task RunAsync(CancellationToken cancellationToken) =>
-        Task.WhenAll(Enumerable.Range(0, peer.Options.PostsMax).Select(_ => PostAllAsync(cancellationToken)));
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        using var turn = new SemaphoreSlim(1);
+        await Task.WhenAll(
+            Enumerable.Range(0, peer.Options.PostsMax).Select(_ => PostAllAsync(turn, cancellationToken)));
+    }
 
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
         Justification = "Top of a task: whatever one message leads to ends that one only.")]
-    private async Task PostAllAsync(CancellationToken cancellationToken)
+    private async Task PostAllAsync(SemaphoreSlim turn, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
         {
             try
             {
                 Message message = await _queue.Reader.ReadAsync(cancellationToken);
-                await PostAsync(message, cancellationToken);
+                await (_isAnswering
+                    ? PostAsync(message, cancellationToken)
+                    : PostInTurnAsync(message, turn, cancellationToken));
             }
             catch (Exception) when (cancellationToken.IsCancellationRequested)
             {
@@ -47,6 +56,19 @@ internal sealed class PipelineSender(PeerScope peer)
                 peer.Status.SetDown(PeerLinks.Posts, fault.Message);
                 peer.OnLost();
             }
+        }
+    }
+
+    private async Task PostInTurnAsync(Message message, SemaphoreSlim turn, CancellationToken cancellationToken)
+    {
+        await turn.WaitAsync(cancellationToken);
+        try
+        {
+            await PostAsync(message, cancellationToken);
+        }
+        finally
+        {
+            turn.Release();
         }
     }
 
@@ -65,11 +87,13 @@ internal sealed class PipelineSender(PeerScope peer)
             using HttpResponseMessage response = await peer.Transport.Http.SendAsync(request, timeout.Token);
             if (await PeerResponseReader.FindFaultAsync(response, peer, timeout.Token) is { } fault)
                 throw new HttpRequestException(fault);
+            _isAnswering = true;
             peer.Status.SetUp(PeerLinks.Posts);
             peer.Options.Observer.OnSent(peer.Id, body.Length);
         }
         catch
         {
+            _isAnswering = false;
             peer.Urls.Avoid(url);
             throw;
         }

@@ -104,7 +104,7 @@ internal sealed class ProcessLookup(PeerScope claimed, string process, bool isLi
         }
         catch (Exception fault) when (fault is HttpRequestException or ObjectDisposedException)
         {
-            return new Answer(null, fault.Message);
+            return new Answer(null, PeerHttp.Describe(fault, url));
         }
     }
 

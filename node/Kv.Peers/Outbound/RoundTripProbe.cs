@@ -42,8 +42,13 @@ internal sealed class RoundTripProbe(PeerScope peer)
 
     private async Task ProbeAsync(CancellationToken cancellationToken)
     {
-        if (peer.Urls.Pick() is not { } url)
+        // A probe's connection would compete with the handshakes of the streams.
+        if (peer.Status.ActiveSince is null || peer.Urls.Pick() is not { } url)
+        {
+            _smoothed = null;
             return;
+        }
+
         using HttpRequestMessage request = PeerHttp.CreateAnonymous(HttpMethod.Get, url, Path);
         using var timeout = new LinkedTimeout(_time, cancellationToken);
         timeout.CancelAfter(peer.Options.ProbeInterval);

@@ -28,7 +28,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
     private PipeReader? _reading;
     private long _silentSince;
     private long? _failingSince;
-    private bool _hasTimedOut;
+    private bool _wasRefused;
 
     /// <summary>Runs until stopped.</summary>
     [SuppressMessage("Design", "CA1031:Do not catch general exception types",
@@ -82,7 +82,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
             return;
         string cause = fault is OperationCanceledException
             ? "the TLS handshake or the response timed out"
-            : fault.Message;
+            : PeerHttp.Describe(fault, url);
         if (_warnings.TryPass())
             PeerLog.CannotConnect(peer.Log, peer.Id, PeerUrl.ToText(url), cause);
     }
@@ -129,10 +129,11 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         request.Headers.TryAddWithoutValidation(PeerHeaders.To, peer.Id.ToString());
         using var timeout = new LinkedTimeout(_time, cancellationToken);
 
-        // A silent peer may only be slow. It connects back before it responds, which makes two handshakes.
-        TimeSpan handshakes = _hasTimedOut ? 2 * PeerHttp.HandshakeTimeoutOf(url) : TimeSpan.Zero;
+        // The peer connects back before it responds, which makes two handshakes. After a refusal, the old connection
+        // is used again. That needs no handshake, and its host may have vanished.
+        TimeSpan handshakes = _wasRefused ? TimeSpan.Zero : 2 * PeerHttp.HandshakeTimeoutOf(url);
         timeout.CancelAfter(peer.Options.DialTimeout + handshakes + peer.Options.ReadTimeout);
-        _hasTimedOut = false;
+        _wasRefused = false;
         HttpResponseMessage? response = null;
         try
         {
@@ -144,7 +145,7 @@ internal sealed class StreamReceiver(PeerScope peer, StreamKind kind) : IMonitor
         }
         catch
         {
-            _hasTimedOut = timeout.Token.IsCancellationRequested;
+            _wasRefused = response is not null;
             response?.Dispose();
             peer.Urls.Avoid(url);
             throw;
