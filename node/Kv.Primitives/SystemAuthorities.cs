@@ -4,15 +4,25 @@ using System.Security.Cryptography.X509Certificates;
 namespace Kv.Primitives;
 
 /// <summary>.NET parses all CAs of the system for its first certificate chain, and again every five minutes, even if
-/// the chain trusts none of them. That takes more CPU than the rest of a start.</summary>
+/// the chain trusts none of them. That is most of the CPU time of an etcdctl call.</summary>
 public static partial class SystemAuthorities
 {
-    private static readonly string[] Variables = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
+    private const string FileVariable = "SSL_CERT_FILE";
+    private const string DirectoryVariable = "SSL_CERT_DIR";
 
-    /// <summary>Leaves this process without the system's CAs for good. Call it before the first use of a certificate,
-    /// and before other threads read the C library's environment.</summary>
+    private static readonly string[] Variables = [FileVariable, DirectoryVariable];
+
+    /// <summary>Leaves this process without the system's CAs for good, if all of them are roots. An intermediate CA
+    /// among them may complete a chain to a root that the user has named. Call it before the first use of a
+    /// certificate, and before other threads read the C library's environment.</summary>
     public static void Ignore()
     {
+        if (SystemIntermediates.Exist(
+            Environment.GetEnvironmentVariable(FileVariable), Environment.GetEnvironmentVariable(DirectoryVariable)))
+        {
+            return;
+        }
+
         // .NET reads the paths once. A program that this process starts must get the real ones.
         nint[] real = Array.ConvertAll(Variables, GetVariable);
         nint none = RawText.ToNative("/dev/null");

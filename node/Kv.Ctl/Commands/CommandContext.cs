@@ -15,6 +15,9 @@ internal sealed class CommandContext(Arguments arguments, Terminal terminal) : I
 
     public Terminal Terminal => terminal;
 
+    /// <summary>Set by a command that also connects to a cluster with other CAs, which may be the system's.</summary>
+    public bool HasSecondCluster { get; set; }
+
     public Printer Printer { get; } =
         new(terminal, arguments.Text(GlobalFlags.Format), arguments.IsOn(GlobalFlags.Hex));
 
@@ -40,8 +43,7 @@ internal sealed class CommandContext(Arguments arguments, Terminal terminal) : I
 
     private ClientSettings ReadSettings()
     {
-        // An earlier client is for a mirror's destination, which has its own CAs or needs the system's.
-        if (_clients.Count == 0 && arguments.Text(GlobalFlags.Credentials.Authority).Length > 0)
+        if (!HasSecondCluster && arguments.Text(GlobalFlags.Credentials.Authority).Length > 0)
             terminal.IgnoreSystemAuthorities();
         return ClientSettings.ForSource(arguments, terminal);
     }

@@ -44,6 +44,7 @@ internal sealed class MirrorCommand(CommandContext context, ClusterClient destin
                 "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one"),
             (var given, _) => given,
         };
+        context.HasSecondCluster = true;
         var settings = ClientSettings.ForDestination(endpoint, flags, Credentials, context.Terminal);
         var mirror = new MirrorCommand(context, context.Connect(settings), prefix.ToBytes());
         using var timer = new PeriodicTimer(ReportInterval, context.Terminal.Time);

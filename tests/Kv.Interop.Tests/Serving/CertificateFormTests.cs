@@ -61,6 +61,44 @@ public sealed class CertificateFormTests
         Assert.Contains("private key does not match public key", node.Output);
     }
 
+    [Fact]
+    public async Task An_intermediate_CA_of_the_system_completes_a_chain_to_the_named_root()
+    {
+        using var folder = new TempDirectory();
+        Dictionary<string, string> system = new() { ["SSL_CERT_FILE"] = folder["issuer.pem"] };
+        NodeSettings settings = Secured(folder, "a") with { Environment = system };
+        await IssueAsync(folder, Ec, "openssl x509 -in cert.pem >leaf.pem; mv leaf.pem cert.pem", settings);
+        await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
+
+        // Debian's etcdctl sends no intermediate CA, and finds none but the member's.
+        await PutAsync(folder, node);
+    }
+
+    [Fact]
+    public async Task A_mirror_trusts_the_CAs_of_the_system_for_a_destination_without_a_CA_file()
+    {
+        using var folder = new TempDirectory();
+        NodeSettings settings = Secured(folder, "a");
+        await IssueAsync(folder, Ec, "true", settings);
+        await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, settings);
+        await PutAsync(folder, node);
+        string endpoint = $"https://{node.Endpoint}";
+
+        // The watch ends itself at its first event. The mirror goes on until it is stopped.
+        string script = $"""
+            "$@" make-mirror {endpoint} --prefix k --dest-prefix copy --dest-insecure-transport=false \
+                --dest-cert '{folder["cert.pem"]}' --dest-key '{folder["key.pem"]}' &
+            "$@" watch copy --rev 1 -- sh -c 'kill $PPID'
+            kill $!
+            """;
+        ProgramRun run = await ProgramRun.StartAsync(
+            "sh",
+            ["-c", script, "sh", NodeProgram.Ours.File, "etcdctl", $"--endpoints={endpoint}", .. Credentials(folder)],
+            environment: new Dictionary<string, string> { ["SSL_CERT_FILE"] = folder["ca.pem"] });
+
+        Assert.Equal("PUT\ncopy\nv\n", run.MustSucceed().Output);
+    }
+
     private static NodeSettings Secured(TempDirectory folder, string name) =>
         Member(folder, name, Flags) with { ClientScheme = "https", PeerScheme = "https" };
 
