@@ -15,6 +15,9 @@ public static partial class ThreadPriorities
 
     private const int ThreadClock = 3; // CLOCK_THREAD_CPUTIME_ID
 
+    // SystemCallFilter=~@resources kills a process for this call.
+    private static readonly Lazy<bool> MaySetPriority = new(static () => !UnitLimits.MayKillForCalls());
+
     /// <summary>The processor time of the calling thread so far; zero if the system does not tell.</summary>
     public static TimeSpan CpuTime => GetTime(ThreadClock, out TimeSpec time) == 0
         ? TimeSpan.FromSeconds(time.Seconds, microseconds: time.Nanoseconds / 1000)
@@ -33,10 +36,9 @@ public static partial class ThreadPriorities
             Lower(uint.Parse(Path.GetFileName(thread), CultureInfo.InvariantCulture));
     }
 
-    // SystemCallFilter=~@resources kills a process for this call.
     private static void Lower(uint thread)
     {
-        if (!UnitLimits.MayKillForCalls())
+        if (MaySetPriority.Value)
             _ = SetPriority(Process, thread, Niceness);
     }
 

@@ -47,6 +47,7 @@ command -v unzip >/dev/null || missing+=(unzip)
 command -v buildah >/dev/null || missing+=(buildah)
 command -v debootstrap >/dev/null || missing+=(debootstrap)
 command -v ip >/dev/null || missing+=(iproute2)
+/usr/bin/python3 -c 'import seccomp' 2>/dev/null || missing+=(python3-seccomp)
 if [ "$all" = yes ]; then
     command -v chromium >/dev/null || missing+=(chromium fonts-dejavu-core)
     command -v skopeo >/dev/null || missing+=(skopeo)

@@ -43,6 +43,7 @@ public sealed class NodeProcess : IAsyncDisposable
         string[] command = settings.Limits.Count == 0
             ? [program.File, .. settings.Arguments]
             : ["prlimit", .. settings.Limits, program.File, .. settings.Arguments];
+        command = [.. settings.Wrapper, .. command];
         command = settings.Cgroup?.Wrap(command) ?? command;
         var start = new ProcessStartInfo(command[0], command.Skip(1))
         {

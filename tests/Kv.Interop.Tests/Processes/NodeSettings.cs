@@ -42,6 +42,9 @@ public sealed record NodeSettings(string DataDirectory)
     /// <summary>Options of <c>prlimit</c>, such as <c>--nofile=1024</c>.</summary>
     public IReadOnlyList<string> Limits { get; init; } = [];
 
+    /// <summary>A command that prepares the process, and then replaces itself with its further arguments.</summary>
+    public IReadOnlyList<string> Wrapper { get; init; } = [];
+
     /// <summary>The cgroup that the process joins before the program starts.</summary>
     public MemoryCgroup? Cgroup { get; init; }
 
