@@ -3,7 +3,7 @@ namespace Kv.Store;
 /// <summary>Detects a key that a transaction would put twice, or both put and delete. The two branches are checked
 /// separately, because only one runs. Clients rely on what etcd accepts, so the check has the same gaps as etcd's:
 /// <list type="bullet">
-/// <item>Deletions of an open-ended or empty range are ignored.</item>
+/// <item>Deletions of an open-ended or empty range are ignored, except by <see cref="PutsOfDeletedKeys"/>.</item>
 /// <item>A put in a nested transaction conflicts with deletions in earlier ones, not in later ones.</item>
 /// <item>The two branches of a nested transaction never conflict with each other.</item>
 /// </list></summary>
@@ -18,7 +18,7 @@ internal static class DuplicateKeys
         return Collect(txn, new TxnRequestView(txn.Span).Success) is null ||
             Collect(txn, new TxnRequestView(txn.Span).Failure) is null
             ? KvError.DuplicateKey
-            : KvError.None;
+            : PutsOfDeletedKeys.Check(txn.Span);
     }
 
     // Fast path: most branches have at most one write, which cannot conflict.

@@ -5,7 +5,8 @@ using Google.Protobuf;
 namespace Kv.Node.Tests.Store;
 
 /// <summary>Shorthand for building requests. <c>+a</c> puts a, <c>-a</c> deletes it, <c>-a c</c> deletes from a to c,
-/// and <c>=a</c> reads it. <c>(+a,-b|+c)</c> is a nested transaction with its two branches.</summary>
+/// and <c>=a</c> reads it. <c>(+a,-b|+c)</c> is a nested transaction with its two branches. <c>va</c> puts a
+/// and keeps its value, and <c>la</c> keeps its lease.</summary>
 internal static class Some
 {
     public static ByteString Bytes(this string text) => ByteString.CopyFrom(text, Encoding.Latin1);
@@ -49,6 +50,8 @@ internal static class Some
         return text[0] switch
         {
             '+' => Put(keys[0]),
+            'v' => new PutRequest { Key = keys[0].Bytes(), IgnoreValue = true },
+            'l' => new PutRequest { Key = keys[0].Bytes(), IgnoreLease = true },
             '-' => Delete(keys[0], end),
             '=' => Range(keys[0], end),
             _ => throw new ArgumentException(text),
