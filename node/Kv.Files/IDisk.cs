@@ -67,6 +67,10 @@ public interface IFile : IDisposable
     /// <summary>Whether the file system has refused to read past the page cache.</summary>
     bool HasOnlyCachedReads => false;
 
+    /// <summary>The start of the space at the end that has never been written, and so reads as zeros. It is the length
+    /// if the file system does not tell.</summary>
+    long FindWrittenEnd() => Length;
+
     /// <summary>Reads up to <paramref name="destination"/>'s length; fewer only at the end of the file.</summary>
     int Read(long offset, Span<byte> destination);
 

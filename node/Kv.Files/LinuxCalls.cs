@@ -32,6 +32,9 @@ internal static partial class LinuxCalls
     public const short WriteLock = 1;
     public const short NoLock = 2;
 
+    public const int SeekData = 3;
+    public const int SeekHole = 4;
+
     public const int EmptyPath = 0x1000; // AT_EMPTY_PATH
     public const uint StatusLinks = 4; // STATX_NLINK
     public const uint StatusInode = 0x100; // STATX_INO
@@ -42,6 +45,7 @@ internal static partial class LinuxCalls
     public const int NotFound = 2; // ENOENT
     public const int Interrupted = 4; // EINTR
     public const int InputOutput = 5; // EIO
+    public const int NoFurtherData = 6; // ENXIO
     public const int WouldBlock = 11; // EAGAIN
     public const int NoAccess = 13; // EACCES
     public const int InvalidArgument = 22; // EINVAL
@@ -63,6 +67,9 @@ internal static partial class LinuxCalls
 
     [LibraryImport(LibC, EntryPoint = "write", SetLastError = true)]
     public static partial nint WriteNext(SafeFileHandle file, in byte source, nuint count);
+
+    [LibraryImport(LibC, EntryPoint = "lseek", SetLastError = true)]
+    public static partial long Seek(SafeFileHandle file, long offset, int whence);
 
     [LibraryImport(LibC, EntryPoint = "poll", SetLastError = true)]
     public static partial int Poll(ref PollEntry entries, nuint count, int milliseconds);

@@ -19,6 +19,20 @@ internal sealed class RealFile(
 
     public bool HasOnlyCachedReads { get; private set; }
 
+    public long FindWrittenEnd()
+    {
+        FollowUps.RequireMayBlock();
+        for (long end = 0; ;)
+        {
+            long data = LinuxCalls.Seek(handle, end, LinuxCalls.SeekData);
+            if (data < 0)
+                return Marshal.GetLastPInvokeError() == LinuxCalls.NoFurtherData ? end : Length;
+            end = LinuxCalls.Seek(handle, data, LinuxCalls.SeekHole);
+            if (end <= data)
+                return Length;
+        }
+    }
+
     public int Read(long offset, Span<byte> destination)
     {
         FollowUps.RequireMayBlock();

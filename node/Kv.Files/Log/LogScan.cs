@@ -80,12 +80,16 @@ internal sealed class LogScan(IReadOnlyList<IFile> segments, LogCollector collec
             Tail tail = TornTail.Judge(file, reader.Offset, evidence, collector.LastIndex);
             if (tail.Kind != TailKind.Clean && (tail.Kind != TailKind.Torn || !isLast))
                 ThrowDamaged(place, fault, tail, isLast);
-            bool mayBeCut = item == SegmentItem.CutShort || (item == SegmentItem.EndOfFile && !WasRepaired);
-            if (isLast && mayBeCut && evidence.IsFromKvNode)
+            if (isLast && evidence.IsFromKvNode && MayBeCut(file, item))
                 RequireUncut(file, place);
             return new LogEnd(place, _checksum, evidence.SyncedTo, tail.DataEnd - reader.Offset);
         }
     }
+
+    // etcd truncates the segment after its last record at each start, and may fail to allocate it again. A file system
+    // that loses the end of a file loses whole sectors.
+    private bool MayBeCut(IFile file, SegmentItem end) => end == SegmentItem.CutShort
+        || (end == SegmentItem.EndOfFile && file.Length % TornTail.SectorBytes == 0 && !WasRepaired);
 
     // The records reach the end of the file. A crash explains that only if the last write made the file longer. etcd
     // shortens a segment when it repairs one, so the length of a segment that etcd wrote last proves nothing.

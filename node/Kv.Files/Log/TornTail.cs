@@ -35,8 +35,9 @@ internal readonly record struct Tail(TailKind Kind, long DataEnd, int RecordsAft
 /// without one was corrupted later. etcd checks only for a zeroed sector and drops all that follows.</para></summary>
 internal static class TornTail
 {
-    private const int SectorBytes = 512;
-    private const int ChunkBytes = 1 << 20;
+    public const int SectorBytes = 512;
+
+    private const int ChunkBytes = 64 * 1024;
 
     // A record may end in zeros, so this many bytes are read beyond the last nonzero byte.
     private const int ZerosMax = 4096;
@@ -62,9 +63,11 @@ internal static class TornTail
     /// <summary>Returns the offset after the last nonzero byte, searching from <paramref name="from"/>.</summary>
     public static long FindDataEnd(IFile file, long from)
     {
-        byte[] chunk = new byte[Math.Clamp(file.Length - from, 1, ChunkBytes)];
+        // Most of a young segment is only allocated. Reading those zeros would be a fifth of a start's CPU time.
+        long written = file.FindWrittenEnd();
+        byte[] chunk = new byte[Math.Clamp(written - from, 1, ChunkBytes)];
         long end = from;
-        for (long at = from, length = file.Length; at < length; at += chunk.Length)
+        for (long at = from; at < written; at += chunk.Length)
         {
             int count = file.Read(at, chunk);
             int last = chunk.AsSpan(0, count).LastIndexOfAnyExcept((byte)0);

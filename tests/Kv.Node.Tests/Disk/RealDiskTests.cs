@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Kv.Files;
+using Kv.Files.Log;
 using Kv.Testing;
 
 namespace Kv.Node.Tests.Disk;
@@ -23,6 +24,19 @@ public sealed class RealDiskTests : IDisposable
         Assert.Equal(6, file.Read(0, read));
         Assert.Equal("\0\0\0abc"u8, read.AsSpan(0, 6));
         Assert.Equal(0, file.Read(6, read));
+    }
+
+    [Fact]
+    public void The_written_end_includes_unsynced_data_behind_a_hole()
+    {
+        const long Written = 20 << 20;
+        using IFile file = _disk.Open(_temp["f"], FileAccessMode.Create);
+        file.Preallocate(64 << 20);
+        file.Write(0, "first"u8);
+        file.Write(Written - 1, [1]);
+
+        Assert.InRange(file.FindWrittenEnd(), Written, file.Length);
+        Assert.Equal(Written, TornTail.FindDataEnd(file, from: 5));
     }
 
     [Fact]

@@ -35,9 +35,10 @@ public sealed class CutRecordTests
     }
 
     [Fact]
-    public void A_segment_that_is_shorter_than_it_was_made_is_damaged_wherever_it_ends()
+    public void A_segment_that_is_cut_within_a_record_is_damaged()
     {
-        for (int kept = 0; kept < 240; kept++)
+        int[] betweenRecords = [0, 16, 48];
+        foreach (int kept in Enumerable.Range(0, 240).Except(betweenRecords))
         {
             using var disk = new SimulatedDisk(new Random(1));
             disk.CreateDirectory("/data");
@@ -62,14 +63,40 @@ public sealed class CutRecordTests
     }
 
     [Fact]
-    public void A_segment_that_etcd_has_truncated_in_a_repair_is_sound()
+    public void A_segment_that_a_failed_start_of_etcd_has_truncated_is_sound()
     {
         using var disk = new SimulatedDisk(new Random(1));
         disk.CreateDirectory("/data");
         CutUnsyncedWrite(disk, kept: 0);
-        disk.Open(Segment + ".broken", FileAccessMode.Create).Dispose();
 
         Assert.Equal(1UL, LogReader.Read(disk, Wal, default, Options).LastIndex);
+    }
+
+    [Fact]
+    public void A_segment_that_is_cut_between_records_and_at_a_sector_is_damaged_unless_etcd_has_repaired_it()
+    {
+        using var disk = new SimulatedDisk(new Random(1));
+        disk.CreateDirectory("/data");
+        ulong last = CutAfterRecordAtSector(disk);
+
+        Assert.Throws<CorruptDataException>(() => LogReader.Read(disk, Wal, default, Options));
+        disk.Open(Segment + ".broken", FileAccessMode.Create).Dispose();
+        Assert.Equal(last, LogReader.Read(disk, Wal, default, Options).LastIndex);
+    }
+
+    // Returns the last entry's index. Entries are appended until one ends with a sector.
+    private static ulong CutAfterRecordAtSector(SimulatedDisk disk)
+    {
+        using var writer = LogWriter.Create(disk, Wal, new LogMetadata(NodeId: 1, ClusterId: 2), Options);
+        using IFile file = disk.Open(Segment, FileAccessMode.ReadWrite);
+        do
+        {
+            writer.AppendEntry(0, term: 1, writer.LastIndex + 1, [.. Enumerable.Repeat((byte)7, 9)]);
+            writer.Sync();
+        }
+        while (writer.SyncedEnd.Offset % TornTail.SectorBytes != 0 && writer.LastIndex < 70);
+        file.SetLength(writer.SyncedEnd.Offset);
+        return writer.LastIndex;
     }
 
     // Returns the length of the synced part.
