@@ -122,11 +122,12 @@ public sealed class PageFile : IDisposable
     /// transaction may be open.</summary>
     /// <param name="stopsAtDamage">Whether the first damaged page is enough. Finding the others takes a walk of the
     /// tree, which is many times slower in an aged file.</param>
-    public VerifyReport Verify(bool stopsAtDamage = false)
+    /// <param name="loader">Gets the rows of its bucket from the same pass.</param>
+    public VerifyReport Verify(bool stopsAtDamage = false, IRowLoader? loader = null)
     {
         Invariant.Require(_writing is null);
         using var read = BeginRead();
-        return Verifier.Run(this, read, knowsFree: !_options.ReadOnly, stopsAtDamage);
+        return Verifier.Run(this, read, knowsFree: !_options.ReadOnly, stopsAtDamage, loader);
     }
 
     /// <summary>Takes the next step of reading the file back from the disk. After the last, or one that failed, a

@@ -35,11 +35,12 @@ internal sealed class Verifier
         Reached,
     }
 
-    public static VerifyReport Run(PageFile file, ReadTransaction read, bool knowsFree, bool stopsAtDamage)
+    public static VerifyReport Run(
+        PageFile file, ReadTransaction read, bool knowsFree, bool stopsAtDamage, IRowLoader? loader)
     {
         try
         {
-            return new Verifier(file, read.State).Check(knowsFree, firstDamage: null);
+            return new Verifier(file, read.State).Check(knowsFree, firstDamage: null, loader);
         }
         catch (CorruptDataException damage) when (stopsAtDamage)
         {
@@ -48,19 +49,19 @@ internal sealed class Verifier
         }
         catch (CorruptDataException damage)
         {
-            return new Verifier(file, read.State).Check(knowsFree, damage);
+            return new Verifier(file, read.State).Check(knowsFree, damage, loader: null);
         }
     }
 
     // A pass in the order of the file is quick, but ends at the first damaged page. Only then does a walk of the tree
     // list all of them.
-    private VerifyReport Check(bool knowsFree, CorruptDataException? firstDamage)
+    private VerifyReport Check(bool knowsFree, CorruptDataException? firstDamage, IRowLoader? loader)
     {
         CheckMetaPages();
         CheckFreeList(knowsFree);
         FilePassResult? pass = null;
         if (firstDamage is null)
-            pass = new FilePass(_state, new FilePassOptions { OnPage = CheckPassed }).Finish();
+            pass = new FilePass(_state, new FilePassOptions { OnPage = CheckPassed, Loader = loader }).Finish();
         else
             CheckTree(_state.Meta.Root, depth: 0, nesting: 0, KeyRange.All);
         if (knowsFree || _state.Meta.FreeList != PageId.None)

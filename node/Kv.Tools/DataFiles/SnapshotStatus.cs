@@ -20,8 +20,8 @@ public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, lon
 
         using var file = PageFile.Open(disk, path, new PageFileOptions { ReadOnly = true });
         using var read = file.BeginRead();
-        HistorySummary history = ReadHistory(read);
-        if (file.Verify() is { IsClean: false } report)
+        var history = new HistorySummary();
+        if (file.Verify(stopsAtDamage: true, history) is { IsClean: false } report)
             throw Damaged([.. report.Faults.Select(fault => $"{fault}")]);
 
         string version = read.TryOpenBucket("meta"u8, out var meta)
@@ -61,21 +61,6 @@ public sealed record SnapshotStatus(uint Hash, long Revision, long KeyCount, lon
         }
 
         return hash;
-    }
-
-    // The pass ends at the first damaged page. Listing all of them would take a walk of the tree.
-    private static HistorySummary ReadHistory(ReadTransaction read)
-    {
-        var history = new HistorySummary();
-        try
-        {
-            read.RunPass(new FilePassOptions { Loader = history });
-            return history;
-        }
-        catch (CorruptDataException damage)
-        {
-            throw Damaged([$"{damage.Place}: {damage.Finding}"]);
-        }
     }
 
     private static CommandFailedException Damaged(string[] faults) => new(

@@ -6,6 +6,7 @@ using Kv.Raft;
 using Kv.Replication;
 using Kv.Store;
 using Kv.Testing.Members;
+using Kv.Tools.DataFiles;
 
 namespace Kv.Node.Tests.Aged;
 
@@ -48,6 +49,13 @@ public sealed class AgedStoreTests : IDisposable
         using var file = PageFile.Open(_aged.Disk, StoreHarness.Path, ReadOnly);
 
         Assert.True(file.Verify().IsClean);
+        AssertPasses(1);
+    }
+
+    [Fact]
+    public void The_status_of_a_file_takes_one_pass()
+    {
+        Assert.Equal(AgedStore.Keys, SnapshotStatus.Read(_aged.Disk, StoreHarness.Path).KeyCount);
         AssertPasses(1);
     }
 
