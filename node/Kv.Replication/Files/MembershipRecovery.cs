@@ -37,12 +37,16 @@ public static class MembershipRecovery
     {
         using var store = StoreSnapshot.Begin(backend);
         MemberList stored = store.Members;
-
-        // After a restore by etcd 3.4, the database lists the former cluster until it has applied entries.
-        if (applied > contents.From.Index && stored.Members.Count > 0)
-            RequireSameCluster(MembersNamedIn(contents, entries), stored, files);
-
         SnapFile? file = LoadFile(disk, files, contents.From);
+        IEnumerable<ulong> logged = MembersNamedIn(contents, entries);
+
+        // After a restore by etcd 3.4, the database lists the former cluster until it has applied entries. The .snap
+        // file is always right, and comes with the database.
+        if (applied > contents.From.Index && stored.Members.Count > 0)
+            RequireSameCluster(logged, [.. stored.Members.Select(member => member.Id), .. stored.Removed], files);
+        else if (file is not null && contents.From.ConfState is not null)
+            RequireSameCluster(logged, [.. ConfStates.FromLog(file.Members).Voters.Select(id => id.Value)], files);
+
         V2Document? document = file is null ? null : TryRead(file.Document);
         if (contents.From.Index > 0 && document is null)
         {
@@ -98,9 +102,9 @@ public static class MembershipRecovery
     }
 
     // The database has no cluster ID, but the IDs of members derive from their cluster's token.
-    private static void RequireSameCluster(IEnumerable<ulong> logged, MemberList stored, MemberFiles files)
+    private static void RequireSameCluster(IEnumerable<ulong> logged, HashSet<ulong> stored, MemberFiles files)
     {
-        if (logged.Any(id => stored.Find(id) is not null || stored.Removed.Contains(id)))
+        if (stored.Count == 0 || stored.Overlaps(logged))
             return;
         throw new BootstrapException(
             $"the WAL in {files.Log} belongs to another cluster than {files.PageFile}, because they have no member in "

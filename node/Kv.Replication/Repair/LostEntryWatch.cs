@@ -27,8 +27,8 @@ public sealed class LostEntryWatch(TimeProvider time, TimeSpan electionTimeout)
     {
         bool isAhead = found.Kind == ContradictionKind.CommittedDiffers;
         string finding = isAhead
-            ? $"this member has committed another entry {found.Index} than its leader has, so the other members "
-                + "have probably gone back to older data"
+            ? $"this member has committed another entry {found.Index} than its leader has, so some members "
+                + "have been restored or have gone back to older data, and others have not"
             : $"the WAL ends at index {found.LastIndex}, but this member has acknowledged entry {found.Index}";
         return new DatabaseDamage(finding, DamageKind.Log) { IsAhead = isAhead };
     }

@@ -217,7 +217,9 @@ internal sealed class StartupRepair(
             RepairObstacle.AheadOfPeers => new MemberExitException(
                 ExitReason.EntriesLost,
                 $"{found.Cause}. The member does not repair itself, because its database has entries that the "
-                + $"cluster lacks. Keep a copy of {_files.Root}; then {Replace}"),
+                + $"cluster lacks. Keep a copy of {_files.Root}. If the leader has the right data, {Replace}. If this "
+                + "member has it, stop the members that have the other data, and run "
+                + $"'kv-node data accept {_files.Root}'"),
             RepairObstacle.OutvotedBefore => CannotRepair(
                 reason, found, "it was outvoted before", $"move {attempt.Repair.SetAside} away, or {Replace}"),
             RepairObstacle.NoRoom => CannotRepair(

@@ -46,8 +46,9 @@ internal sealed class DataCommands(
         if (marks.ReadDamage() is { IsAhead: true })
         {
             throw new CommandFailedException(
-                $"{files.Root} has writes that its cluster lacks. Keep a copy; then remove the member, and add it "
-                + "with an empty data directory");
+                $"{files.Root} has writes that its cluster lacks. Keep a copy. If the leader has the right data, "
+                + "remove the member, and add it with an empty data directory. If this member has it, stop the members "
+                + "that have the other data, and run 'kv-node data accept'");
         }
 
         marks.MarkDamage(new("'data rejoin' has declared the WAL lost", DamageKind.Log));

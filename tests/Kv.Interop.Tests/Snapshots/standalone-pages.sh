@@ -160,6 +160,10 @@ root_and_links() {
 
     refused 'another cluster' timeout 60 "${as_service[@]}" kv-node --name m1 --data-dir "$data" \
         --wal-dir kept/member/wal
+
+    # Every restore of one member starts its log at the same index, so only the IDs tell the two apart.
+    "${as_service[@]}" kv-node snapshot restore kept/member/snap/db --skip-hash-check --data-dir work/again
+    refused 'another cluster' timeout 60 "${as_service[@]}" kv-node --data-dir work/again --wal-dir logs/wal
     must_serve wanted --wal-dir logs/wal
 
     cp "$data/member/snap/db" other.db
