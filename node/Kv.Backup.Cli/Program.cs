@@ -14,6 +14,7 @@ internal static class Program
         ProxyVariables.Install();
         var commands = new NodeCommands(new RealDisk(), Console.Out, Console.Error)
         {
+            ProgramName = InvokedName.Own,
             BackupFormats = new BackupFormats(),
             ArchiveCommands = ArchiveCommands.All,
         };

@@ -1,5 +1,6 @@
 using Kv.Client;
 using Kv.Ctl;
+using Kv.Files;
 using Kv.Primitives;
 using Kv.Server.Crypto;
 using Kv.Server.Heap;
@@ -25,8 +26,8 @@ internal static class Program
 
         if (program == InvokedName.Etcdutl || NodeCommands.IsCommand(arguments))
         {
-            return await FipsMode.ExplainFailureAsync(
-                () => Task.FromResult(NodeCommands.Run(arguments, Console.Out, Console.Error)));
+            var commands = new NodeCommands(new RealDisk(), Console.Out, Console.Error) { ProgramName = program };
+            return await FipsMode.ExplainFailureAsync(() => Task.FromResult(commands.Run(arguments)));
         }
 
         if (arguments is ["probe", string url])

@@ -40,6 +40,7 @@ public sealed class WorkWatch(TextWriter log, TimeProvider clock)
         CancellationToken token = stop.Token;
         string before = Describe();
         using IDisposable? shown = TerminalProgress.Show(Describe);
+        bool isShownInLog = shown is not null && log == Console.Error;
         Task<T> running = Task.Run(() => work(token), CancellationToken.None);
         for (int minutes = 1, idle = 0; idle < IdleMinutesMax; minutes++)
         {
@@ -49,7 +50,9 @@ public sealed class WorkWatch(TextWriter log, TimeProvider clock)
             string now = Describe();
             idle = now == before ? idle + 1 : 0;
             before = now;
-            await log.WriteLineAsync($"progress after {GoDuration.Format(TimeSpan.FromMinutes(minutes))}: {now}");
+            string elapsed = GoDuration.Format(TimeSpan.FromMinutes(minutes));
+            if (!isShownInLog)
+                await log.WriteLineAsync($"progress after {elapsed}: {now}");
         }
 
         await stop.CancelAsync();

@@ -33,13 +33,17 @@ public static class LogCheck
             findings.Add(Note(
                 Path.Combine(directory, newest[0].ToString()),
                 $"there is a gap before this segment; the {all.Count - newest.Count} segments older than the gap are "
-                + "unusable and can be deleted"));
+                + "unusable and can be deleted; etcd does not start until they are"));
         }
 
         for (int i = 0; i < newest.Count; i++)
             Try(findings, () => AddFromSegment(disk, directory, newest[i], isLast: i == newest.Count - 1, findings));
         if (!findings.Exists(finding => finding.IsDamage))
             summary = ReadWhole(disk, directory, findings);
+
+        // A segment that was cut looks like a torn write until the whole log is read.
+        HashSet<string> damaged = [.. findings.Where(finding => finding.IsDamage).Select(finding => finding.Place)];
+        findings.RemoveAll(finding => !finding.IsDamage && damaged.Contains(finding.Place));
         return findings;
     }
 

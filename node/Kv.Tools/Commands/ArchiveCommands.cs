@@ -54,6 +54,8 @@ public sealed class ArchiveCommands
                     parts.AddRange(await window.SplitAsync(folder, cancellationToken));
                 return opened;
             });
+            if (parts.Count == 0 && !_job.IsRepeatable(parsed))
+                await _job.Error.WriteLineAsync("found nothing to restore in this folder; check --from");
             int exit = print(parsed, TableOf(parts));
             return archive.Windows.Select(each => each.Damage ?? each.Loss).Append(archive.Contents.NewestLoss)
                 .LastOrDefault(each => each is not null) is { } damage ? throw damage : exit;
@@ -113,7 +115,7 @@ public sealed class ArchiveCommands
         if (data.HoldsMember)
         {
             return RestoreOrigin.FindResult(_disk, options.DataDirectory)
-                ?? $"{options.DataDirectory} already exists: nothing to restore";
+                ?? $"{options.DataDirectory} holds a member: nothing to restore";
         }
 
         IDisk owned = OwnerKeepingDisk.For(_disk, options.DataDirectory);

@@ -55,6 +55,8 @@ internal sealed class CatalogCommands(JobCommand job, IBackupFormats? formats)
             bool isPaged = parsed.GetValue(job.MessageFile) is not null;
             IReadOnlyList<CatalogEntry> entries = await new SnapshotCatalog(store, folder).ListAsync(
                 parsed.GetValue(after) ?? "", isPaged ? PageEntriesMax + 1 : int.MaxValue, cancellationToken);
+            if (entries.Count == 0 && !isPaged)
+                await job.Error.WriteLineAsync($"found no snapshots in {store.UrlOf(folder)}");
             return isPaged
                 ? await job.ReportAsync(parsed, PageOf(entries))
                 : print(parsed, TableOf(store, folder, entries));

@@ -42,11 +42,8 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
             {
                 return await run(parsed, cancellationToken);
             }
-            catch (Exception fault) when (fault is
-                CommandFailedException or IOException or UnauthorizedAccessException or OperationCanceledException
-                or CorruptDataException or BootstrapException)
+            catch (Exception fault) when (Explain(fault, cancellationToken) is { } text)
             {
-                string text = fault is OperationCanceledException ? "the command was interrupted" : fault.Message;
                 await error.WriteLineAsync($"Error: {text}");
                 WriteMessage(parsed, SnapshotJson.Of(new SnapshotError(text)));
                 return ExitError;
@@ -61,6 +58,16 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
         WriteMessage(parsed, answer);
         return ExitOk;
     }
+
+    // Null for a bug, which is reported with its stack trace.
+    private static string? Explain(Exception fault, CancellationToken cancellationToken) => fault switch
+    {
+        CommandFailedException or IOException or UnauthorizedAccessException or CorruptDataException
+            or BootstrapException => fault.Message,
+        _ when fault is OperationCanceledException || cancellationToken.IsCancellationRequested =>
+            "the command was interrupted",
+        _ => null,
+    };
 
     private void WriteMessage(ParseResult parsed, string message)
     {

@@ -58,6 +58,9 @@ public sealed class NodeCommands
         _error = error;
     }
 
+    /// <summary>The name by which errors refer to the program.</summary>
+    public string ProgramName { get; init; } = InvokedName.Etcdutl;
+
     /// <summary>Set only in kv-backup.</summary>
     public IBackupFormats? BackupFormats { get; init; }
 
@@ -100,8 +103,7 @@ public sealed class NodeCommands
         }
 
         IEnumerable<string> words = arguments is ["help", ..] ? [.. arguments.Skip(1), "--help"] : arguments;
-        string program = words.FirstOrDefault() == "archive" ? InvokedName.Own : InvokedName.Etcdutl;
-        ParseResult? parsed = GoCommandLine.Parse(root, program, words, _error);
+        ParseResult? parsed = GoCommandLine.Parse(root, ProgramName, words, _error);
         var configuration = new InvocationConfiguration
         {
             Output = _output,
@@ -288,7 +290,10 @@ public sealed class NodeCommands
         {
             var check = new DirectoryCheck(_disk, parsed.GetRequiredValue(directory), parsed.GetValue(wal));
             int exit = Answer(parsed, check.Run);
-            return exit == ExitOk && check.FoundDamage ? ExitError : exit;
+            if (exit != ExitOk || !check.FoundDamage)
+                return exit;
+            _error.WriteLine("A member of three or more voters repairs most damage at its next start. Try that first.");
+            return ExitError;
         });
         return command;
     }

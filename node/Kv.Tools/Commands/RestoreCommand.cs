@@ -109,7 +109,7 @@ internal sealed class RestoreCommand
             },
             cancellationToken);
         _error.WriteLine(restored is null
-            ? $"{options.DataDirectory} already exists: nothing to restore"
+            ? $"{options.DataDirectory} holds a member: nothing to restore"
             : $"restored {restored} into {options.DataDirectory}");
     }
 

@@ -65,7 +65,10 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
             using IObjectStore store = Open(parsed, _to, _store, out SnapshotStorage storage);
             if (!job.IsRepeatable(parsed))
                 await RequireFreeAsync(storage, options.OwnerUid, cancellationToken);
-            return ResultOf(await new SnapshotTaker(storage, options).RunAsync(cancellationToken));
+            TakenSnapshot taken = await new SnapshotTaker(storage, options).RunAsync(cancellationToken);
+            if (taken.Endpoint is null)
+                await job.Error.WriteLineAsync($"{taken.Location} is from an earlier attempt; nothing new was stored");
+            return ResultOf(taken);
         });
     }
 
@@ -94,11 +97,16 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
         return job.Define(_store.AddTo(command), async (parsed, cancellationToken) =>
         {
             using IObjectStore store = Open(parsed, at, _store, out SnapshotStorage storage);
+            if (!job.IsRepeatable(parsed) && await storage.FindAsync(cancellationToken) is null)
+                await job.Error.WriteLineAsync($"there is no snapshot at {storage.Location}");
             try
             {
-                return await storage.DeleteAsync(ReadOwner(parsed), cancellationToken)
-                    ? "{}"
-                    : SnapshotJson.Of(new SnapshotKept($"{storage.Location} is not known to belong to this owner"));
+                if (await storage.DeleteAsync(ReadOwner(parsed), cancellationToken))
+                    return "{}";
+                string reason = $"{storage.Location} is not known to belong to this owner";
+                return job.IsRepeatable(parsed)
+                    ? SnapshotJson.Of(new SnapshotKept(reason))
+                    : throw new CommandFailedException($"{reason}, so it was not deleted; check --owner");
             }
             catch (ObjectLockedException locked) when (Environment.GetEnvironmentVariable(LockIsResult) == "true")
             {

@@ -114,7 +114,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
             // A pod runs this at every start, and its member must not depend on the standby's files.
             var data = new DataDirectory(disk, options.DataDirectory);
             if (data.HoldsMember && member.HasMarkerFlag(parsed))
-                return $"{options.DataDirectory} already exists: nothing to promote";
+                return $"{options.DataDirectory} holds a member: nothing to promote";
             data.RequireNoMember();
 
             IDisk owned = OwnerKeepingDisk.For(disk, options.DataDirectory);

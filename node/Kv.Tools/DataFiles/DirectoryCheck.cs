@@ -99,8 +99,8 @@ internal sealed class DirectoryCheck(IDisk disk, string dataDirectory, string? w
         {
             AddDamage(_files.Log,
                 $"the WAL ends at entry {summary.LastIndex}, but the database file contains entries up to {applied}: "
-                + "the end of the WAL is lost. Restore from a snapshot, or create a new data directory from the "
-                + $"database file with kv-node snapshot restore --skip-hash-check {PagePath}");
+                + "the end of the WAL is lost. Only if the member has no peers, restore from a snapshot, or create a "
+                + $"new data directory with kv-node snapshot restore --skip-hash-check {PagePath}");
         }
 
         if (applied + 1 < summary.FirstIndex)

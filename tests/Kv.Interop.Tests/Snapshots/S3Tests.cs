@@ -211,8 +211,9 @@ public sealed class S3Tests(ITestOutputHelper output)
         $"--s3-endpoint={url}",
     ]);
 
-    private static Task<ProgramRun> DeleteAsync(string url, string owner = "mine") =>
-        RunAsync(["snapshot", "delete", $"--at={Url}", $"--owner={owner}", $"--s3-endpoint={url}"]);
+    // As in a Job, keeping another owner's file is a result.
+    private static Task<ProgramRun> DeleteAsync(string url, string owner = "mine") => RunAsync(
+        ["snapshot", "delete", $"--at={Url}", $"--owner={owner}", $"--s3-endpoint={url}", "--message-file=/dev/null"]);
 
     private static Task<ProgramRun> RunAsync(string[] arguments, string id = S3rver.Id) =>
         ProgramRun.StartAsync(NodeProgram.Ours.File, arguments, environment: Environment(id));

@@ -82,7 +82,7 @@ public sealed class DirectoryCheckTests
         using TempDirectory directory = Fixture.Unpack(name);
         string data = Directory.GetDirectories(directory.Path, "*.etcd").Single();
         (int exit, string output, string error) = NodeCommandsTests.Run("check", "--data-dir", data, "-w", "json");
-        Assert.Equal("", error);
+        Assert.Matches(exit == 0 ? "^$" : "^A member of three or more voters repairs .* first.$", error);
         return (exit, [.. JsonDocument.Parse(output).RootElement.EnumerateArray()]);
     }
 }

@@ -51,8 +51,20 @@ public sealed class StagedRestoreTests
 
         (int exit, _, string error) = Restore(directory[Older], data);
 
-        Assert.Equal((0, $"{data} already exists: nothing to restore\n"), (exit, error));
+        Assert.Equal((0, $"{data} holds a member: nothing to restore\n"), (exit, error));
         Assert.Equal(before, File.ReadAllBytes(Path.Combine(data, "member/snap/db")));
+    }
+
+    [Fact]
+    public void The_empty_folders_of_a_failed_start_do_not_pass_for_a_member()
+    {
+        using TempDirectory directory = Fixture.Decompress(Older);
+        Directory.CreateDirectory(directory["data/member/snap"]);
+
+        (int exit, _, string error) = Restore(directory[Older], directory["data"]);
+
+        Assert.Equal(1, exit);
+        Assert.Contains("member is a folder without any data. Delete it first", error, StringComparison.Ordinal);
     }
 
     [Fact]

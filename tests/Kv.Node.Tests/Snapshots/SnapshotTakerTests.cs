@@ -59,7 +59,7 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
         Assert.Equal(1, exit);
         Assert.Contains("belongs to me", error, StringComparison.Ordinal);
 
-        Delete("somebody-else"); // another owner deletes nothing
+        Delete("somebody-else", expectedExit: 1);
         Assert.Equal(_member.File, File.ReadAllBytes(Target));
     }
 
@@ -379,6 +379,6 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
             .RunAsync(TestContext.Current.CancellationToken);
     }
 
-    private void Delete(string owner) => Assert.Equal(0, NodeCommandsTests.Run(
+    private void Delete(string owner, int expectedExit = 0) => Assert.Equal(expectedExit, NodeCommandsTests.Run(
         "snapshot", "delete", "--at", $"file://{Target}", "--owner", owner).Exit);
 }

@@ -28,8 +28,9 @@ public sealed class DataDirectory(IDisk disk, string path)
 
     public string OriginFile => Path.Combine(Root, RestoreOrigin.FileName);
 
-    /// <summary>A member counts even if it has lost files, because the rest may be all that is left.</summary>
-    public bool HoldsMember => disk.DirectoryExists(Files.Member);
+    /// <summary>A member counts even if it has lost files, because the rest may be all that is left. Folders
+    /// without any file do not count, because a server would start empty in them.</summary>
+    public bool HoldsMember => disk.DirectoryExists(Files.Member) && HasFiles(Files.Member);
 
     public bool HasPlaceholder
     {
@@ -52,6 +53,9 @@ public sealed class DataDirectory(IDisk disk, string path)
                 $"it holds a member, which was left as it is. Start that member, or move {Files.Member} away if "
                 + "its data is out of date");
         }
+
+        if (disk.DirectoryExists(Files.Member))
+            throw NotEmpty("data-dir", Root, $"{Files.Member} is a folder without any data. Delete it first");
     }
 
     /// <param name="expected">Paths that may exist, besides what an earlier restore has left.</param>
@@ -87,4 +91,9 @@ public sealed class DataDirectory(IDisk disk, string path)
         file.Dispose();
         throw new CommandFailedException($"another process is restoring into {Root}; wait for it, or stop it");
     }
+
+    private bool HasFiles(string folder) => disk.List(folder)
+        .Where(name => name != LogCreation.LostAndFound)
+        .Select(name => Path.Combine(folder, name))
+        .Any(entry => !disk.DirectoryExists(entry) || HasFiles(entry));
 }

@@ -69,9 +69,9 @@ internal sealed class MemberWriter(IDisk disk, RestoreOptions options, MemberSta
         if (!_members.Any(member => IsIn("members"u8, member) || IsIn("members_removed"u8, member)))
             return;
         warnings.WriteLine(
-            "Warning: this restore repeats the IDs of the old cluster. If an old member returns with its data, it can "
-            + "undo the restore and all later writes. Restore every member with a new --initial-cluster-token, or "
-            + "make sure that no old member starts again.");
+            "Warning: this restore repeats the IDs of the old cluster. An old member that returns with its data, or "
+            + "an old log in --wal-dir, can undo the restore and all later writes. Restore every member with a new "
+            + "--initial-cluster-token, or make sure that neither is used again.");
 
         bool IsIn(ReadOnlySpan<byte> name, ClusterMember member) =>
             read.TryOpenBucket(name, out Bucket bucket) && bucket.TryGet(KeyOf(member), out _);

@@ -58,9 +58,12 @@ public record ClusterAccess
             (null, null) => null,
             _ => throw new CommandFailedException("--cert and --key must be used together"),
         };
+        string? authorities = CaFile is null ? null : UserFile.ReadText(CaFile);
+        if (authorities?.Contains("BEGIN CERTIFICATE", StringComparison.Ordinal) == false)
+            throw new CommandFailedException($"--cacert: {CaFile} holds no certificate in PEM format");
         try
         {
-            return ChannelTls.CreateOptions(CaFile is { } file ? UserFile.ReadText(file) : null, own);
+            return ChannelTls.CreateOptions(authorities, own);
         }
         catch (Exception fault) when (fault is ArgumentException or CryptographicException)
         {

@@ -71,6 +71,7 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
     {
         _ when Logins.IsDenied(fault) => UserLogin.Denial(endpoint, fault, "the archive").Message,
         StatusCode.Unimplemented => $"{endpoint} is etcd, or a kv-node release that cannot be archived",
+        _ when ExplainStart(fault) is { } cause => $"{endpoint}: {cause}",
         _ => $"{endpoint}: {fault.Status.Detail} ({fault.StatusCode})",
     };
 
@@ -100,4 +101,8 @@ public sealed class MemberSession(Uri endpoint, ClusterAccess access) : IDisposa
             return await call(Options());
         }
     }
+
+    // A call that breaks later has another exception, and its connection was accepted.
+    private string? ExplainStart(RpcException fault) =>
+        fault.Status.DebugException is HttpRequestException ? access.ExplainConnection(fault, endpoint) : null;
 }

@@ -40,6 +40,9 @@ internal sealed class SnapshotSourceSelector : IDisposable
                     member.Dispose();
                 if (timeouts.Count == 0 || !answers.Any(each => each.HasTimedOut))
                     throw;
+                IEnumerable<Uri> silent = options.Endpoints.Where((_, index) => answers[index].HasTimedOut);
+                await options.Log.WriteLineAsync(
+                    $"waiting for a response from {string.Join(',', silent)}; a member without a quorum gives none");
             }
         }
     }
