@@ -32,9 +32,12 @@ public static partial class BackupProgram
                 + "MemoryDenyWriteExecute from the systemd unit, or noexec from the mount");
         }
 
-        // The runtime makes this call for each thread. If that kills it, only this line in the journal says why.
+        // The runtime makes these calls for its threads. If that kills it, only this line in the journal says why.
         if (Environment.GetEnvironmentVariable("INVOCATION_ID") is not null && UnitLimits.MayKillForCalls())
-            Console.Error.WriteLine($"if {Name} ends with SIGSYS, add SystemCallFilter=sched_setaffinity to the unit");
+        {
+            Console.Error.WriteLine(
+                $"if {Name} ends with SIGSYS, add SystemCallFilter=sched_setaffinity sched_setscheduler to the unit");
+        }
 
         nint[] words = [.. arguments.Prepend(path).Select(RawText.ToNative), 0];
         _ = Execute(path, in words[0]);

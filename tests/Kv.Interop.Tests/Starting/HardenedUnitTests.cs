@@ -46,16 +46,16 @@ public sealed class HardenedUnitTests : IDisposable
     }
 
     [Fact]
-    public async Task A_backup_that_may_be_killed_names_the_call_that_it_needs()
+    public async Task A_backup_that_may_be_killed_names_the_calls_that_it_needs()
     {
         await using NodeProcess node = await NodeProcess.StartAsync(NodeProgram.Ours, new NodeSettings(_folder["m1"]));
-        string[] advised =
-            [.. WithoutResources.Select(word => word.Replace("'sched_setaffinity', ", "", StringComparison.Ordinal))];
+        const string Needed = "'sched_setaffinity', 'sched_setscheduler', ";
+        string[] advised = [.. WithoutResources.Select(word => word.Replace(Needed, "", StringComparison.Ordinal))];
 
         ProgramRun killed = await RunAsync(WithoutResources, [.. TakeSnapshot(node), "--compress"]);
         ProgramRun backup = await RunAsync(advised, [.. TakeSnapshot(node), "--compress"]);
 
-        Assert.Contains("add SystemCallFilter=sched_setaffinity to the unit", killed.Errors);
+        Assert.Contains("add SystemCallFilter=sched_setaffinity sched_setscheduler to the unit", killed.Errors);
         Assert.Contains("\"verified\":true", backup.MustSucceed().Output);
     }
 
