@@ -33,6 +33,13 @@ public sealed class RepairLeftovers(IDisk disk, MemberFiles files, Func<string, 
         foreach (string path in ListDeletable())
         {
             long free = freeBytesAt(path == files.DamagedPageFile ? files.Snapshots : files.Log);
+            if (free < UrgentBytes && databaseBytes is null && path != files.DamagedPageFile)
+            {
+                // The name stays until the log is open, because it explains why etcd has left the segment short.
+                disk.Open(path, FileAccessMode.Create).Dispose();
+                continue;
+            }
+
             if (free < UrgentBytes)
                 disk.DeleteFile(path);
             else if (databaseBytes is { } bytes && free < bytes + SpareBytes && !new MemberMarks(disk, files).IsCopy)
