@@ -57,12 +57,6 @@ public sealed class RequestChecksTests
         { "put at the end of a deleted range", Some.Txn(["-a b", "+b"]), KvError.None },
         { "two deletions", Some.Txn(["-a c", "-b d"]), KvError.None },
         { "a deletion without end is not seen", Some.Txn(["-a \0", "+b"]), KvError.None },
-        { "a kept value after a deletion without end", Some.Txn(["-a \0", "va"]), KvError.DuplicateKey },
-        { "a kept lease after the lower of two", Some.Txn(["-a \0", "-c \0", "lb"]), KvError.DuplicateKey },
-        { "a kept value before such a deletion", Some.Txn(["va", "-a \0"]), KvError.None },
-        { "a kept value below such a deletion", Some.Txn(["-b \0", "va"]), KvError.None },
-        { "a kept value after a nested one", Some.Txn(["(-c \0|-a \0)", "(|vb)"]), KvError.DuplicateKey },
-        { "a kept value in the other branch", Some.Txn(["(-a \0|vb)"]), KvError.None },
         { "a deletion of nothing is none", Some.Txn(["-c a", "+b"]), KvError.None },
         { "nested puts repeat", Some.Txn(["+a", "(+a|)"]), KvError.DuplicateKey },
         { "siblings repeat", Some.Txn(["(+a|)", "(+a|)"]), KvError.DuplicateKey },
@@ -75,8 +69,19 @@ public sealed class RequestChecksTests
         { "a nested deletion before a sibling's put", Some.Txn(["(-a|)", "(+a|)"]), KvError.DuplicateKey },
     };
 
+    public static TheoryData<string, IMessage, KvError> PutsThatKeep => new()
+    {
+        { "a kept value after a deletion without end", Some.Txn(["-a \0", "va"]), KvError.DuplicateKey },
+        { "a kept lease after the lower of two", Some.Txn(["-a \0", "-c \0", "lb"]), KvError.DuplicateKey },
+        { "a kept value before such a deletion", Some.Txn(["va", "-a \0"]), KvError.None },
+        { "a kept value below such a deletion", Some.Txn(["-b \0", "va"]), KvError.None },
+        { "a kept value after a nested one", Some.Txn(["(-c \0|-a \0)", "(|vb)"]), KvError.DuplicateKey },
+        { "a kept value in the other branch", Some.Txn(["(-a \0|vb)"]), KvError.None },
+    };
+
     [Theory]
     [MemberData(nameof(Requests))]
+    [MemberData(nameof(PutsThatKeep))]
     public void Each_validation_rule_returns_the_expected_result(string rule, IMessage request, KvError expected)
     {
         byte[] bytes = request.ToByteArray();
