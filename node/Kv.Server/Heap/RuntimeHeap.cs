@@ -1,10 +1,10 @@
 using System.Runtime;
-using System.Runtime.InteropServices;
+using Kv.Primitives;
 
 namespace Kv.Server.Heap;
 
 /// <summary>The heap of this process.</summary>
-internal sealed partial class RuntimeHeap : IHeap
+internal sealed class RuntimeHeap : IHeap
 {
     public long LimitBytes => HeapLimit.Bytes;
 
@@ -39,10 +39,7 @@ internal sealed partial class RuntimeHeap : IHeap
 
     public void CollectInBackground() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
 
-    public void Trim() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+    public void Trim() => FreeMemory.ReturnManaged();
 
-    public void TrimNative() => _ = MallocTrim(keptBytes: 0);
-
-    [LibraryImport("libc", EntryPoint = "malloc_trim")]
-    private static partial int MallocTrim(nuint keptBytes);
+    public void TrimNative() => FreeMemory.ReturnNative();
 }

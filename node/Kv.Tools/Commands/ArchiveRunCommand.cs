@@ -106,7 +106,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
     // The runtime would let segments, closed connections and the buffers of past bases pile up for an hour. The heap is
     // small, and no client notices a pause.
     private static ITimer CollectGarbageEachMinute() => TimeProvider.System.CreateTimer(
-        static _ => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true),
+        static _ => FreeMemory.ReturnAll(),
         state: null,
         TimeSpan.FromMinutes(1),
         TimeSpan.FromMinutes(1));

@@ -75,7 +75,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
     {
         if (GC.GetTotalMemory(forceFullCollection: false) - _liveBytes < Math.Max(GarbageBytesMin, _liveBytes / 8))
             return;
-        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        FreeMemory.ReturnAll();
         _liveBytes = GC.GetTotalMemory(forceFullCollection: false);
     }
 
