@@ -42,7 +42,7 @@ public sealed class StoreHashTests
 
         harness.Settle();
         harness.Restart();
-        for (long revision = model.Compacted; revision <= model.Current; revision++)
+        for (long revision = Math.Max(0, model.Compacted); revision <= model.Current; revision++)
             Check(harness, model, revision, cached: []);
     }
 
