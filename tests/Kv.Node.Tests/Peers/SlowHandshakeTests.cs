@@ -24,7 +24,13 @@ public sealed class SlowHandshakeTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _listener.Start();
-        _node = await PeerNode.StartAsync(1, options => options with { Time = _time, Tls = BeginHandshake });
+        _node = await PeerNode.StartAsync(1, options => options with
+        {
+            Time = _time,
+            Tls = BeginHandshake,
+            DialTimeout = PeerNode.WaitTimeout,
+            ReadTimeout = PeerNode.WaitTimeout,
+        });
         _node.Transport.AddPeer(Other, [$"https://{_listener.LocalEndpoint}"]);
     }
 
@@ -41,7 +47,8 @@ public sealed class SlowHandshakeTests : IAsyncLifetime
     {
         SslStream[] streams = [(await AcceptAsync()).Connection, (await AcceptAsync()).Connection];
 
-        _time.Advance(TimeSpan.FromSeconds(20));
+        TimeSpan limitWithoutTls = 2 * PeerNode.WaitTimeout;
+        _time.Advance(limitWithoutTls + TimeSpan.FromSeconds(15));
         foreach (SslStream stream in streams)
             await stream.WriteAsync(Encoding.ASCII.GetBytes(RawPeer.StreamHead), TestContext.Current.CancellationToken);
 
