@@ -93,7 +93,7 @@ internal static class PeerConnector
     }
 
     // If the peer refuses, the socket's awaitable method formats a stack trace. The first one makes the native program
-    // sort the names of all its methods, which is a tenth of a start's CPU time.
+    // sort the names of all its methods, which is about 4% of a start's CPU time.
     private static async Task ConnectSocketAsync(Socket socket, EndPoint address, CancellationToken cancellationToken)
     {
         var ended = new TaskCompletionSource();
