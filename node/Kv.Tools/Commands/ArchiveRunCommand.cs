@@ -46,7 +46,7 @@ internal sealed class ArchiveRunCommand(JobCommand job, IBackupFormats? formats,
 
     public Command Build()
     {
-        var command = new Command("run", "Archives the log of a running cluster until it is stopped")
+        var command = new ServiceCommand("run", "Archives the log of a running cluster until it is stopped")
         {
             _to, _interval, _keep, _bases, _held, _owner, _listen, _failing, _scratch, _encoding.Compress,
             _encoding.Recipients,

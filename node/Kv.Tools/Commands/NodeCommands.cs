@@ -110,6 +110,8 @@ public sealed class NodeCommands
             Error = _error,
             EnableDefaultExceptionHandler = false,
         };
+        if (parsed?.CommandResult.Command is ServiceCommand)
+            configuration.ProcessTerminationTimeout = ServiceCommand.StopLimit;
         try
         {
             return parsed?.Invoke(configuration) ?? ExitError;

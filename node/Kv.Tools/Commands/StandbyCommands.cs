@@ -23,7 +23,7 @@ internal sealed class StandbyCommands(JobCommand job, IDisk disk, ArchiveSource 
         {
             Description = "the timeline to begin with; a later one than the standby has replaces its data",
         };
-        var command = new Command("follow", "Keeps a standby up to date from an archive until it is stopped")
+        var command = new ServiceCommand("follow", "Keeps a standby up to date from an archive until it is stopped")
         {
             data, timeline, listen, source.Encoding.Identity,
         };

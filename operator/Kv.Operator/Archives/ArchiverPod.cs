@@ -25,7 +25,7 @@ public static class ArchiverPod
         V1PodTemplateSpec template = FolderOf(layout).Job("", Arguments(layout)).Spec.Template;
         SnapshotJob.AddLogin(template.Spec!, layout);
         template.Spec!.RestartPolicy = "Always";
-        template.Spec.TerminationGracePeriodSeconds = 5;
+        template.Spec.TerminationGracePeriodSeconds = 15; // for the last write
         V1Container container = template.Spec.Containers![0];
         container.Name = Container;
         container.Resources = spec.Resources ?? DefaultResources(layout);

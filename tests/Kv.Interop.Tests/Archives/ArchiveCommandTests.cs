@@ -49,7 +49,7 @@ public sealed class ArchiveCommandTests : IDisposable
         _variables["AGE_IDENTITY"] = await File.ReadAllTextAsync(_folder["key"]);
         Assert.Equal(5, Json(await RunAsync("verify", endpoints)).GetProperty("revision").GetInt64());
         Assert.Contains("kv_archive_failing 0\n", await second.GetAsync("/metrics"), StringComparison.Ordinal);
-        Assert.Equal(0, await second.StopAsync());
+        await second.MustStopCleanlyAsync();
         Assert.Equal(1, Json(await RunAsync("list", "-w", "json")).GetArrayLength());
         JsonElement dry = Json(await RunAsync("restore", "--dry-run", $"--to-time={time}"));
         Assert.Equal(then.Hash, dry.GetProperty("hash").GetUInt32());

@@ -5,19 +5,17 @@ using Microsoft.AspNetCore.Http;
 
 namespace Kv.Interop.Tests.Archives;
 
-/// <summary>Stops an archiver during an upload. The tests run alone, because its last write has a short timeout.
-/// </summary>
-[Collection(MeasuredCollection.Name)]
+/// <summary>Stops an archiver during an upload.</summary>
 public sealed class ArchiverStopTests(MinioServer server) : IClassFixture<MinioServer>
 {
     private readonly string _url = server.UrlOf(server.NewFolder());
 
     [Fact]
-    public async Task The_aborted_upload_is_repeated()
+    public async Task The_aborted_upload_is_repeated_even_if_the_bucket_is_slow()
     {
         await using BackupTool tool = await BackupTool.StartAsync(server);
 
-        (int code, string output) = await StopWhileUploadingRevision3Async(tool, keepsHanging: false);
+        (int code, string output) = await StopWhileUploadingRevision3Async(tool, TimeSpan.FromSeconds(3));
 
         Assert.True(code == 0, output);
         Assert.Equal(3, await RestoreAsync(tool));
@@ -28,7 +26,7 @@ public sealed class ArchiverStopTests(MinioServer server) : IClassFixture<MinioS
     {
         await using BackupTool tool = await BackupTool.StartAsync(server);
 
-        (int code, string output) = await StopWhileUploadingRevision3Async(tool, keepsHanging: true);
+        (int code, string output) = await StopWhileUploadingRevision3Async(tool, Timeout.InfiniteTimeSpan);
 
         Assert.True(code == 1, output);
         Assert.Contains($"{_url} may lack the writes after revision 2", output, StringComparison.Ordinal);
@@ -45,11 +43,11 @@ public sealed class ArchiverStopTests(MinioServer server) : IClassFixture<MinioS
         await using StoreProxy proxy = await StoreProxy.StartAsync(server.Address, seed: 1);
         await using ArchiverProcess archiver = Start(tool, proxy.Url, "--base-interval=1s");
         await archiver.UntilAsync(revision: 10);
-        Task held = HoldAsync(proxy, request => request.Query.ContainsKey("uploadId"), keepsHanging: true);
+        Task held = HoldAsync(proxy, request => request.Query.ContainsKey("uploadId"), Timeout.InfiniteTimeSpan);
         await tool.PutAsync("last", [1]);
         await held;
 
-        Assert.Equal(0, await archiver.StopAsync());
+        await archiver.MustStopCleanlyAsync();
     }
 
     [Fact]
@@ -60,17 +58,19 @@ public sealed class ArchiverStopTests(MinioServer server) : IClassFixture<MinioS
         await using ArchiverProcess archiver = Start(tool, proxy.Url);
         await archiver.UntilAsync(revision: 2);
         await archiver.UntilAsync(await tool.PutAsync("last", [1]));
-        await HoldAsync(proxy, request => request.Method == "PUT", keepsHanging: true);
+        await HoldAsync(proxy, request => request.Method == "PUT", Timeout.InfiniteTimeSpan);
 
-        Assert.Equal(0, await archiver.StopAsync());
+        await archiver.MustStopCleanlyAsync();
     }
 
     /// <summary>Leaves the next matching request unanswered, and completes when it arrives.</summary>
-    private static Task HoldAsync(StoreProxy proxy, Predicate<HttpRequest> matches, bool keepsHanging)
+    /// <param name="laterDelay">How long each later matching request takes.</param>
+    private static Task HoldAsync(StoreProxy proxy, Predicate<HttpRequest> matches, TimeSpan laterDelay)
     {
         var held = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        proxy.OnRequest = request => matches(request) && (held.TrySetResult() || keepsHanging)
-            ? new TaskCompletionSource().Task.WaitAsync(request.HttpContext.RequestAborted)
+        proxy.OnRequest = request => matches(request)
+            ? Task.Delay(
+                held.TrySetResult() ? Timeout.InfiniteTimeSpan : laterDelay, request.HttpContext.RequestAborted)
             : Task.CompletedTask;
         return held.Task.WaitAsync(TimeSpan.FromMinutes(1));
     }
@@ -78,13 +78,14 @@ public sealed class ArchiverStopTests(MinioServer server) : IClassFixture<MinioS
     private ArchiverProcess Start(BackupTool tool, string? service, params string[] flags) => new(
         [$"--endpoints={tool.Endpoint}", $"--to={_url}", .. server.Flags(service: service), .. flags], tool.Variables);
 
-    private async Task<(int Code, string Output)> StopWhileUploadingRevision3Async(BackupTool tool, bool keepsHanging)
+    private async Task<(int Code, string Output)> StopWhileUploadingRevision3Async(
+        BackupTool tool, TimeSpan repeatDelay)
     {
         await using StoreProxy proxy = await StoreProxy.StartAsync(server.Address, seed: 1);
         await using ArchiverProcess archiver = Start(tool, proxy.Url);
         await archiver.UntilAsync(revision: 2);
         byte[] value = StoreContent.Random(100_000);
-        Task held = HoldAsync(proxy, request => request.ContentLength > value.Length, keepsHanging);
+        Task held = HoldAsync(proxy, request => request.ContentLength > value.Length, repeatDelay);
         Assert.Equal(3, await tool.PutAsync("last", value));
         await held;
         return (await archiver.StopAsync(), archiver.Output);

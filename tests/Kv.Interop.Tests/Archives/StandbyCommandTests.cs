@@ -45,7 +45,7 @@ public sealed class StandbyCommandTests : IDisposable
         Assert.Contains("sealed", unrenewed.Message, Ordinal);
         await standby.UntilAsync(status => status["seal"] is not null);
         Assert.Contains("kv_standby_revision 3\n", await standby.GetAsync("/metrics"), Ordinal);
-        Assert.Equal(0, await standby.StopAsync());
+        await standby.MustStopCleanlyAsync();
         await using (NodeProcess early = await NodeProcess.StartToFailAsync(NodeProgram.Ours, next))
             Assert.Contains("archive promote", early.Output, Ordinal);
 

@@ -14,12 +14,16 @@ internal sealed class ArchiverProcess : IAsyncDisposable
     private readonly ProcessOutput _output;
 
     /// <param name="follows">Runs a standby instead.</param>
+    /// <param name="program">By default, this release.</param>
     public ArchiverProcess(
-        IEnumerable<string> flags, IReadOnlyDictionary<string, string>? variables = null, bool follows = false)
+        IEnumerable<string> flags,
+        IReadOnlyDictionary<string, string>? variables = null,
+        bool follows = false,
+        NodeProgram? program = null)
     {
         string[] command = follows ? ["follow"] : ["run", "--interval=1s"];
         var start = new ProcessStartInfo(
-            NodeProgram.Ours.File,
+            (program ?? NodeProgram.Ours).File,
             ["archive", .. command, $"--listen={_http.BaseAddress!.Authority}", .. flags])
         {
             RedirectStandardOutput = true,
@@ -65,6 +69,12 @@ internal sealed class ArchiverProcess : IAsyncDisposable
         await ProgramRun.StartAsync("/bin/kill", [$"{_process.Id}"]);
         await _process.WaitForExitAsync().WaitAsync(WaitMax);
         return _process.ExitCode;
+    }
+
+    public async Task MustStopCleanlyAsync()
+    {
+        int code = await StopAsync();
+        Assert.True(code == 0, $"The exit code is {code}.\n{Output}");
     }
 
     public async ValueTask DisposeAsync()

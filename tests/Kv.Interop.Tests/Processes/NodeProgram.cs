@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Kv.Interop.Tests.Processes;
 
 /// <summary>The executable of a <see cref="NodeProcess"/>: etcd or kv-node. Both accept etcd's flags, so tests can use
@@ -17,6 +19,15 @@ public sealed record NodeProgram(string Name, string File)
     public static NodeProgram Etcd3516 => Of(EtcdRelease.V3516);
 
     public bool IsOurs => this == Ours;
+
+    /// <summary>The kv-node of a release in <c>tests/releases.txt</c>. The test runner builds it beforehand for the
+    /// tests in a namespace EarlierReleases.</summary>
+    public static async Task<NodeProgram> OfReleaseAsync(string commit, [CallerFilePath] string test = "")
+    {
+        string script = Path.GetFullPath("../../../tools/get-release.sh", test);
+        ProgramRun found = await ProgramRun.StartAsync("bash", [script, commit]);
+        return new NodeProgram($"kv-node {commit}", Path.Combine(found.MustSucceed().Output.Trim(), "node", "kv-node"));
+    }
 
     public override string ToString() => Name;
 

@@ -6,8 +6,12 @@ namespace Kv.Backup;
 /// the upkeep, listing the timelines, and logging delays.</summary>
 public sealed class ArchiveRunner : IAsyncDisposable
 {
-    // System.CommandLine ends the process two seconds after a signal.
-    private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(1.5);
+    /// <summary>How long a stop waits for entries to be stored. The process has 15 seconds in all.</summary>
+    private static readonly TimeSpan FlushLimit = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a stop waits for work that holds no entries, such as storing the latest time.</summary>
+    private static readonly TimeSpan TidyLimit = TimeSpan.FromSeconds(1.5);
+
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
 
     private readonly string _url;
@@ -70,27 +74,31 @@ public sealed class ArchiveRunner : IAsyncDisposable
         }
 
         // The last write must not wait for the other jobs. Aborting the upload of a base can take minutes.
-        using var limit = new CancellationTokenSource(FlushLimit);
         try
         {
-            await FlushAsync(archiving, limit.Token);
+            await FlushAsync(archiving);
         }
         finally
         {
-            await Task.WhenAll(jobs).WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Task others = Task.WhenAll(jobs);
+            await others.WaitAsync(TidyLimit, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     public ValueTask DisposeAsync() => _archiver.DisposeAsync();
 
-    private async Task FlushAsync(Task archiving, CancellationToken limit)
+    private async Task FlushAsync(Task archiving)
     {
-        await archiving.WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var limit = new CancellationTokenSource(FlushLimit);
+        await archiving.WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool hasNews = _archiver.HasNews;
+        if (!hasNews)
+            limit.CancelAfter(TidyLimit);
         try
         {
             // A write to a hung volume blocks its thread.
-            await Task.Run(() => _archiver.FlushAsync(limit), limit).WaitAsync(limit);
+            await Task.Run(() => _archiver.FlushAsync(limit.Token), limit.Token).WaitAsync(limit.Token);
         }
         catch (Exception fault) when (IsExpected(fault) || fault is OperationCanceledException)
         {

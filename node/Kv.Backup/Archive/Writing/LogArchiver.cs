@@ -99,6 +99,9 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         if (!HasNews && (_timeline is null || _segment.IsEmpty))
             return;
         (string id, ulong wanted) = (_progress!.Timeline.Id, _segment.Collected.Last);
+
+        // No further attempt follows, so this write gets all the time that the caller allows.
+        _storeLimit = StoreLimitMax;
         do
         {
             cancellationToken.ThrowIfCancellationRequested();
