@@ -37,7 +37,8 @@ watchNamespaces: []
 crds:
   # -- Install and upgrade the KvCluster and KvSnapshot CRDs with the release.
   enabled: true
-  # -- Keep the CRDs when the release is uninstalled. Deleting the CRDs deletes every KvCluster.
+  # -- Keep the CRDs and the policies of deletionProtection when the release is uninstalled. Deleting the CRDs
+  # deletes every KvCluster.
   keep: true
   # -- Annotations added to the CRDs.
   annotations: {}

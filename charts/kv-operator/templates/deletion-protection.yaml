@@ -3,11 +3,13 @@
 {{- $isWanted := ne (toString .Values.deletionProtection) "false" }}
 {{- if and $isWanted $isClusterWide (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
 {{- $name := printf "%s-%s" (include "kv-operator.namespace" .) (include "kv-operator.fullname" .) }}
+{{- /* The policies stay as long as the CRDs, because the clusters outlive the operator. */}}
+{{- $annotations := ternary (dict "helm.sh/resource-policy" "keep") (dict) .Values.crds.keep }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: {{ $name }}-clusters
-  {{- include "kv-operator.labelsAndAnnotations" (dict "root" .) | nindent 2 }}
+  {{- include "kv-operator.labelsAndAnnotations" (dict "root" . "annotations" $annotations) | nindent 2 }}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -30,7 +32,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: {{ $name }}-clusters
-  {{- include "kv-operator.labelsAndAnnotations" (dict "root" .) | nindent 2 }}
+  {{- include "kv-operator.labelsAndAnnotations" (dict "root" . "annotations" $annotations) | nindent 2 }}
 spec:
   policyName: {{ $name }}-clusters
   validationActions: [Deny]
@@ -40,7 +42,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: {{ $name }}-namespaces
-  {{- include "kv-operator.labelsAndAnnotations" (dict "root" .) | nindent 2 }}
+  {{- include "kv-operator.labelsAndAnnotations" (dict "root" . "annotations" $annotations) | nindent 2 }}
 spec:
   # Otherwise no namespace could be deleted while the CRD is missing.
   failurePolicy: Ignore
@@ -60,7 +62,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: {{ $name }}-namespaces
-  {{- include "kv-operator.labelsAndAnnotations" (dict "root" .) | nindent 2 }}
+  {{- include "kv-operator.labelsAndAnnotations" (dict "root" . "annotations" $annotations) | nindent 2 }}
 spec:
   policyName: {{ $name }}-namespaces
   paramRef: { selector: {}, parameterNotFoundAction: Allow }

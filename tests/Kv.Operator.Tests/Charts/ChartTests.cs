@@ -270,6 +270,21 @@ public sealed class ChartTests : IDisposable
     }
 
     [Fact]
+    public async Task Deletion_protection_outlives_the_operator()
+    {
+        static bool IsPolicy(JsonObject each) =>
+            each.Text("kind")?.StartsWith("ValidatingAdmissionPolicy", StringComparison.Ordinal) == true;
+        JsonObject[] policies =
+            [.. (await _helm.RenderAsync(ChartFiles.Operator, "--kube-version", "1.30.0")).Where(IsPolicy)];
+        string uninstalled = await File.ReadAllTextAsync(Path.Combine(ChartFiles.Folder, "uninstall.yaml"));
+
+        Assert.Equal(4, policies.Length);
+        Assert.All(
+            policies, each => Assert.Equal("keep", each.Text("metadata", "annotations", "helm.sh/resource-policy")));
+        Assert.DoesNotContain(YamlReader.Read(uninstalled), IsPolicy);
+    }
+
+    [Fact]
     public async Task Generated_chart_files_are_up_to_date()
     {
         using var folder = new TempDirectory();

@@ -69,6 +69,7 @@ internal static class CommandTable
         ("kubectl delete --ignore-not-found -f charts/uninstall.yaml", Verification.Test(
             "Kv.Operator.Tests/RealNodes/UninstallTests.cs", "Backups_and_volumes_outlive_the_operator_and_its_CRDs")),
         ("kubectl delete crd", Verification.Followed),
+        ("kubectl delete validatingadmissionpolicybinding", Verification.Followed),
         ("kubectl explain", Verification.Run),
         ("kubectl exec", Verification.Test(
             "Kv.Operator.Tests/RealNodes/ReadmeTests.cs",
