@@ -1,21 +1,60 @@
+using System.Text.RegularExpressions;
 using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Objects;
 
 /// <summary>Computes how much of a ResourceQuota a pod uses.</summary>
-internal static class PodQuotaUsage
+internal static partial class PodQuotaUsage
 {
-    /// <summary>Whether a pod needs more of any resource than the pod it replaces.</summary>
-    public static bool IsLarger(V1Pod pod, V1Pod than)
+    /// <summary>Whether a quota has refused a pod only because the pod that it replaces still counts.</summary>
+    public static bool FitsInPlaceOf(V1Pod pod, V1Pod old, KubernetesException refusal)
     {
-        Dictionary<string, decimal> has = SumOf(than);
-        return SumOf(pod).Any(desired => desired.Value > has.GetValueOrDefault(desired.Key));
+        if (!refusal.IsOverQuota)
+            return false;
+        Dictionary<string, decimal> freed = SumOf(old);
+
+        // The operator may not read quotas, but the refusal lists the figures of each exceeded resource.
+        if (Figures().Match(refusal.Status.Message ?? "") is not { Success: true } figures)
+            return SumOf(pod).All(need => need.Value <= freed.GetValueOrDefault(need.Key));
+        Dictionary<string, decimal> used = Parse(figures.Groups["used"].Value);
+        Dictionary<string, decimal> limited = Parse(figures.Groups["limited"].Value);
+        return Parse(figures.Groups["requested"].Value).All(need =>
+            used.GetValueOrDefault(need.Key) - freed.GetValueOrDefault(need.Key) + need.Value <=
+            limited.GetValueOrDefault(need.Key));
     }
 
-    private static Dictionary<string, decimal> SumOf(V1Pod pod) =>
-        (pod.Spec.Containers ?? []).SelectMany(container => NeedsOf(container.Resources))
+    private static Dictionary<string, decimal> Parse(string list)
+    {
+        var amounts = new Dictionary<string, decimal>();
+        foreach (string entry in list.Split(','))
+        {
+            if (entry.Split('=') is [var name, var text] && ExactQuantity.TryParse(text, out decimal amount))
+                amounts[FullNameOf(name)] = amount;
+        }
+
+        return amounts;
+    }
+
+    private static string FullNameOf(string resource) => resource switch
+    {
+        "pods" or "count/pods" => "pods",
+        _ when !resource.Contains('.', StringComparison.Ordinal) => $"requests.{resource}",
+        _ => resource,
+    };
+
+    private static Dictionary<string, decimal> SumOf(V1Pod pod)
+    {
+        IEnumerable<V1Container> sidecars =
+            (pod.Spec.InitContainers ?? []).Where(each => each.RestartPolicy == "Always");
+        Dictionary<string, decimal> sums = (pod.Spec.Containers ?? []).Concat(sidecars)
+            .SelectMany(container => NeedsOf(container.Resources))
             .GroupBy(need => need.Name)
             .ToDictionary(needs => needs.Key, needs => needs.Sum(need => need.Amount.ToDecimal()));
+        sums["pods"] = 1;
+        return sums;
+    }
 
     private static IEnumerable<(string Name, ResourceQuantity Amount)> NeedsOf(V1ResourceRequirements? needs)
     {
@@ -25,8 +64,12 @@ internal static class PodQuotaUsage
         foreach ((string name, ResourceQuantity amount) in needs?.Limits ?? none)
         {
             yield return ($"limits.{name}", amount);
-            if (needs!.Requests?.ContainsKey(name) != true)
+            if (needs?.Requests?.ContainsKey(name) != true)
                 yield return ($"requests.{name}", amount); // the request defaults to the limit
         }
     }
+
+    [GeneratedRegex(
+        @"requested: (?<requested>\S+), used: (?<used>\S+), limited: (?<limited>\S+)", RegexOptions.CultureInvariant)]
+    private static partial Regex Figures();
 }

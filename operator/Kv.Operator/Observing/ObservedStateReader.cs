@@ -31,6 +31,7 @@ public static class ObservedStateReader
                 (problem is PodProblem.InitFailing or PodProblem.ImageMissing || UnreadySidecarOf(pod) is not null ||
                     exit is ExitReason.Environment or ExitReason.DiskFull),
             AwaitsStart = ReadySince(pod) is null && AwaitsStart(NodeOf(pod)),
+            LacksImage = PullError.Of(pod, NodeOf(pod)) is not null,
             StartedAt = NodeOf(pod) is { RestartCount: 0, State.Running.StartedAt: { } at } ? TimeOf(at) : null,
             ReportsBadData = exit is ExitReason.DatabaseDamaged or ExitReason.DataMissing,
             HasDamagedFiles = NodeOf(pod)?.State?.Running is null &&

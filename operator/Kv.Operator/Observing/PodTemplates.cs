@@ -23,7 +23,10 @@ internal static class PodTemplates
     {
         if (desired.Problem is not null || observed.Record.ClusterId == 0)
             return [];
-        var wanted = new PodTemplate(desired.Template, MemberSettings.TemplateOf(layout));
+        var wanted = new PodTemplate(desired.Template, MemberSettings.TemplateOf(layout))
+        {
+            QuotaBytes = desired.QuotaBytes,
+        };
         List<PodTemplate> all =
         [
             .. (layout.Cluster.Status.Settings?.Templates ?? []).Where(each => each.Hash != desired.Template)
@@ -42,7 +45,18 @@ internal static class PodTemplates
                 all.Insert(0, running);
         }
 
-        return all.Count == 1 ? all : [.. all.Select(each => each with { Access = AccessOf(layout, each) })];
+        bool hasDefaultMemory = observed.Volumes.Any(volume => volume is { IsOurs: true, HasDefaultMemory: true });
+        return all.Count == 1 ? all : [.. all.Select(Compare)];
+
+        PodTemplate Compare(PodTemplate template)
+        {
+            ClusterLayout its = layout.WithTemplate(template.Settings) ?? layout;
+            return template with
+            {
+                Access = AccessOf(its),
+                HasMoreMemory = MemoryLimitOf(its, hasDefaultMemory) > MemoryLimitOf(layout, hasDefaultMemory),
+            };
+        }
     }
 
     /// <summary>Drops the templates that no member needs.</summary>
@@ -62,6 +76,7 @@ internal static class PodTemplates
         return new PodTemplate(hash, settings)
         {
             BuildsAs = MemberPod.HashOf(earlier),
+            QuotaBytes = earlier.QuotaBytes,
             Changes = MemberSettings.IsFromPod(settings) ? "" : string.Join(", ", changes.Select(
                 field => field == "spec.image" && layout.Spec.Version is not null ? "spec.version" : field)),
             HasOtherPlacement = changes.Any(
@@ -72,10 +87,18 @@ internal static class PodTemplates
         };
     }
 
-    /// <summary>The flags that decide who gets in, and the sources of the files that they name.</summary>
-    private static string AccessOf(ClusterLayout layout, PodTemplate template)
+    private static long MemoryLimitOf(ClusterLayout layout, bool hasDefaultMemory)
     {
-        ClusterLayout its = layout.WithTemplate(template.Settings)!;
+        V1ResourceRequirements? resources = layout.Spec.Resources;
+        if (ObservedStateReader.BytesOf(resources?.Limits, "memory") is > 0 and var limit)
+            return limit;
+        bool getsDefault = hasDefaultMemory && ObservedStateReader.BytesOf(resources?.Requests, "memory") == 0;
+        return getsDefault ? StoreSizing.DefaultMemoryMebibytes(layout.QuotaBytes) << 20 : long.MaxValue;
+    }
+
+    /// <summary>The flags that decide who gets in, and the sources of the files that they name.</summary>
+    private static string AccessOf(ClusterLayout its)
+    {
         V1PodSpec pod = MemberPod.Build(its, "member", PodStart.Resume, "", isServing: false).Spec;
         V1Container node = pod.Containers[0];
         string[] flags =

@@ -44,6 +44,9 @@ public sealed record ObservedCluster
     /// <summary>The error if a recent request to expand a volume was rejected; otherwise null.</summary>
     public string? ResizeRefusal { get; init; }
 
+    /// <summary>Null unless the API server has refused the last restart of a rolling update.</summary>
+    public RefusedRollout? RefusedRollout { get; init; }
+
     /// <summary>Why the bootstrap or recovery snapshot cannot be read; null if it can be, or if none is needed.
     /// </summary>
     public string? SnapshotProblem { get; init; }

@@ -74,6 +74,12 @@ public sealed record ObservedPod(string Member, string Uid, string Version)
     /// <summary>Whether the kubelet has yet to start kv-node. Such a pod says nothing about its data.</summary>
     public bool AwaitsStart { get; init; }
 
+    /// <summary>Whether the kubelet cannot get kv-node's image.</summary>
+    public bool LacksImage { get; init; }
+
+    /// <summary>Whether it waits for an image, a Secret or a ConfigMap that the spec no longer names.</summary>
+    public bool AwaitsDroppedObject { get; init; }
+
     /// <summary>Whether kv-node reports progress in opening or repairing its database, or in catching up.</summary>
     public bool IsAdvancing { get; init; }
 

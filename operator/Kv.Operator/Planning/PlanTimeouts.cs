@@ -35,6 +35,10 @@ public sealed record PlanTimeouts
     /// <summary>The delay before a failed template is tried again. It grows fourfold with each attempt.</summary>
     public TimeSpan BetweenRollouts { get; init; } = TimeSpan.FromMinutes(5);
 
+    /// <summary>The delay before a rollout asks the API server again for a pod that it has refused. It spans several
+    /// passes, so that the rules behind the rollout get their turn.</summary>
+    public TimeSpan BetweenRefusals { get; init; } = TimeSpan.FromSeconds(25);
+
     /// <summary>How long a restarted member must be ready before the next one is restarted.</summary>
     public TimeSpan StableBeforeNext { get; init; } = TimeSpan.FromSeconds(5);
 

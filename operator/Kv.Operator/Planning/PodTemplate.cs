@@ -14,12 +14,21 @@ public sealed record PodTemplate(string Hash, string Settings)
     /// <summary>Whether the scheduler may treat a pod with the desired settings differently.</summary>
     public bool HasOtherPlacement { get; init; }
 
+    /// <summary>Whether the desired settings have a lower memory limit.</summary>
+    public bool HasMoreMemory { get; init; }
+
+    public long QuotaBytes { get; init; }
+
     /// <summary>Whether the data has a storage version that the image cannot read.</summary>
     public bool IsTooOld { get; init; }
 
     /// <summary>Equal for templates that admit the same tokens and certificates.</summary>
     public string Access { get; init; } = "";
 }
+
+/// <summary>The API server would not admit the pod with which a rollout restarts a member.</summary>
+/// <param name="Error">The message for users.</param>
+public sealed record RefusedRollout(ClusterAction.RestartPod Restart, string Error, DateTimeOffset At);
 
 /// <summary>The evidence that the desired template does not work.</summary>
 /// <param name="Member">Empty if no member has tried it, because a check found the error.</param>

@@ -10,6 +10,27 @@ public sealed class Rollout(PlanContext context)
     public FailedRollout? Failure =>
         context.Observed.Record.FailedRollout is { At: not null } failed && failed.Template == Desired ? failed : null;
 
+    /// <summary>What keeps the desired template from all members, although none has failed with it.</summary>
+    public ClusterAction.Blocked? Hold => TooSmallQuota ?? Refusal;
+
+    /// <summary>Whether the members keep their settings until something changes.</summary>
+    public bool IsStopped => Failure is not null || Hold is not null;
+
+    /// <summary>Whether the rolling update may restart the next member. A refused pod is tried again now and then.
+    /// </summary>
+    public bool MayRestart
+    {
+        get
+        {
+            bool wasJustRefused = Refusal is not null &&
+                context.Now - context.Observed.RefusedRollout?.At < context.Desired.Times.BetweenRefusals;
+            return MayTry && !NeedsPerson && !wasJustRefused && TooSmallQuota is null;
+        }
+    }
+
+    /// <summary>The quota that the members have, or are getting.</summary>
+    public long QuotaBytes => IsStopped && Proven is { } proven ? proven.QuotaBytes : context.Desired.QuotaBytes;
+
     /// <summary>The newest template with which a member has served; null if none is known.</summary>
     public PodTemplate? Proven => context.Observed.Templates.LastOrDefault(
         each => !each.IsTooOld && context.Members.Any(member => member.Record.Served == each.Hash));
@@ -36,6 +57,20 @@ public sealed class Rollout(PlanContext context)
 
     private string Desired => context.Desired.Template;
 
+    private ClusterAction.Blocked? TooSmallQuota =>
+        context.Members.FirstOrDefault(member => LoweredLimits.QuotaExceededBy(context, member) is not null) is { } full
+            ? new ClusterAction.Blocked(
+                Obstacle.RolloutStalled,
+                $"The database of {full.Name} is larger than the new quota, so the members keep their settings. " +
+                "Raise spec.storage.quota. Or delete keys, compact and defragment.")
+            : null;
+
+    private ClusterAction.Blocked? Refusal =>
+        context.Observed.RefusedRollout is { } refused && refused.Restart.RollsTo == Desired &&
+        context.Ready.Any(member => member.IsOutdated)
+            ? new ClusterAction.Blocked(Obstacle.NotAllowed, refused.Error)
+            : null;
+
     /// <summary>The template for the next pod of this name; null for the desired one.</summary>
     public PodTemplate? NextFor(string name)
     {
@@ -43,7 +78,7 @@ public sealed class Rollout(PlanContext context)
             return member.Record.RolledTo == Desired && Failure is null ? null : WayBackOf(member);
 
         // The first member of a restored cluster. The spec may have been changed to give it a place.
-        return Failure is not null || context.IsRolloutDeferred ? Proven : null;
+        return IsStopped || context.IsRolloutDeferred ? Proven : null;
     }
 
     /// <summary>The hash that the next pod of this name gets.</summary>

@@ -6,6 +6,12 @@ public static class StoreSizing
     /// <summary>A typical write-ahead log: five segments, and the next one.</summary>
     public const long LogBytes = 384L << 20;
 
+    /// <summary>The least memory that kv-node needs under load, without its data.</summary>
+    private const long BaseMebibytes = 512;
+
+    /// <summary>The database is cached, and the index of small keys can be as large as the database.</summary>
+    public static long DefaultMemoryMebibytes(long quotaBytes) => BaseMebibytes + (2 * (quotaBytes >> 20));
+
     /// <summary>The file system takes up to a tenth of a volume.</summary>
     /// <param name="volumeBytes">0 if it is not known.</param>
     public static bool FitsVolume(long bytes, long volumeBytes) => volumeBytes == 0 || bytes <= volumeBytes / 10 * 9;

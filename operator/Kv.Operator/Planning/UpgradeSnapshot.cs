@@ -9,7 +9,7 @@ public enum UpgradeSnapshotStep
     /// <summary>The snapshot was verified, so the upgrade may proceed.</summary>
     Verified,
 
-    /// <summary>No destination is configured.</summary>
+    /// <summary>No destination is configured, or a member needs the new image and no snapshot can be taken.</summary>
     Skipped,
 }
 

@@ -228,8 +228,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             cancellationToken);
 
     /// <summary>Dry-runs the new pod before deleting the old one, so that a rejected pod does not leave the member
-    /// down. A quota error is ignored unless the new pod is larger, because deleting the old pod frees its share.
-    /// </summary>
+    /// down. A quota need only have room for it once the old pod is gone.</summary>
     private async Task RestartAsync(
         ClusterLayout layout,
         Observation observation,
@@ -237,8 +236,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         CancellationToken cancellationToken)
     {
         V1Pod trial = MemberPod.Build(layout, restart.Member, PodStart.Resume, "", isServing: true);
-        trial.Metadata.Name = null;
-        trial.Metadata.GenerateName = restart.Member + "-";
+        trial.Metadata.Name = $"{layout.Name}-trial"; // A refusal quotes it, and must read the same in each pass.
         trial = await _memory.AddAsync(trial, layout, observation.Observed.Volumes, cancellationToken);
         V1Pod? old = observation.Pods.FirstOrDefault(pod => pod.Uid() == restart.Uid);
         try
@@ -246,8 +244,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             var dryRun = new WriteOptions { DryRun = true, FieldManager = Names.FieldManager };
             await client.CreateAsync(trial, dryRun, cancellationToken);
         }
-        catch (KubernetesException full) when (
-            full.IsOverQuota && old is not null && !PodQuotaUsage.IsLarger(trial, old))
+        catch (KubernetesException full) when (old is not null && PodQuotaUsage.FitsInPlaceOf(trial, old, full))
         {
         }
 

@@ -52,7 +52,7 @@ public sealed class ClusterObserver(
         if (source is not null)
             (endpoints, reports) = ([.. endpoints, .. source.Endpoints], [.. reports, .. source.Reports]);
 
-        var (found, stranded) = await FindAsync(layout, pods, volumes, state.Starts, cancellationToken);
+        var (found, stranded) = await FindAsync(layout, desired, pods, volumes, state.Starts, cancellationToken);
         ObservedVolume[] volumesFound = await ReadAllAsync(layout, volumes, claims, stranded, cancellationToken);
         bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < desired.VolumeBytes);
         (RestoreSource? snapshot, string? problem) =
@@ -69,6 +69,7 @@ public sealed class ClusterObserver(
             Alarms = await AlarmsAsync(endpoints, reports, cancellationToken),
             CanVolumesGrow = mustGrow && (await objects.CanGrowAsync(ClassOf(volumes), cancellationToken) ?? true),
             ResizeRefusal = state.ResizeRefusal(desired.VolumeBytes, clock),
+            RefusedRollout = state.RefusedRollout,
             Source = source?.Observed,
             LeaderMoveFailures = state.LeaderMoveFailures,
             CompactionFailure = state.CompactionFailure,
@@ -216,6 +217,7 @@ public sealed class ClusterObserver(
     /// <returns>The pods, and the members whose volumes no node can reach any more.</returns>
     private async Task<(IReadOnlyList<ObservedPod> Pods, HashSet<string> Stranded)> FindAsync(
         ClusterLayout layout,
+        DesiredCluster desired,
         List<V1Pod> pods,
         List<V1PersistentVolumeClaim> volumes,
         StartDelays starts,
@@ -237,6 +239,7 @@ public sealed class ClusterObserver(
                 volumes.Find(each => each.Name() == ClusterLayout.VolumeNameOf(pod.Name()));
             read = await UnboundVolumes.ExplainAsync(read, claim, client, cancellationToken);
             read = await starts.ExplainAsync(read, pod, client, clock.GetUtcNow(), cancellationToken);
+            read = DroppedObjects.Explain(read, pod, layout, desired);
             (bool? isStranded, DateTimeOffset? downSince) =
                 await new StrandedVolumes(client, clock).FindAsync(read, pod, claim, cancellationToken);
             read = await new NodeHealth(client, clock)

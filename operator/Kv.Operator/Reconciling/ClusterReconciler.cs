@@ -223,11 +223,7 @@ public sealed class ClusterReconciler(
     {
         // If the API server rejected this action last time, retry it before reporting it. Otherwise the status would
         // alternate between in progress and blocked.
-        bool isOfObject = step.Action is ClusterAction.CreatePod or ClusterAction.CreateVolume
-            or ClusterAction.TakeSnapshot or ClusterAction.RestartPod or ClusterAction.InspectVolume
-            or ClusterAction.TakeLastSnapshot;
-        bool wasRefused = (isOfObject && state.Refused == step.Action) ||
-            (step.Action is ClusterAction.GrowVolume grow && state.RefusedResize?.Bytes == grow.Bytes);
+        bool wasRefused = state.WasRefused(step.Action);
         if (!wasRefused)
         {
             layout = await ReportAsync(layout, observation, record, step, cancellationToken);
@@ -246,9 +242,7 @@ public sealed class ClusterReconciler(
                     await ReportAsync(layout, observation, concluded, step, cancellationToken);
             }
 
-            state.Refused = null;
-            if (step.Action is ClusterAction.GrowVolume)
-                state.RefusedResize = null;
+            state.ForgetRefusal(step.Action);
             return step.Action;
         }
         catch (MemberCallException refused)
@@ -260,6 +254,12 @@ public sealed class ClusterReconciler(
         {
             // The plan reports this error once it has nothing else to do.
             state.RefusedResize = (resize.Bytes, refused.Status.Message ?? "", clock.GetTimestamp());
+            return step.Action;
+        }
+        catch (KubernetesException refused) when (
+            refused.IsForbidden && step.Action is ClusterAction.RestartPod { RollsTo.Length: > 0 } restart)
+        {
+            state.RefusedRollout = new RefusedRollout(restart, BlockOf(refused).Why, observation.Observed.Now);
             return step.Action;
         }
         catch (Exception refused) when (refused is KubernetesException { IsRefusal: true } or ObstacleException)

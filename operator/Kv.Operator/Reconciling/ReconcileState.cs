@@ -71,6 +71,10 @@ public sealed class ReconcileState
     /// <summary>The last action that the API server rejected.</summary>
     public ClusterAction? Refused { get; set; }
 
+    /// <summary>Other actions run until that restart is tried again, because one of them may make room for it.
+    /// </summary>
+    public RefusedRollout? RefusedRollout { get; set; }
+
     /// <summary>The size, error and time of the last rejected volume expansion.</summary>
     public (long Bytes, string Why, long At)? RefusedResize { get; set; }
 
@@ -87,6 +91,25 @@ public sealed class ReconcileState
         if (_pause > most)
             _pause = most;
         return _pause;
+    }
+
+    /// <summary>Whether the API server has refused the last attempt at this action.</summary>
+    public bool WasRefused(ClusterAction action) => action switch
+    {
+        ClusterAction.GrowVolume grow => RefusedResize?.Bytes == grow.Bytes,
+        ClusterAction.RestartPod => Refused == action || RefusedRollout?.Restart == action,
+        ClusterAction.CreatePod or ClusterAction.CreateVolume or ClusterAction.InspectVolume
+            or ClusterAction.TakeSnapshot or ClusterAction.TakeLastSnapshot => Refused == action,
+        _ => false,
+    };
+
+    public void ForgetRefusal(ClusterAction succeeded)
+    {
+        Refused = null;
+        if (succeeded is ClusterAction.GrowVolume)
+            RefusedResize = null;
+        if (succeeded is ClusterAction.RestartPod { RollsTo.Length: > 0 })
+            RefusedRollout = null;
     }
 
     /// <summary>The error if an expansion to this size was recently rejected.</summary>

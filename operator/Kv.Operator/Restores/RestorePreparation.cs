@@ -51,7 +51,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         Rollout rollout = view.Rollout;
         layout = layout.WithTemplate(rollout.NextFor(member)?.Settings) ?? layout;
         V1Pod trial = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false);
-        (trial.Metadata.Name, trial.Metadata.GenerateName) = (null, member + "-");
+        trial.Metadata.Name = $"{layout.Name}-trial"; // A refusal quotes it, and must read the same in each pass.
         try
         {
             IReadOnlyList<ObservedVolume> volumes = view.Observed.Volumes;

@@ -94,9 +94,10 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             _ when !mayChange && !IsMounted(layout.TlsState.Peer) => null,
             { Issuer: CertificateIssuer.CertManager } =>
                 await ManagedAsync(layout, layout.PeerTlsSecret, cancellationToken),
+            { Issuer: CertificateIssuer.Secret } => await ProvidedAsync(layout, TlsPort.Peer, cancellationToken),
             _ => await LeafAsync(
                 layout, layout.PeerTlsSecret, CommonName.OfPeers(layout), [.. layout.ServerNames(), SidecarAddress],
-                tls.Peer.Issuer == CertificateIssuer.Operator ? authority : null, mayChange, cancellationToken),
+                authority, mayChange, cancellationToken),
         };
         ServiceAddresses addresses = await ServiceAddresses.ReadAsync(client, layout, cancellationToken);
         (V1Secret? member, V1Secret? user) =
@@ -147,14 +148,17 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             return (null, null);
         if (tls.Client.Issuer == CertificateIssuer.CertManager)
             return (await ManagedAsync(layout, layout.ClientTlsSecret, cancellationToken), null);
-        AuthorityState? issuer = tls.Client.Issuer == CertificateIssuer.Operator ? authority : null;
-        V1Secret? user = issuer is null || HoldsUsers(layout)
+        if (tls.Client.Issuer == CertificateIssuer.Secret)
+            return (await ProvidedAsync(layout, TlsPort.Client, cancellationToken), null);
+
+        V1Secret? user = authority is null || HoldsUsers(layout)
             ? null
             : await LeafAsync(
-                layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], issuer, mayChange, cancellationToken);
+                layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], authority, mayChange,
+                cancellationToken);
         V1Secret? member = await LeafAsync(
             layout, layout.ClientTlsSecret, CommonName.OfMembers(layout),
-            [.. layout.ServerNames(), .. layout.ExtraNames(), .. addresses.All], issuer, mayChange,
+            [.. layout.ServerNames(), .. layout.ExtraNames(), .. addresses.All], authority, mayChange,
             cancellationToken);
         return (member, user);
     }
@@ -250,6 +254,15 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
             await _certManager.AskAsync(
                 layout, layout.UserTlsSecret, CommonName.OfAnyUser(layout), [], ofClients, cancellationToken);
         }
+    }
+
+    /// <summary>The Secret that the user supplies.</summary>
+    private async Task<V1Secret> ProvidedAsync(ClusterLayout layout, TlsPort port, CancellationToken token)
+    {
+        string name = port == TlsPort.Client ? layout.ClientTlsSecret : layout.PeerTlsSecret;
+        V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, token) ??
+            await _bridge.FindStandInAsync(layout, port, token);
+        return RequireKeys(secret, secret?.Name() ?? name);
     }
 
     /// <summary>The Secret that cert-manager makes.</summary>

@@ -52,6 +52,24 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
             : await client.PatchAsync(before, after, cancellationToken);
     }
 
+    /// <summary>Finds what replaces the former Secret if that was deleted before the change has finished with it: the
+    /// bridge, or else the Secret that the spec names now. If the latter has another CA, the first member that gets it
+    /// cannot join, and the change waits until the former Secret is back.</summary>
+    /// <returns>Null if the issuer does not change, or if there is no such Secret.</returns>
+    public async Task<V1Secret?> FindStandInAsync(ClusterLayout layout, TlsPort port, CancellationToken token)
+    {
+        TlsState state = layout.TlsState.Of(port);
+        bool needsFormer = state is { UsesTls: true, Step: IssuerStep.None or IssuerStep.Copying };
+        if (!needsFormer || !TlsInForce.HasNewIssuer(layout.Cluster, port))
+            return null;
+        if (await client.GetAsync<V1Secret>(layout.BridgeSecretOf(port), layout.Namespace, token) is { } bridge)
+            return bridge;
+
+        TlsSpec? wanted = layout.Cluster.Spec.Tls;
+        string? name = port == TlsPort.Client ? wanted?.Client?.SecretName : wanted?.Peer?.SecretName;
+        return name is null ? null : await client.GetAsync<V1Secret>(name, layout.Namespace, token);
+    }
+
     private static Dictionary<string, byte[]> DataOf(IssuerStep step, V1Secret issued, V1Secret? before)
     {
         V1Secret start = step <= IssuerStep.Copying ? issued : before ?? issued;

@@ -19,12 +19,6 @@ internal sealed class DefaultMemory(IKubernetesClient client)
     private const string Memory = "memory";
     private const string Request = "256Mi";
 
-    /// <summary>The least that kv-node needs under load, without its data.</summary>
-    private const long BaseMebibytes = 512;
-
-    /// <summary>The database is cached, and the index of small keys can be as large as the database.</summary>
-    private const long QuotaFactor = 2;
-
     /// <summary>Whether to mark a new claim: it is the first of a new cluster, or the others are marked.</summary>
     public static bool AppliesTo(ClusterLayout layout, ObservedCluster observed) =>
         observed.Volumes.Any(volume => volume is { IsOurs: true, HasDefaultMemory: true }) ||
@@ -42,7 +36,7 @@ internal sealed class DefaultMemory(IKubernetesClient client)
         if (isOverQuota || (plain is not null && HasMemory(plain)))
             return pod;
 
-        V1Pod limited = WithMemory(pod, BaseMebibytes + (QuotaFactor * (layout.QuotaBytes >> 20)));
+        V1Pod limited = WithMemory(pod, StoreSizing.DefaultMemoryMebibytes(layout.QuotaBytes));
         (V1Pod? admitted, isOverQuota) = await DryRunAsync(limited, cancellationToken);
 
         // If a quota requires a limit, the pod may fit once the pod that it replaces is deleted.

@@ -157,12 +157,14 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
             "a pod without its volume");
     }
 
-    /// <summary>No member may get a new version before a snapshot of the old one is verified.</summary>
+    /// <summary>No member may get a new version before a snapshot of the old one is verified, unless the status says
+    /// that none could be taken.</summary>
     private void DemandSnapshot(V1Pod pod, V1KvCluster cluster)
     {
         string image = pod.Spec.Containers![0].Image!;
         bool isWanted = cluster.Spec is { Snapshots: not null, Upgrade: not { SnapshotBefore: false } } &&
-            cluster.Status.Image is { } settled && settled != image;
+            cluster.Status.Image is { } settled && settled != image &&
+            cluster.Status.UpgradeSnapshot?.Step != "Skipped";
         Demand(
             !isWanted || api.All<V1KvSnapshot>().Any(each =>
                 each.GetLabel(SnapshotNames.UpgradeLabel) == "demo" && SnapshotReport.IsGood(each)),

@@ -11,6 +11,11 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
     private const string Zone = "topology.kubernetes.io/zone";
 
     private readonly Dictionary<string, string> _mountedBy = []; // claims waiting for a remount
+    private readonly HashSet<string> _started = []; // UIDs of pods
+
+    /// <summary>Images, Secrets and ConfigMaps that are gone. A pod that has started keeps running without them.
+    /// </summary>
+    public HashSet<string> Vanished { get; } = [];
 
     /// <summary>Images that cannot be fetched.</summary>
     public HashSet<string> BadImages { get; } = [];
@@ -99,8 +104,9 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         foreach (V1Job job in api.All<V1Job>().Where(job => job.Name().StartsWith(Prefix, StringComparison.Ordinal)))
         {
             string image = job.Spec.Template.Spec.Containers[0].Image;
-            V1ContainerStatus status = Container(
-                image, BadImages.Contains(image) ? PodProblem.ImageMissing : ProblemOf(job.Spec.Template.Spec));
+            bool isMissing = BadImages.Contains(image) || Vanished.Contains(image);
+            V1ContainerStatus status =
+                Container(image, isMissing ? PodProblem.ImageMissing : ProblemOf(job.Spec.Template.Spec));
             if (status.Ready)
                 status.State = new() { Terminated = new() };
             api.Add(new V1Pod
@@ -148,6 +154,8 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
         PodProblem problem = BadImages.Contains(image) ? PodProblem.ImageMissing
             : Nodes?.IsBooting(pod.Spec.NodeName) == true ? PodProblem.Crashing
             : Troubles.GetValueOrDefault(pod.Name(), ProblemOf(pod.Spec));
+        if (problem == PodProblem.None && !_started.Contains(pod.Uid()))
+            problem = FindVanished(pod);
         if (claim.Status.Capacity?["storage"].ToInt64() < RoomNeeded.GetValueOrDefault(pod.Name()))
             problem = pod.Spec.InitContainers is { Count: > 0 } ? PodProblem.InitFailing : PodProblem.Crashing;
         if (problem == PodProblem.InitFailing && pod.Spec.InitContainers is not { Count: > 0 })
@@ -176,6 +184,28 @@ public sealed class SimulatedKubelet(MemoryApi api, SimulatedMembers members, Ti
                 Condition("PodScheduled", problem != PodProblem.Unschedulable, since),
             ];
         });
+    }
+
+    private PodProblem FindVanished(V1Pod pod)
+    {
+        if (Vanished.Contains(pod.Spec.Containers[0].Image))
+            return PodProblem.ImageMissing;
+        string? missing = pod.Spec.Volumes.Select(volume => volume.Secret?.SecretName ?? volume.ConfigMap?.Name)
+            .FirstOrDefault(name => name is not null && Vanished.Contains(name));
+        if (missing is null)
+        {
+            _started.Add(pod.Uid());
+            return PodProblem.None;
+        }
+
+        api.Add(new Corev1Event
+        {
+            Metadata = new() { Name = pod.Uid(), NamespaceProperty = "default" },
+            InvolvedObject = new() { Uid = pod.Uid() },
+            Reason = "FailedMount",
+            Message = $"MountVolume.SetUp failed: object \"{missing}\" not found",
+        });
+        return PodProblem.NotStarting;
     }
 
     private V1PodCondition Condition(string type, bool isTrue, DateTime? since) => new()

@@ -22,6 +22,8 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
 
     public SimulatedStarts Starts => field ??= new SimulatedStarts(api, this);
 
+    internal SimulatedLimits Limits => field ??= new SimulatedLimits(api, this);
+
     /// <summary>The revision of the simulated cluster.</summary>
     public long Revision { get; set; } = 1;
 
@@ -420,8 +422,11 @@ public sealed class SimulatedMembers(MemoryApi api, CallFaultInjector faults) : 
             DamagedFile = DamagedFiles.GetValueOrDefault(member),
             ServesReads = serves,
             MembersSeen = serves ? ViewOf(id) : "",
-            StoreBytes = StoreBytes.GetValueOrDefault(member, RoomyBytes),
-            StoreInUseBytes = FullStores.Contains(member) ? StoreBytes.GetValueOrDefault(member) : RoomyBytes,
+            StoreBytes = StoreBytes.GetValueOrDefault(member, Limits.DatabaseBytes ?? RoomyBytes),
+            StoreInUseBytes = FullStores.Contains(member)
+                ? StoreBytes.GetValueOrDefault(member)
+                : Limits.DatabaseBytes ?? RoomyBytes,
+            IsMemoryFull = Limits.IsMemoryFull(member),
             Version = isEtcd ? EtcdVersion : VersionOf(member),
             Release = isEtcd ? "" : ReleaseOf(member),
             CheckedAt = CheckedAt,

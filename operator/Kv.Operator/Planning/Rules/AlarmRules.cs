@@ -48,7 +48,7 @@ public static class AlarmRules
 
         bool isRoomy =
             context.Observed.Members!.All(entry => context.AnswerOf(entry) is { } answer && HasRoom(context, answer));
-        if (isRoomy && context.Rollout.Failure is null && context.Ready.Any(member => member.IsOutdated))
+        if (isRoomy && !context.Rollout.IsStopped && context.Ready.Any(member => member.IsOutdated))
             return null; // some members may not run with the new quota yet
         if (isRoomy)
         {
@@ -116,8 +116,8 @@ public static class AlarmRules
         context.Members.FirstOrDefault(member => member.Answer is { IsMemoryFull: true }) is { } full
             ? new ClusterAction.Blocked(
                 Obstacle.StoreFull,
-                $"{full.Name} rejects writes because its memory is nearly full. Delete keys and compact, or raise " +
-                "spec.resources.limits.memory.")
+                $"{full.Name} rejects writes because its memory is nearly full. Raise " +
+                "spec.resources.limits.memory, or delete keys and compact.")
             : null;
 
     private static string Advice(PlanContext context)
@@ -154,9 +154,9 @@ public static class AlarmRules
     /// <summary>Expiring leases delete keys all the time. Each defragmentation rewrites the whole file, so it is
     /// repeated early only if it would make enough room.</summary>
     private static bool IsWorthDefragmenting(PlanContext context, MemberContext member) =>
-        member.Answer!.StoreInUseBytes < context.Desired.QuotaBytes * RoomFrom ||
+        member.Answer!.StoreInUseBytes < context.Rollout.QuotaBytes * RoomFrom ||
         !(context.Now - member.Record.DefragmentedAt < context.Desired.Times.BetweenSpaceRecoveries);
 
     private static bool HasRoom(PlanContext context, ObservedMemberStatus answer) =>
-        answer.StoreBytes < context.Desired.QuotaBytes * RoomFrom;
+        answer.StoreBytes < context.Rollout.QuotaBytes * RoomFrom;
 }

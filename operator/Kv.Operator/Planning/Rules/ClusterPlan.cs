@@ -74,6 +74,9 @@ public static class ClusterPlan
         // It does not change the membership, so it is always safe.
         new("recreate pod", ProgressReason.Repairing, ReattachRules.Reattach),
 
+        // Later rules would wait for the member that needs the upgrade.
+        new("hurry upgrade", ProgressReason.TakingSnapshot, UpgradeRules.HurryForMissingImage),
+
         // It must not block automatic healing.
         new("reject invalid recovery", ProgressReason.QuorumLost, RecoveryRules.RefuseRequest),
 

@@ -116,7 +116,7 @@ public static class RestoreChecks
             return $"{doomed.Name} to be replaced, because its deleted volume would go with its pod";
         MemberContext[] updated = [.. context.Members.Where(member => member.IsUpdated)];
         return context.Ready.Any(member => member.IsOutdated) && !updated.Any(member => member.IsHealthy) &&
-            (updated.Length > 0 || !context.IsRolloutDeferred) && context.Rollout.Failure is null
+            (updated.Length > 0 || !context.IsRolloutDeferred) && !context.Rollout.IsStopped
                 ? "a member to run with the changed spec, which the restored cluster gets"
                 : null;
     }

@@ -37,7 +37,7 @@ public static class RollingUpdateRules
     public static ClusterAction? Roll(PlanContext context)
     {
         MemberContext[] outdated = [.. context.Ready.Where(member => member.IsOutdated)];
-        if (outdated is [] || context.IsRolloutDeferred || !context.Rollout.MayTry || context.Rollout.NeedsPerson)
+        if (outdated is [] || context.IsRolloutDeferred || !context.Rollout.MayRestart)
             return null;
         if (!context.DoViewsAgree)
             return context.Wait("all voters to agree on the member list");
@@ -73,12 +73,24 @@ public static class RollingUpdateRules
             };
     }
 
-    private static bool IsStable(PlanContext context, MemberContext member) =>
-        member.IsOutdated || (member.Pod is { IsTerminating: false, ReadySince: { } since } &&
-            context.Now - since >= context.Desired.Times.StableBeforeNext);
+    private static bool IsStable(PlanContext context, MemberContext member)
+    {
+        if (member.IsOutdated)
+            return true;
+        return member.Pod is { IsTerminating: false, ReadySince: { } since } &&
+            context.Now - since >= context.Desired.Times.StableBeforeNext &&
+            LoweredLimits.ExceededBy(context, member) is null;
+    }
 
     private static ClusterAction Settle(PlanContext context, MemberContext member)
     {
+        if (LoweredLimits.ExceededBy(context, member) is { } exceeded)
+        {
+            return new ClusterAction.Blocked(
+                Obstacle.RolloutStalled,
+                $"The new settings fail on {member.Name}: {exceeded.Cause}. Fix or revert the change to the spec.");
+        }
+
         bool isStalled = member.Pod is { IsTerminating: false, ReadySince: null } pod &&
             context.Now - pod.CreatedAt >= context.Desired.Times.RollDeadline;
         return isStalled

@@ -1,6 +1,6 @@
 namespace Kv.Operator.Planning.Rules;
 
-/// <summary>Changes the template of a member that does not serve. One that fails with new settings goes back to those
+/// <summary>Changes the template of a member that takes no writes. One that fails with new settings goes back to those
 /// with which it last served. One that keeps failing with those gets the new ones, which may be the cure. Neither needs
 /// a quorum or a rollout window. A member whose node is down, or that is merely starting, is left alone.</summary>
 public static class TemplateRules
@@ -9,7 +9,7 @@ public static class TemplateRules
     public static ClusterAction.Blocked? ReportFailure(PlanContext context)
     {
         if (context.Rollout.Failure is not { } failed)
-            return null;
+            return context.Rollout.Hold;
         string? fields = context.Members.Select(member => context.Rollout.WayBackOf(member)?.Changes)
             .FirstOrDefault(each => each is { Length: > 0 });
         string where = failed.Member.Length == 0 ? "in a check" : $"on {failed.Member}";
@@ -40,29 +40,7 @@ public static class TemplateRules
     {
         if (pod.NodeDownSince is not null)
             return null;
-        ClusterAction.DeletePod Delete(string why) => new(member.Name, pod.Uid, pod.Version, why);
-        if (member.IsUpdated)
-        {
-            string error = pod.ProblemText.Length > 0 ? pod.ProblemText : "it did not become healthy";
-            return context.Rollout.WayBackOf(member) is { } back && HasFailed(context, member, back)
-                ? Delete($"It goes back to its old settings, because with the new ones {error.TrimEnd('.')}.") with
-                {
-                    Failure = context.Rollout.Fail(member, error),
-                }
-                : null;
-        }
-
-        if (!member.IsIdle || pod.IsAdvancing)
-            return null;
-        if (context.Rollout.NextFor(member.Name) is not { } own ||
-            (pod.Template != own.Hash && pod.Template != own.BuildsAs))
-        {
-            return Delete("The pod is not running, and its settings are outdated.");
-        }
-
-        return context.Rollout.MayTry && IsStuck(context, member, own)
-            ? Delete("It keeps failing, so it gets the new settings.") with { RollsTo = context.Desired.Template }
-            : null;
+        return member.IsUpdated ? TakeBack(context, member, pod) : Advance(context, member, pod);
     }
 
     /// <summary>Records a template once the member has been stable with it. The record of a rollout that the spec no
@@ -75,11 +53,9 @@ public static class TemplateRules
         record = record with { FailingSince = isFailing ? record.FailingSince ?? context.Now : null };
         if (member is not { IsHealthy: true, Pod: { IsTerminating: false, ReadySince: { } since } pod })
             return record;
-        bool isProven = record.Served.Length == 0 || context.Now - since >= context.Desired.Times.StableBeforeNext ||
-            context.Members.Any(other => other.Record.Served == pod.Template);
         return record with
         {
-            Served = isProven ? pod.Template : record.Served,
+            Served = ServedBy(context, member, pod.Template, readyFor: context.Now - since),
             RolledTo = record.RolledTo == context.Desired.Template ? record.RolledTo : "",
         };
     }
@@ -95,15 +71,58 @@ public static class TemplateRules
             }
             : null;
 
-    private static bool HasFailed(PlanContext context, MemberContext member, PodTemplate back)
+    private static string ServedBy(PlanContext context, MemberContext member, string template, TimeSpan readyFor)
     {
-        (ObservedPod pod, PlanTimeouts times) = (member.Pod!, context.Desired.Times);
+        string before = member.Record.Served;
+
+        // The memory may fill only after the member has counted as stable.
+        if (member.IsUpdated && LoweredLimits.ExceededBy(context, member) is { } exceeded)
+            return before == template || before.Length == 0 ? exceeded.Earlier.Hash : before;
+        bool isProven = before.Length == 0 || readyFor >= context.Desired.Times.StableBeforeNext ||
+            context.Members.Any(other => other.Record.Served == template);
+        return isProven ? template : before;
+    }
+
+    private static ClusterAction.DeletePod? TakeBack(PlanContext context, MemberContext member, ObservedPod pod)
+    {
+        if (context.Rollout.WayBackOf(member) is not { } back || !HasFailed(context, member, pod, back))
+            return null;
+        string error = LoweredLimits.ExceededBy(context, member)?.Cause ??
+            (pod.ProblemText.Length > 0 ? pod.ProblemText : "it did not become healthy");
+        return Delete(pod, $"It goes back to its old settings, because with the new ones {error.TrimEnd('.')}.") with
+        {
+            Failure = context.Rollout.Fail(member, error),
+        };
+    }
+
+    private static ClusterAction.DeletePod? Advance(PlanContext context, MemberContext member, ObservedPod pod)
+    {
+        if (!member.IsIdle || pod.IsAdvancing)
+            return null;
+        PodTemplate? own = context.Rollout.NextFor(member.Name);
+        if (own is null || (pod.Template != own.Hash && pod.Template != own.BuildsAs))
+            return Delete(pod, "The pod is not running, and its settings are outdated.");
+        if (!context.Rollout.MayTry || !IsStuck(context, member, pod, own))
+            return null;
+        string why = pod.AwaitsDroppedObject
+            ? "Its old settings name something that no longer exists, so it gets the new ones."
+            : "It keeps failing, so it gets the new settings.";
+        return Delete(pod, why) with { RollsTo = context.Desired.Template };
+    }
+
+    private static ClusterAction.DeletePod Delete(ObservedPod pod, string why) =>
+        new(pod.Member, pod.Uid, pod.Version, why);
+
+    private static bool HasFailed(PlanContext context, MemberContext member, ObservedPod pod, PodTemplate back)
+    {
         if (pod.Inspection is not null || IsCrowdedOut(pod, back))
             return false;
         if (member.IsHealthy)
         {
-            return pod.ReadySince is null && context.Now - pod.CreatedAt >= times.RollDeadline &&
-                context.Quorum.AllowsStopOf(isHealthy: true);
+            bool staysUnready =
+                pod.ReadySince is null && context.Now - pod.CreatedAt >= context.Desired.Times.RollDeadline;
+            bool takesNoWrites = LoweredLimits.ExceededBy(context, member) is not null;
+            return (staysUnready || takesNoWrites) && context.Quorum.AllowsStopOf(isHealthy: true);
         }
 
         // With the old settings, a long start or a repair would only begin again.
@@ -129,9 +148,11 @@ public static class TemplateRules
         return times.FailingBeforeChange * (wasServing ? 1 : 2 * (1 + (record.FailedRollout?.Attempts ?? 0)));
     }
 
-    private static bool IsStuck(PlanContext context, MemberContext member, PodTemplate own)
+    private static bool IsStuck(PlanContext context, MemberContext member, ObservedPod pod, PodTemplate own)
     {
-        (ObservedPod pod, PlanTimeouts times) = (member.Pod!, context.Desired.Times);
+        PlanTimeouts times = context.Desired.Times;
+        if (pod.AwaitsDroppedObject)
+            return true;
         if (pod.IsFinished || IsCrowdedOut(pod, own))
             return false;
         if (member.Record.Phase == MemberPhase.Joining && !member.IsVoter && pod.Trouble != PodProblem.None)

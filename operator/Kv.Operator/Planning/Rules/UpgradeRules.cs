@@ -13,16 +13,46 @@ public static class UpgradeRules
                 "spec.snapshots is set.")
             : null;
 
+    /// <summary>A member whose image cannot be pulled needs the new image, so the snapshot must not keep that from it.
+    /// The snapshot is taken at once, whatever the window. If that is impossible, the upgrade begins without it.
+    /// </summary>
+    public static ClusterAction? HurryForMissingImage(PlanContext context)
+    {
+        MemberContext? stranded = context.Members.FirstOrDefault(member => member.Pod is { LacksImage: true });
+        if (stranded is null || AwaitingSnapshot(context) is not { } upgrade)
+            return null;
+
+        ClusterAction? step = context.Quorum.Holds ? AdvanceSnapshot(context, upgrade) : null;
+        bool keepsFailing = step is ClusterAction.Blocked &&
+            context.Now - RecordOf(context)?.At >= context.Desired.Times.FailingBeforeChange;
+        if (!keepsFailing && !context.HasLostQuorum)
+            return step is { IsPassive: false } ? step : null;
+        return new ClusterAction.SkipSnapshot(
+            upgrade.From,
+            $"Upgrading to {upgrade.To} without a snapshot, because none can be taken, and {stranded.Name} cannot " +
+            "pull its old image.");
+    }
+
     public static ClusterAction? TakeSnapshot(PlanContext context)
     {
-        if (context.Desired.Upgrade is not { TakesSnapshot: true, HasDestination: true } upgrade)
+        if (AwaitingSnapshot(context) is not { } upgrade)
             return null;
         if (context.IsRolloutDeferred && RecordOf(context) is null)
             return null; // It would be out of date when the window opens.
+        return AdvanceSnapshot(context, upgrade);
+    }
+
+    /// <summary>The upgrade that waits for its snapshot; null if none does.</summary>
+    internal static DesiredUpgrade? AwaitingSnapshot(PlanContext context) =>
+        context.Desired.Upgrade is { TakesSnapshot: true, HasDestination: true } upgrade &&
+        RecordOf(context) is null or { Step: UpgradeSnapshotStep.Taking }
+            ? upgrade
+            : null;
+
+    private static ClusterAction AdvanceSnapshot(PlanContext context, DesiredUpgrade upgrade)
+    {
         if (RecordOf(context) is not { } asked)
             return Ask(context, upgrade, attempt: 1);
-        if (asked.Step != UpgradeSnapshotStep.Taking)
-            return null;
 
         return context.Observed.UpgradeSnapshot switch
         {

@@ -1,0 +1,115 @@
+using System.Text;
+using k8s.Models;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Trust;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>A member whose old settings name something that is gone takes the spec at once.</summary>
+[Quick]
+public sealed class VanishedObjectTests
+{
+    /// <summary>Forty seconds.</summary>
+    private const int Soon = 20;
+
+    private const string OldImage = "kv-node:3.7.1";
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_pruned_ConfigMap_or_Secret_does_not_wait_for_the_window(bool isSecret)
+    {
+        using var world = new Harness();
+        void Name(string name) => world.Change(cluster =>
+        {
+            if (isSecret)
+                cluster.Spec.Auth = new() { Jwt = new() { SecretName = name } };
+            else
+                cluster.Spec.Pod = Mounting(name);
+        });
+        Name("v1");
+        await world.SettleAsync();
+        world.Change(cluster => cluster.Spec.RolloutWindows = Mistakes.Window());
+        Name("v2");
+        world.Kubelet.Vanished.Add("v1");
+        string untouched = world.Api.All<V1Pod>()[0].Uid();
+
+        await LoseAsync(world, "demo-1", "demo-2");
+
+        await world.StepUntilAsync(() => world.Members.IsUp("demo-1") && world.Members.IsUp("demo-2"), Soon);
+        Assert.Equal(untouched, world.Api.All<V1Pod>()[0].Uid());
+    }
+
+    [Theory]
+    [InlineData("demo-1", "", "Verified")]
+    [InlineData("demo-1", "Its pod cannot start.", "Skipped")]
+    [InlineData("demo-1 demo-2", "", "Skipped")]
+    public async Task A_vanished_image_is_replaced_after_the_snapshot_if_one_can_be_taken(
+        string lost, string snapshotProblem, string step)
+    {
+        using var world = new Harness();
+        world.Change(cluster => (cluster.Spec.Image, cluster.Spec.Snapshots) = (OldImage, Disasters.Nightly()));
+        await world.SettleAsync();
+        world.Kubelet.Vanished.Add(OldImage);
+        world.Snapshots.Awaited = snapshotProblem;
+        await LoseAsync(world, lost.Split(' '));
+        await world.RunAsync(minutes: 1);
+
+        world.Change(cluster => cluster.Spec.RolloutWindows = Mistakes.Window());
+        world.Change(cluster => cluster.Spec.Image = "kv-node:3.7.2");
+
+        await world.StepUntilAsync(() => lost.Split(' ').All(world.Members.IsUp), Soon);
+        Assert.Equal(step, world.Cluster!.Status.UpgradeSnapshot!.Step);
+    }
+
+    [Fact]
+    public async Task A_TLS_Secret_may_be_deleted_before_the_members_have_moved_to_its_successor()
+    {
+        var tls = new TlsSpec { Peer = new() { Issuer = CertificateIssuer.Secret, SecretName = "v1" } };
+        using var world = new Harness(tls: tls);
+        AddCertificates(world, "v1", "v2");
+        await world.StepUntilAsync(() => world.Cluster!.Status is { Phase: "Running", ReadyReplicas: 3 });
+        await world.RunAsync(minutes: 1);
+
+        world.Api.Remove<V1Secret>("v1");
+        world.Kubelet.Vanished.Add("v1");
+        world.Change(cluster => cluster.Spec.Tls!.Peer!.SecretName = "v2");
+        await LoseAsync(world, "demo-1");
+
+        await world.StepUntilAsync(() => world.Members.IsUp("demo-1"), Soon);
+        await world.StepUntilAsync(() => world.Cluster!.Status.Phase == "Running" && world.Api.All<V1Pod>()
+            .All(pod => pod.Spec.Volumes.Any(volume => volume.Secret?.SecretName == "v2")));
+    }
+
+    internal static PodSpec Mounting(string configMap) =>
+        KubernetesYaml.Deserialize<PodSpec>($"volumes: [{{ name: extra, configMap: {{ name: {configMap} }} }}]");
+
+    private static async Task LoseAsync(Harness world, params string[] members)
+    {
+        foreach (string member in members)
+            world.Api.MarkDeleted<V1Pod>(member);
+        await world.StepAsync();
+    }
+
+    private static void AddCertificates(Harness world, params string[] secrets)
+    {
+        DateTimeOffset now = world.Clock.GetUtcNow();
+        var authority = IssuedCertificate.MakeAuthority("ca", now, TimeSpan.FromDays(99));
+        IReadOnlyList<string> names = new ClusterLayout(world.Cluster!, new OperatorDefaults()).ServerNames();
+        IssuedCertificate leaf = authority.Issue("member", names, now, TimeSpan.FromDays(9), [1]);
+        var data = new Dictionary<string, byte[]>
+        {
+            ["ca.crt"] = Encoding.UTF8.GetBytes(authority.Certificate),
+            ["tls.crt"] = Encoding.UTF8.GetBytes(leaf.Certificate),
+            ["tls.key"] = Encoding.UTF8.GetBytes(leaf.Key),
+        };
+        foreach (V1ObjectMeta metadata in secrets.Select(name => new V1ObjectMeta { Name = name }))
+        {
+            metadata.NamespaceProperty = "default";
+            world.Api.Add(new V1Secret { Metadata = metadata, Data = data });
+        }
+    }
+}
