@@ -40,14 +40,19 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
             $"{ClusterView.Resource}/{Name}", json => isDone(new ClusterView(json)), "status.message"));
 
     /// <summary>Waits for an object, and prints the text at a path whenever it changes.</summary>
-    public async Task<JsonNode> FollowAsync(string entity, Func<JsonNode, bool> isDone, string path)
+    public Task<JsonNode> FollowAsync(string entity, Func<JsonNode, bool> isDone, string path) =>
+        FollowAsync(entity, [entity], isDone, path);
+
+    /// <param name="query">The arguments of kubectl get that show how far the entity is.</param>
+    public async Task<JsonNode> FollowAsync(
+        string entity, string[] query, Func<JsonNode, bool> isDone, string path = "status.message")
     {
         var clock = Stopwatch.StartNew();
         (TimeSpan answered, string? shown) = (TimeSpan.Zero, null);
         while (clock.Elapsed < Timeout)
         {
             bool mayFail = clock.Elapsed - answered < OutageMax;
-            if ((mayFail ? await Kubectl.FindAsync(entity) : await Kubectl.GetAsync(entity)) is { } json)
+            if ((mayFail ? await Kubectl.FindAsync(query) : await Kubectl.GetAsync(query)) is { } json)
             {
                 answered = clock.Elapsed;
                 if (isDone(json))

@@ -62,6 +62,10 @@ internal sealed class ClusterView(JsonNode json)
     public JsonNode? Condition(string type) =>
         Array.Find(Status.Items("conditions"), each => each.Text("type") == type);
 
+    /// <summary>What the spec asks for. A running pod also has the annotations of sidecar injectors, which would then
+    /// skip the new pod.</summary>
+    public JsonObject PodAnnotations() => Spec.At("podMetadata.annotations")?.DeepClone().AsObject() ?? [];
+
     public bool Says(string type, string status = "True") => Condition(type).Text("status") == status;
 
     /// <param name="name">Without the prefix <c>kvoperator.io/</c>.</param>

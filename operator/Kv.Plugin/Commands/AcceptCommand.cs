@@ -139,7 +139,12 @@ internal static class AcceptCommand
         {
             ["apiVersion"] = "v1",
             ["kind"] = "Pod",
-            ["metadata"] = new JsonObject { ["generateName"] = $"{member.Name()}-accept-", ["labels"] = labels },
+            ["metadata"] = new JsonObject
+            {
+                ["generateName"] = $"{member.Name()}-accept-",
+                ["labels"] = labels,
+                ["annotations"] = cluster.PodAnnotations(),
+            },
             ["spec"] = spec,
         };
 

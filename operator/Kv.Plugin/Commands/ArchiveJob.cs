@@ -11,6 +11,7 @@ namespace Kv.Plugin.Commands;
 /// archiver's pod, so it can reach both the archive and the cluster.</summary>
 internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, JsonNode archiver, string command)
 {
+    private const string Container = "archiver";
     private const long WantedBytes = 1L << 30;
 
     /// <summary>After this many FailedCreate events, the pod counts as rejected. Fewer may only mean that a quota still
@@ -85,11 +86,10 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         JsonObject labels = archiver.At("metadata.labels")!.DeepClone().AsObject();
         labels.Remove("kvoperator.io/archiver");
         JsonObject metadata = JsonPaths.Nest("labels", labels);
-        metadata["annotations"] = new JsonObject
-        {
-            ["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false",
-            ["karpenter.sh/do-not-disrupt"] = "true",
-        };
+        JsonObject annotations = cluster.PodAnnotations();
+        annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false";
+        annotations["karpenter.sh/do-not-disrupt"] = "true";
+        metadata["annotations"] = annotations;
         return new JsonObject
         {
             ["apiVersion"] = "batch/v1",
@@ -186,19 +186,13 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
 
     private async Task<(string Log, string? Failure)?> FinishAsync(string name, Func<string, bool> isComplete)
     {
-        ClusterChange patient = run.IsGiven(Invocation.Minutes) ? run.Change : run.Change with { Timeout = RunMax };
-        await patient.FollowAsync(
-            $"job/{name}",
-            each => each.Number("status.succeeded") > 0 || each.Number("status.failed") > 0,
-            "status.message");
-        JsonNode? pod = await GetPodAsync(name);
-        if (pod is null || pod.At("metadata.deletionTimestamp") is not null || pod.Text("status.reason") == "Evicted")
+        JsonNode? pod = await WaitForEndAsync(name);
+        if (pod is null || WasTakenAway(pod))
             return null;
-        string output = await run.Kubectl.RunAsync("logs", $"job/{name}");
+        string output = await run.Kubectl.RunAsync("logs", $"job/{name}", $"--container={Container}");
         if (isComplete(output))
             return (output, null);
-        JsonNode? ended = pod.Items("status.containerStatuses")
-            .FirstOrDefault(each => each.Text("name") == "archiver").At("state.terminated");
+        JsonNode? ended = EndOf(pod);
         string error = UndoOutput.TryParse(ended.Text("message")).At("error")?.Text()
             ?? new UndoOutput(output).OtherText;
         if (ended.Text("reason") == "OOMKilled")
@@ -210,6 +204,25 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
                 + "in its key identity"
             : error is "" ? $"it ended without a result ({ended.Text("reason")})" : error);
     }
+
+    /// <summary>Watches our container, because a Job never completes while an injected sidecar runs.</summary>
+    /// <returns>The Job's pod; null if it is gone.</returns>
+    private async Task<JsonNode?> WaitForEndAsync(string name)
+    {
+        ClusterChange patient = run.IsGiven(Invocation.Minutes) ? run.Change : run.Change with { Timeout = RunMax };
+        JsonNode pods = await patient.FollowAsync(
+            $"job/{name}", ["pods", $"--selector=job-name={name}"], list => list.Items("items").All(HasEnded));
+        return pods.Items("items").FirstOrDefault();
+
+        static bool HasEnded(JsonNode pod) =>
+            EndOf(pod) is not null || pod.Text("status.phase") is "Succeeded" or "Failed" || WasTakenAway(pod);
+    }
+
+    private static JsonNode? EndOf(JsonNode pod) => pod.Items("status.containerStatuses")
+        .FirstOrDefault(each => each.Text("name") == Container).At("state.terminated");
+
+    private static bool WasTakenAway(JsonNode pod) =>
+        pod.At("metadata.deletionTimestamp") is not null || pod.Text("status.reason") == "Evicted";
 
     private async Task<JsonNode?> FindPodAsync(string name) =>
         (await run.Kubectl.FindAsync("pods", $"--selector=job-name={name}")).Items("items").FirstOrDefault();
@@ -224,7 +237,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         .FirstOrDefault(text => text.Length > 0);
 
     private static JsonNode ArchiverIn(JsonNode? pod) =>
-        pod.Items("containers").First(each => each.Text("name") == "archiver");
+        pod.Items("containers").First(each => each.Text("name") == Container);
 
     private JsonObject ContainerOf(JsonNode pod, string[] flags)
     {

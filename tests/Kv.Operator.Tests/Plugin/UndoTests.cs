@@ -26,8 +26,9 @@ public sealed class UndoTests : IDisposable
         *events*) echo '{"items":[{"count":3,"message":"pods j is forbidden: exceeded quota"}]}';;
         *job-name=*) cat pods$(cat count) || echo '{"items":[]}';;
         *archiver=*) cat archiver;;
-        *job/*) echo '{"status":{"succeeded":1}}';;
-        *) echo '{"metadata":{"name":"demo"},"spec":{"archive":{}},"status":{"members":[{"dbSize":'$(cat size)'}]}}';;
+        *job/*) echo '{"status":{"active":1}}';;
+        *) echo '{"metadata":{"name":"demo"},"spec":{"archive":{},"podMetadata":{"annotations":{"mesh":"off"}}},
+            "status":{"members":[{"dbSize":'$(cat size)'}]}}';;
         esac
         """;
 
@@ -130,6 +131,22 @@ public sealed class UndoTests : IDisposable
 
         Assert.Contains("perhaps after it wrote some keys: its pod was evicted", error, Ordinal);
         Assert.False(File.Exists(_folder["job4"]));
+    }
+
+    [Fact]
+    public async Task A_job_has_the_annotations_of_the_spec_and_ends_although_a_sidecar_runs()
+    {
+        Finish(1, """{"comparedRevision":9,"written":false,"counts":{}}""");
+        Write("pods1", """
+            {"items":[{"status":{"phase":"Running","containerStatuses":[
+                {"name":"proxy","state":{"running":{}}},{"name":"archiver","state":{"terminated":{"exitCode":0}}}]}}]}
+            """);
+
+        (int code, _, string error) = await UndoAsync();
+
+        Assert.True(code == 0, error);
+        JsonNode? job = JsonNode.Parse(File.ReadAllText(_folder["job1"]));
+        Assert.Equal("off", job.Text("spec.template.metadata.annotations.mesh"));
     }
 
     [Fact]
