@@ -44,13 +44,13 @@ spec:
         - namespaceSelector: {}
           podSelector:
             matchLabels: { app.kubernetes.io/name: kv-node }
-    # The archivers' status port.
+    # The status port of archivers and standbys. All pods of tools have this label.
     - ports:
         - { port: 2381, protocol: TCP }
       to:
         - namespaceSelector: {}
           podSelector:
-            matchExpressions: [{ key: kvoperator.io/archiver, operator: Exists }]
+            matchLabels: { app.kubernetes.io/name: kv-snapshot }
     {{- with .extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

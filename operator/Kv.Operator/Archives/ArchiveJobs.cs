@@ -116,7 +116,8 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
     }
 
     private FolderStep Report(ClusterLayout layout, string truth, string reason, string text) => new(
-        StatusWriter.Condition(layout.Cluster, ConditionType, (truth, reason, text), clock.GetUtcNow().UtcDateTime));
+        StatusWriter.Condition(
+            layout.Cluster, ConditionType, new Verdict(truth, reason, text), clock.GetUtcNow().UtcDateTime));
 
     /// <summary>The result of <c>archive verify</c>.</summary>
     private sealed record Moment(int Timeline, long Revision);

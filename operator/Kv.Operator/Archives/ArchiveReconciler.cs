@@ -4,6 +4,7 @@ using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
+using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Archives;
 
@@ -28,7 +29,6 @@ public sealed class ArchiveReconciler(
     public const string ConditionType = "ArchiveReady";
 
     private const string Restorable = "The cluster can be restored to any moment that status.archive shows.";
-    private const int MessageLengthMax = 1500;
     private const int TimelinesMax = 16;
 
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
@@ -59,36 +59,40 @@ public sealed class ArchiveReconciler(
             return TimeSpan.FromMilliseconds(50);
         }
 
-        (V1Pod? pod, (string, string)? problem) = await _pods.KeepAsync(layout, cancellationToken);
+        KeptPod kept = await _pods.KeepAsync(layout, cancellationToken);
         if (layout.ArchiveDestination is null)
         {
-            if (pod is null)
-                await SaveAsync(cluster, status: null, [], cancellationToken);
+            await SaveAsync(cluster, status: null, [], cancellationToken);
             return null;
         }
 
-        ArchiverReport? report = pod?.Status?.PodIP is { Length: > 0 } address
+        ArchiverReport? report = kept.Current?.Status?.PodIP is { Length: > 0 } address
             ? await archivers.AskAsync(address, cancellationToken)
             : null;
+        await _pods.RetirePredecessorAsync(layout, kept, report, cancellationToken);
         var keys = new ArchiveKeys(
             await DestinationState.ReadAsync(client, ArchiverPod.FolderOf(layout), cancellationToken),
             await BackupKeys.ReadAsync(client, @namespace, layout.ArchiveIdentitySecret, cancellationToken));
         KvArchiveStatus status = Merge(Rebind(cluster, report, keys), keys.Narrow(report));
-        (string Status, string Reason, string Message) finding = Assess(cluster, report, problem, status.Until);
-        if (finding.Status == "True")
-            finding = Qualify(finding.Message, status, keys);
-        bool mayTry = finding.Reason is "Archiving" or "UpkeepFailing" or "ClocksDiffer" && !keys.AwaitsBase(report) &&
-            !layout.IsAsleep && cluster is { Spec.Paused: not true, Status: { Recovery: null, QuorumLostSince: null } };
+        Verdict verdict = Assess(cluster, report, kept.Problem, status.Until);
+        if (verdict.IsTrue)
+            verdict = Qualify(verdict.Message, status, keys);
+        else if (kept is { Predecessor: { } earlier, Problem: not null })
+            verdict = verdict with { Message = $"{verdict.Message} {earlier.Name()} goes on with the old settings." };
+
+        bool isUpToDate =
+            verdict.Reason is "Archiving" or "UpkeepFailing" or "ClocksDiffer" && !keys.AwaitsBase(report);
+        bool serves = !layout.IsAsleep && cluster.Status is { Recovery: null, QuorumLostSince: null };
+        bool mayTry = isUpToDate && serves && cluster.Spec.Paused != true;
         FolderStep trial = await _jobs.VerifyAsync(layout, status, keys, mayTry, cancellationToken);
-        finding.Message = finding.Message[..Math.Min(finding.Message.Length, MessageLengthMax)];
         V1Condition? ready = layout.IsAsleep
             ? null
-            : StatusWriter.Condition(cluster, ConditionType, finding, clock.GetUtcNow().UtcDateTime);
+            : StatusWriter.Condition(cluster, ConditionType, verdict.Shorten(), clock.GetUtcNow().UtcDateTime);
         await SaveAsync(cluster, status, [ready, trial.Condition], cancellationToken);
         PublishGap(cluster, status);
         if (trial.Finished is { } job)
             await client.DeleteAsync(job, "Background", cancellationToken);
-        TimeSpan pause = finding.Reason == "Starting" && !layout.IsAsleep ? WhileStarting : Heartbeat;
+        TimeSpan pause = verdict.Reason == "Starting" && !layout.IsAsleep ? WhileStarting : Heartbeat;
         return trial.Recheck < pause ? trial.Recheck : pause;
     }
 
@@ -99,8 +103,8 @@ public sealed class ArchiveReconciler(
         status.Destination ??= keys.Target.Place;
         status.ReportedSettings ??= keys.Target.Hash;
 
-        // In these states, an archiver with earlier settings is not replaced.
-        if (cluster.Spec.Paused == true || cluster.Status.ClusterId is null)
+        // During a restore, an archiver with earlier settings is not replaced.
+        if (cluster.Status.ClusterId is null)
             return status;
         if (status.Destination != keys.Target.Place)
         {
@@ -116,11 +120,11 @@ public sealed class ArchiveReconciler(
         return status;
     }
 
-    private static (string, string, string) Qualify(string message, KvArchiveStatus status, ArchiveKeys keys)
+    private static Verdict Qualify(string message, KvArchiveStatus status, ArchiveKeys keys)
     {
         if (status.ReportedSettings != keys.Target.Hash)
-            return ("Unknown", "Starting", "No archiver has reported since its settings or credentials changed.");
-        return ("True", "Archiving", keys.IsMismatch
+            return Verdict.Unknown("Starting", "No archiver has reported since its settings or credentials changed.");
+        return Verdict.True("Archiving", keys.IsMismatch
             ? $"The log is archived, but a restore would fail. {keys.Secret.Mismatch}"
             : message + keys.Secret.Describe(status.OldKeys));
     }
@@ -149,35 +153,36 @@ public sealed class ArchiveReconciler(
         return status;
     }
 
-    private (string, string, string) Assess(
-        V1KvCluster cluster, ArchiverReport? report, (string Reason, string Message)? problem, DateTime? until)
+    private Verdict Assess(V1KvCluster cluster, ArchiverReport? report, Problem? ofPod, DateTime? until)
     {
         // An idle archiver stores a segment every six intervals.
         TimeSpan limit = TimeSpan.FromSeconds(6 * cluster.Spec.Archive!.IntervalSeconds) + (2 * ReportInterval);
         bool isRecent = clock.GetUtcNow().UtcDateTime - until <= limit;
         string known = until is null ? "Nothing is archived yet." : $"The archive ends at {until:u}.";
-        if (problem is var (reason, message))
-            return ("False", reason, $"{known} {message}");
+        Verdict NotReady(string reason, string cause) => Verdict.False(reason, $"{known} {cause}");
+
+        if (ofPod is not null)
+            return NotReady(ofPod.Reason, ofPod.Message);
         V1Condition? before = StatusWriter.ConditionOf(cluster, ConditionType);
         if (report is null && isRecent && before?.Status == "False")
-            return ("False", before.Reason, before.Message);
+            return Verdict.False(before.Reason, before.Message);
         return report switch
         {
-            { Until: null, Problem: { } cause } => ("False", "Behind", $"{known} The archiver reports: {cause}"),
-            { Until: null } => ("False", "Starting", $"{known} The archiver reads the archive, or takes a snapshot."),
-            null when until is null => ("False", "Starting", $"{known} The archiver has not answered on port 2381."),
-            null when !isRecent => ("False", "Behind", $"{known} The archiver does not answer on port 2381."),
+            { Until: null, Problem: { } cause } => NotReady("Behind", $"The archiver reports: {cause}"),
+            { Until: null } => NotReady("Starting", "The archiver reads the archive, or takes a snapshot."),
+            null when until is null => NotReady("Starting", "The archiver has not answered on port 2381."),
+            null when !isRecent => NotReady("Behind", "The archiver does not answer on port 2381."),
             { } when report.ClusterId != cluster.Status?.ClusterId =>
-                ("False", "Starting", $"{known} The cluster is being restored."),
-            { Problem: { } cause } when !isRecent => ("False", "Behind", $"{known} The archiver reports: {cause}"),
-            { ClockProblem: { } cause } => ("False", "ClocksDiffer", $"{known} Correct the clocks: {cause}."),
+                NotReady("Starting", "The cluster is being restored."),
+            { Problem: { } cause } when !isRecent => NotReady("Behind", $"The archiver reports: {cause}"),
+            { ClockProblem: { } cause } => NotReady("ClocksDiffer", $"Correct the clocks: {cause}."),
             { } when until > clock.GetUtcNow().UtcDateTime + ReportInterval =>
-                ("False", "ClocksDiffer", $"{known} That is in the future by the operator's clock."),
-            { } when !isRecent => ("False", "Behind", $"{known} The archiver is catching up, or waits for an answer."),
+                NotReady("ClocksDiffer", "That is in the future by the operator's clock."),
+            { } when !isRecent => NotReady("Behind", "The archiver is catching up, or waits for an answer."),
             { UpkeepProblem: { } cause } =>
-                ("False", "UpkeepFailing", $"The log is archived, but snapshots or retention fail: {cause}"),
-            { Problem: { } cause } => ("True", "Archiving", $"{Restorable} The archiver reports: {cause}"),
-            _ => ("True", "Archiving", Restorable),
+                Verdict.False("UpkeepFailing", $"The log is archived, but snapshots or retention fail: {cause}"),
+            { Problem: { } cause } => Verdict.True("Archiving", $"{Restorable} The archiver reports: {cause}"),
+            _ => Verdict.True("Archiving", Restorable),
         };
     }
 

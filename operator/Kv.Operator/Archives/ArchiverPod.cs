@@ -1,15 +1,15 @@
 using System.Globalization;
 using k8s.Models;
 using Kv.Kubernetes.Entities;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
+using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Archives;
 
-/// <summary>Builds the pod that archives a cluster's log, from the pod template of a backup Job. The archiver discovers
-/// the members itself, so a membership change does not restart it.</summary>
+/// <summary>Builds the pod that archives a cluster's log. The archiver discovers the members itself, so a membership
+/// change does not restart it.</summary>
 public static class ArchiverPod
 {
     /// <summary>Pod label whose value is the name of the cluster.</summary>
@@ -17,35 +17,28 @@ public static class ArchiverPod
 
     public const string Container = "archiver";
 
+    /// <summary>95 years.</summary>
+    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(50_000_000);
+
     /// <summary>The cluster must have an ID and an archive.</summary>
     public static V1Pod Build(ClusterLayout layout)
     {
         layout = layout.Working;
-        ArchiveSpec spec = layout.Spec.Archive!;
-        V1PodTemplateSpec template = FolderOf(layout).Job("", Arguments(layout)).Spec.Template;
-        SnapshotJob.AddLogin(template.Spec!, layout);
-        template.Spec!.RestartPolicy = "Always";
+        V1PodTemplateSpec template = FolderOf(layout).LongLivedPod(LabelOf(layout), Container, Arguments(layout));
+        SnapshotJob.AddLogin(template.Spec, layout);
         template.Spec.TerminationGracePeriodSeconds = 15; // for the last write
-        V1Container container = template.Spec.Containers![0];
-        container.Name = Container;
-        container.Resources = spec.Resources ?? DefaultResources(layout);
-        container.Ports = [new V1ContainerPort { Name = "status", ContainerPort = ClusterLayout.MetricsPort }];
-        if (container.Env!.All(each => each.Name != "POD_IP"))
-            container.Env!.Add(NodeVariables.FromField("POD_IP", "status.podIP"));
+        template.Spec.Containers[0].Resources = layout.Spec.Archive?.Resources ?? DefaultResources(layout);
 
-        // The archiver never ends, so a Job's protection from autoscalers would keep its node forever.
-        template.Metadata!.Annotations = layout.Spec.PodMetadata?.Annotations;
-        var pod = new V1Pod { Metadata = KubernetesJson.Clone(template.Metadata), Spec = template.Spec };
-        pod.Metadata.Labels!.Remove(SnapshotNames.JobLabel);
-        pod.SetLabel(Label, layout.Name);
-        pod.SetAnnotation(Names.TemplateHash, ShortHash.Of(KubernetesJson.Serialize(pod)));
-
-        // The name is new each time, because the previous pod may be stuck on a dead node.
+        V1Pod pod = ToolPod.Of(layout, template);
         pod.Metadata.GenerateName = $"{layout.Name}-archiver-";
-        pod.Metadata.NamespaceProperty = layout.Namespace;
-        pod.Metadata.OwnerReferences = [layout.Cluster.MakeOwnerReference()];
         return pod;
     }
+
+    internal static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
+
+    /// <summary>The flag that names the keys for which the pod encrypts; null if it writes plain files.</summary>
+    internal static string? RecipientsOf(V1Pod pod) => pod.Spec.Containers.First(each => each.Name == Container).Args
+        .FirstOrDefault(flag => flag.StartsWith("--recipient=", StringComparison.Ordinal));
 
     internal static BackupFolder FolderOf(ClusterLayout layout) =>
         new(layout, layout.ArchiveDestination!) { ServiceAccountName = layout.Spec.Archive!.ServiceAccountName };
@@ -61,8 +54,9 @@ public static class ArchiverPod
     private static string[] Arguments(ClusterLayout layout)
     {
         ArchiveSpec spec = layout.Spec.Archive!;
-        static string Minutes(string span) => string.Create(
-            CultureInfo.InvariantCulture, $"{Math.Min(DurationText.Parse(span)?.TotalMinutes ?? 0, 50_000_000)}m");
+        TimeSpan? keepFor = layout.Spec.Paused == true ? Longest : DurationText.Parse(spec.KeepFor);
+        static string Minutes(TimeSpan? span) => string.Create(
+            CultureInfo.InvariantCulture, $"{Math.Min(span?.TotalMinutes ?? 0, Longest.TotalMinutes)}m");
         return
         [
             "archive", "run",
@@ -70,8 +64,8 @@ public static class ArchiverPod
             $"--to={SnapshotStorage.ArchiveUrlOf(layout, layout.ArchiveDestination!)}",
             $"--owner={layout.Uid}",
             $"--interval={spec.IntervalSeconds}s",
-            $"--keep-for={Minutes(spec.KeepFor)}",
-            $"--base-interval={Minutes(spec.BaseEvery)}",
+            $"--keep-for={Minutes(keepFor)}",
+            $"--base-interval={Minutes(DurationText.Parse(spec.BaseEvery))}",
             $"--held-log-bytes={new ExactQuantity(spec.HeldLogSize).RoundUp()}",
             $"--listen={layout.ListenAddress}:{ClusterLayout.MetricsPort}",
             $"--scratch={SnapshotJob.ScratchFolder}",

@@ -47,24 +47,23 @@ internal static class StatusWriter
     public static V1Condition? ConditionOf(V1KvCluster cluster, string type) =>
         cluster.Status?.Conditions?.FirstOrDefault(each => each.Type == type);
 
-    public static V1Condition Condition(
-        V1KvCluster cluster, string type, (string Status, string Reason, string Message) finding, DateTime now) =>
-        Condition(cluster.Status?.Conditions, type, finding, now, generation: null);
+    public static V1Condition Condition(V1KvCluster cluster, string type, Verdict verdict, DateTime now) =>
+        Condition(cluster.Status?.Conditions, type, verdict, now, generation: null);
 
     /// <param name="before">The stored conditions. If the status is unchanged, lastTransitionTime is kept.</param>
     public static V1Condition Condition(
         IEnumerable<V1Condition>? before,
         string type,
-        (string Status, string Reason, string Message) finding,
+        Verdict verdict,
         DateTime now,
         long? generation) => new()
         {
             Type = type,
-            Status = finding.Status,
-            Reason = finding.Reason,
-            Message = finding.Message,
+            Status = verdict.Status,
+            Reason = verdict.Reason,
+            Message = verdict.Message,
             ObservedGeneration = generation,
-            LastTransitionTime = before?.FirstOrDefault(each => each.Type == type && each.Status == finding.Status)
+            LastTransitionTime = before?.FirstOrDefault(each => each.Type == type && each.Status == verdict.Status)
                 ?.LastTransitionTime ?? now,
         };
 }

@@ -95,7 +95,7 @@ public sealed class RolloutCheck
             ?.State?.Terminated is { } ended ? new Result(ended.ExitCode == 0) : null;
     }
 
-    private static V1Job JobOf(ClusterLayout layout, string template)
+    internal static V1Job JobOf(ClusterLayout layout, string template)
     {
         V1PodSpec member = MemberPod.Build(layout, $"{layout.Name}-trial", PodStart.Resume, "", isServing: false).Spec;
         V1Job job = BackupJob.Build(

@@ -47,7 +47,7 @@ public static class AccessConditions
         void Add(string type, string reason, string message) => own.Add(StatusWriter.Condition(
             layout.Cluster.Status?.Conditions,
             type,
-            ("True", reason, message),
+            Verdict.True(reason, message),
             observation.Observed.Now.UtcDateTime,
             layout.Cluster.Generation() ?? 0));
     }

@@ -130,7 +130,7 @@ public static class Conditions
 
     private static void Storage(Writer writer, PlanContext context, KvClusterStatus status)
     {
-        (string Reason, string Message)[] problems = [.. StorageProblems.Of(context, status.Members ?? [])];
+        Problem[] problems = [.. StorageProblems.Of(context, status.Members ?? [])];
         string message = string.Join(' ', problems.Select(each => each.Message)).Trim();
         writer.Set("StorageReady", problems is [], problems is [] ? "AllBound" : problems[0].Reason, message);
     }
@@ -152,6 +152,6 @@ public static class Conditions
         public List<V1Condition> Written { get; } = [];
 
         public void Set(string type, bool isTrue, string reason, string message) => Written.Add(StatusWriter.Condition(
-            before, type, (isTrue ? "True" : "False", reason, message), now.UtcDateTime, generation));
+            before, type, Verdict.Of(isTrue, reason, message), now.UtcDateTime, generation));
     }
 }

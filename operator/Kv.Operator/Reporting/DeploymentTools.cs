@@ -26,7 +26,7 @@ internal static class DeploymentTools
             return conditions;
         }
 
-        (string, string, string) stall = ("True", blocked.Obstacle.ToString(), blocked.Why);
+        var stall = Verdict.True(blocked.Obstacle.ToString(), blocked.Why);
         return conditions.Append(
             StatusWriter.Condition(before, "Stalled", stall, now.UtcDateTime, conditions[0].ObservedGeneration));
     }

@@ -23,7 +23,7 @@ internal static class RestoreConditions
         V1Condition Condition(string type, bool holds) => StatusWriter.Condition(
             status.Conditions,
             type,
-            (holds ? "True" : "False", $"{status.Phase}", holds ? status.Message ?? "" : ""),
+            Verdict.Of(holds, $"{status.Phase}", holds ? status.Message ?? "" : ""),
             now,
             restore.Generation());
     }

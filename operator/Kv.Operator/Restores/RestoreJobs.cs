@@ -3,6 +3,7 @@ using Kv.Kubernetes;
 using Kv.Operator.Archives;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
+using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Restores;
 
@@ -29,7 +30,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         List<string> arguments = VolumePreparation.RestoreArguments(context.Layout, member, source);
         if (source.Archive is not null)
         {
-            arguments.Add($"--message-file={BackupJob.MessageFile}");
+            arguments.Add($"--message-file={ToolPod.MessageFile}");
             if (context.Layout.Cluster.Status.ClusterId is { } id)
                 arguments.Add($"--cluster-id={id}");
         }
@@ -59,7 +60,7 @@ internal sealed class RestoreJobs(IKubernetesClient client, TimeProvider clock)
         serviceAccount: null,
         [
             "data", "inspect", .. VolumePreparation.DirectoryFlags(context.Layout.Spec.Storage.Log is not null),
-            $"--result-file={BackupJob.MessageFile}",
+            $"--result-file={ToolPod.MessageFile}",
         ]);
 
     /// <summary>Returns null if the Job does not exist.</summary>

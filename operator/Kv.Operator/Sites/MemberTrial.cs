@@ -5,6 +5,7 @@ using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
+using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Sites;
 
@@ -21,38 +22,60 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMinutes(5);
 
-    public static string NameOf(ClusterLayout layout) => $"{layout.Name}-standby-trial";
+    private enum Stage
+    {
+        Unneeded,
+        Missing,
+        Outdated,
+        Running,
+        Passed,
+    }
+
+    public static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
 
     /// <returns>What is known to be missing, or that the trial has not ended; null if it has passed.</returns>
-    public async Task<string?> RunAsync(ClusterLayout layout, string member, CancellationToken token)
+    public async Task<string?> RunAsync(ClusterLayout layout, V1Pod standby, string member, CancellationToken token)
     {
         string hash = MemberPod.HashOf(layout);
-        V1Pod? standby = await client.GetAsync<V1Pod>(StandbyPod.NameOf(layout), layout.Namespace, token);
         V1Pod? trial = await client.GetAsync<V1Pod>(NameOf(layout), layout.Namespace, token);
-        bool isDue = HasAdditions(layout.Spec) && layout.Cluster.GetAnnotation(Skip) != "true" &&
-            standby?.GetAnnotation(Passed) != hash;
-        bool isCurrent = isDue && trial?.GetAnnotation(Names.TemplateHash) == hash;
-        if (isCurrent && standby is not null && HasPassed(trial!))
+        Stage stage = StageOf(layout, standby, trial, hash);
+        if (stage == Stage.Passed)
         {
             V1Pod marked = KubernetesJson.Clone(standby);
             marked.SetAnnotation(Passed, hash);
             await client.PatchAsync(standby, marked, token);
-            isDue = isCurrent = false;
         }
 
-        bool isRetried =
-            trial?.Status.Phase == "Failed" && clock.GetUtcNow().UtcDateTime - trial.CreationTimestamp() > RetryPause;
-        if (trial is not null && trial.IsOwnedBy(layout.Cluster) && (!isCurrent || isRetried))
+        if (stage != Stage.Running && trial is not null && trial.IsOwnedBy(layout.Cluster))
             await client.DeleteAsync(trial, token);
-        string? refusal = isDue && trial is null
+        if (stage is Stage.Unneeded or Stage.Passed)
+            return null;
+
+        string? cause = trial is null
             ? await JobRunner.RefusalOfAsync(client.CreateAsync(
                 Build(layout, member, hash), new WriteOptions { FieldManager = Names.FieldManager }, token))
-            : null;
-        return isDue
-            ? $"The pod {NameOf(layout)} tries the members' images, volumes and variables, and has not started: " +
-                $"{(refusal ?? CauseOf(trial))?.TrimEnd('.') ?? "if that lasts, read its events"}. To do " +
-                $"without it, set the annotation {Skip}=true."
-            : null;
+            : PullError.Of(trial) ?? CauseOf(trial.Status);
+        return $"The pod {NameOf(layout)} tries the members' images, volumes and variables, and has not started: " +
+            $"{cause?.TrimEnd('.') ?? "if that lasts, read its events"}. To do without it, set the annotation " +
+            $"{Skip}=true.";
+    }
+
+    private static string NameOf(ClusterLayout layout) => $"{layout.Name}-standby-trial";
+
+    private Stage StageOf(ClusterLayout layout, V1Pod standby, V1Pod? trial, string hash)
+    {
+        bool isSkipped = layout.Cluster.GetAnnotation(Skip) == "true";
+        if (isSkipped || !HasAdditions(layout.Spec) || standby.GetAnnotation(Passed) == hash)
+            return Stage.Unneeded;
+        if (trial is null)
+            return Stage.Missing;
+        if (trial.GetAnnotation(Names.TemplateHash) != hash)
+            return Stage.Outdated;
+        if (HasPassed(trial))
+            return Stage.Passed;
+
+        TimeSpan? age = clock.GetUtcNow().UtcDateTime - trial.CreationTimestamp();
+        return trial.Status.Phase == "Failed" && age > RetryPause ? Stage.Outdated : Stage.Running;
     }
 
     private static bool HasAdditions(KvClusterSpec spec) => spec is { Env.Count: > 0 } or { Auth.Jwt: not null } ||
@@ -65,25 +88,19 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
     private static bool HasPassed(V1ContainerStatus container) => container.ContainerID is { Length: > 0 } ||
         container.State?.Waiting?.Message?.Contains(Command, StringComparison.Ordinal) == true;
 
-    private static string? CauseOf(V1Pod? trial) => trial is null ? null : PullError.Of(trial) ?? CauseOf(trial.Status);
-
     private static string? CauseOf(V1PodStatus? status) => (status?.ContainerStatuses ?? [])
         .Where(each => !HasPassed(each)).Select(each => each.State?.Waiting?.Message).Append(status?.Message)
         .Concat(status?.Conditions?.Where(each => each.Type is "PodScheduled" or "Initialized")
             .Select(each => each.Message) ?? [])
         .FirstOrDefault(each => !string.IsNullOrEmpty(each));
 
-    private static V1Pod Build(ClusterLayout layout, string member, string hash)
+    internal static V1Pod Build(ClusterLayout layout, string member, string hash)
     {
         V1PodSpec real = MemberPod.Build(layout, member, PodStart.Succeed, "", isServing: false).Spec;
-        V1Job job = BackupJob.Build(layout, layout.Cluster, NameOf(layout), serviceAccount: null);
-        var pod = new V1Pod { Metadata = job.Metadata, Spec = job.Spec.Template.Spec };
-        pod.Metadata.Labels = job.Spec.Template.Metadata!.Labels;
-        pod.Metadata.Labels!.Remove(SnapshotNames.JobLabel);
-        pod.SetLabel(Label, layout.Name);
-        pod.Metadata.Annotations = layout.Spec.PodMetadata?.Annotations?.ToDictionary();
+        V1Pod pod = ToolPod.Of(layout, ToolPod.Template(layout, LabelOf(layout), serviceAccount: null));
+        pod.Metadata.Name = NameOf(layout);
         pod.SetAnnotation(Names.TemplateHash, hash);
-        pod.Spec!.ServiceAccountName = real.ServiceAccountName;
+        pod.Spec.ServiceAccountName = real.ServiceAccountName;
         pod.Spec.Volumes = [.. real.Volumes!.Select(each =>
             each.Name is "data" or "log" ? new V1Volume { Name = each.Name, EmptyDir = new() } : each)];
         pod.Spec.Containers = [.. real.Containers!.Concat(real.InitContainers ?? []).Select(each => new V1Container

@@ -11,44 +11,71 @@ namespace Kv.Operator.Sites;
 /// <summary>Finds out beforehand what a promotion would lack, for the condition Promotable.</summary>
 internal sealed class PromotionNeeds(IKubernetesClient client, TimeProvider clock)
 {
-    public async Task<(string, string, string)> CheckAsync(
-        ClusterLayout layout, PlanContext view, string? member, StandbyStatus? data, CancellationToken token)
+    /// <param name="standby">Null if no pod has reported.</param>
+    public async Task<Verdict> CheckAsync(
+        ClusterLayout layout, PlanContext view, ReportingStandby? standby, CancellationToken token)
     {
-        List<(string Reason, string Text)> lacks = [];
-        bool hasAuth = data?.IsAuthEnabled ?? layout.Cluster.Status.Standby?.AuthEnabled == true;
+        bool hasAuth = standby?.Data.IsAuthEnabled ?? layout.Cluster.Status.Standby?.AuthEnabled == true;
+        List<Problem> lacks = [];
         if (await FindLoginFaultAsync(layout, hasAuth, token) is { } fault)
-            lacks.Add((Promotions.LoginMissing, fault));
-        if (data is null || member is null)
+            lacks.Add(new Problem(Promotions.LoginMissing, fault));
+        if (standby is null)
         {
-            return lacks is [var (reason, text)]
-                ? ("False", reason, text)
-                : ("Unknown", "Starting", "It is not known what a promotion would lack.");
+            return lacks is [var only]
+                ? Verdict.False(only)
+                : Verdict.Unknown("Starting", "It is not known what a promotion would lack.");
         }
 
+        StandbyStatus data = standby.Data;
         if (data.Revision is null || data.State is StandbyState.VolumeDamaged or StandbyState.HashMismatch)
-            lacks.Add(("NoData", "The standby has no sound data."));
+            lacks.Add(new Problem("NoData", "The standby has no sound data."));
         if (layout.Cluster.Status.Phase != nameof(ProgressReason.Standby))
-            lacks.Add(("NotAllowed", layout.Cluster.Status.Message ?? ""));
+            lacks.Add(new Problem("NotAllowed", layout.Cluster.Status.Message ?? ""));
         if (view.Desired.IsHibernated)
-            lacks.Add(("NotAllowed", "spec.hibernated would stop the promoted cluster."));
-        if (await new RestorePreparation(client, clock).TryPodAsync(layout, view, member, token) is { } refused)
-            lacks.Add(("NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}."));
-        else if (await new MemberTrial(client, clock).RunAsync(layout, member, token) is { } untried)
-            lacks.Add(("MemberUntried", untried));
+            lacks.Add(new Problem("NotAllowed", "spec.hibernated would stop the promoted cluster."));
+        if (await TryMemberAsync(layout, view, standby, token) is { } ofMember)
+            lacks.Add(ofMember);
         if (data.LacksRoom || data.DbSize >= layout.QuotaBytes)
-            lacks.Add(("NoSpace", "The data leaves no room. Raise spec.storage.size or spec.storage.quota."));
-        if (data.KvUsers > 0 && data.KvUsers > (await client.ListAsync<V1KvUser>(
-            layout.Namespace, cancellationToken: token)).Count(user => user.Spec.Cluster == layout.Name))
-        {
-            lacks.Add(("UsersMissing", $"Apply the source's KvUsers ({data.KvUsers}) here, or they lose access."));
-        }
+            lacks.Add(new("NoSpace", "The data leaves no room. Raise spec.storage.size or spec.storage.quota."));
+        if (await FindMissingUsersAsync(layout, data, token) is { } ofUsers)
+            lacks.Add(ofUsers);
 
-        string notes = (await HasSameAuthorityAsync(layout, data, token) ? "" : " Clients need other TLS settings " +
-                "here, because the two clusters share no CA.") +
-            (layout.ArchiveDestination is null ? " Without spec.archive, no standby can follow this cluster." : "");
-        return lacks.Count > 0
-            ? ("False", lacks[0].Reason, string.Join(' ', lacks.Select(each => each.Text)) + notes)
-            : ("True", notes.Length > 0 ? "WithWarnings" : "Prepared", $"The standby can be promoted.{notes}");
+        string warnings = await WarningsAsync(layout, data, token);
+        if (lacks is [var first, ..])
+            return Verdict.False(first.Reason, string.Join(' ', lacks.Select(each => each.Message)) + warnings);
+        string reason = warnings.Length > 0 ? "WithWarnings" : "Prepared";
+        return Verdict.True(reason, $"The standby can be promoted.{warnings}");
+    }
+
+    private async Task<Problem?> TryMemberAsync(
+        ClusterLayout layout, PlanContext view, ReportingStandby standby, CancellationToken token)
+    {
+        var preparation = new RestorePreparation(client, clock);
+        if (await preparation.TryPodAsync(layout, view, standby.Member, token) is { } refused)
+            return new Problem("NotAllowed", $"The API server would reject a member's pod: {refused.Status.Message}.");
+        string? untried = await new MemberTrial(client, clock).RunAsync(layout, standby.Pod, standby.Member, token);
+        return untried is null ? null : new Problem("MemberUntried", untried);
+    }
+
+    private async Task<Problem?> FindMissingUsersAsync(
+        ClusterLayout layout, StandbyStatus data, CancellationToken token)
+    {
+        if (!(data.KvUsers > 0))
+            return null;
+        IList<V1KvUser> users = await client.ListAsync<V1KvUser>(layout.Namespace, cancellationToken: token);
+        return data.KvUsers > users.Count(user => user.Spec.Cluster == layout.Name)
+            ? new Problem("UsersMissing", $"Apply the source's KvUsers ({data.KvUsers}) here, or they lose access.")
+            : null;
+    }
+
+    private async Task<string> WarningsAsync(ClusterLayout layout, StandbyStatus data, CancellationToken token)
+    {
+        string warnings = "";
+        if (!await HasSameAuthorityAsync(layout, data, token))
+            warnings += " Clients need other TLS settings here, because the two clusters share no CA.";
+        if (layout.ArchiveDestination is null)
+            warnings += " Without spec.archive, no standby can follow this cluster.";
+        return warnings;
     }
 
     private async Task<string?> FindLoginFaultAsync(ClusterLayout layout, bool hasAuth, CancellationToken token)

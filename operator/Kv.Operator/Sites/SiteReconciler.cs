@@ -10,7 +10,7 @@ using Kv.Operator.Planning.Rules;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Restores;
 using Kv.Operator.Snapshots;
-using Finding = (string Status, string Reason, string Message);
+using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Sites;
 
@@ -28,171 +28,171 @@ public sealed class SiteReconciler(
     TimeProvider clock)
 {
     private const string Notified = "SourceNotified";
-    private const int MessageLengthMax = 1500;
 
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
 
-    /// <summary>How often the moment in the status advances, which limits the writes to the API server.</summary>
-    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
+    private readonly StandbyKeeper _keeper = new(client, clock);
 
-    private readonly StandbyKeeper _keeper = new(client);
+    private DateTime Now => clock.GetUtcNow().UtcDateTime;
 
     /// <returns>The requeue delay; null if the cluster's own is enough.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken token)
     {
-        if (await cached.FindAsync(@namespace, name, token) is not { } seen || clusters.ViewOf(seen) is not { } view ||
-            view.Desired is not { IsPaused: false, Problem: null } ||
-            !(view.Desired.IsStandby || seen.Status.Standby is not null || SealKeeper.HasWork(seen, view) ||
-                (!view.HasFormed && SiteRules.VolumeOf(view) is not null)) ||
-            await client.GetAsync<V1KvCluster>(name, @namespace, token) is not { } cluster ||
-            cluster.Uid() != seen.Uid() || cluster.Status.ObservedUid != cluster.Uid() || view.Desired.IsDeleting)
-        {
+        V1KvCluster? seen = await cached.FindAsync(@namespace, name, token);
+        if (seen is null || clusters.ViewOf(seen) is not { } view || SitePlan.TaskOf(seen, view) == SiteTask.None)
             return null;
-        }
+
+        // The cache may be behind, and a seal must never reach a cluster that was created again.
+        V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(name, @namespace, token);
+        if (cluster is null || cluster.Uid() != seen.Uid() || cluster.Status.ObservedUid != cluster.Uid())
+            return null;
 
         var layout = new ClusterLayout(cluster, defaults);
         view = new PlanContext(view.Desired, view.Observed with { Record = StatusRecord.Read(cluster.Status) });
-        if (SealKeeper.HasWork(cluster, view))
+        return SitePlan.TaskOf(cluster, view) switch
         {
-            await new SealKeeper(client, calls, events).KeepAsync(cluster, view, clusters.VoterOf(cluster), token);
-            return Soon;
-        }
+            SiteTask.KeepSeal => await KeepSealAsync(cluster, view, token),
+            SiteTask.StandBy => await StandByAsync(layout, view, token),
+            SiteTask.Yield => await YieldAsync(layout, view, token),
+            SiteTask.NotifySource => await NotifySourceAsync(layout, token),
+            _ => null,
+        };
+    }
 
-        if (!view.HasFormed && cluster.Status.Recovery is null)
-            return await StandByAsync(layout, view, token);
-        await _keeper.StopAsync(layout, token);
-
-        // A forced promotion may wait for more space.
-        if (!view.HasFormed && SiteRules.VolumeOf(view) is { } volume && await client.GetAsync<V1PersistentVolumeClaim>(
-            ClusterLayout.VolumeNameOf(volume.Member), @namespace, token) is { } claim)
-        {
-            await _keeper.GrowAsync(layout, claim, token);
-        }
-
-        return cluster.Status is { Standby: not null, Recovery: null } ? await NotifyAsync(layout, token) : null;
+    private async Task<TimeSpan?> KeepSealAsync(V1KvCluster cluster, PlanContext view, CancellationToken token)
+    {
+        await new SealKeeper(client, calls, events).KeepAsync(cluster, view, clusters.VoterOf(cluster), token);
+        return Soon;
     }
 
     private async Task<TimeSpan?> StandByAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
     {
-        IEnumerable<V1PersistentVolumeClaim> claims =
-            await new LiveObjects(client).VolumesOfAsync(layout.Namespace, layout.Name, token);
+        // With cached claims, a standby could get a second volume.
+        V1PersistentVolumeClaim[] claims =
+            [.. await new LiveObjects(client).VolumesOfAsync(layout.Namespace, layout.Name, token)];
         ObservedVolume[] volumes = [.. claims.Select(claim => ObservedStateReader.Read(claim, layout))];
         view = new PlanContext(view.Desired, view.Observed with { Volumes = volumes });
         if (SiteRules.StandBy(view) is not ClusterAction.Nothing)
             return null;
 
         ObservedVolume? volume = SiteRules.VolumeOf(view);
-        (string? Address, (string Reason, string Message)? Problem) pod = default;
-        try
-        {
-            if (volume is null)
-            {
-                // What the status says about a deleted volume must be gone before the next one exists.
-                await _keeper.StopAsync(layout, token);
-                if (layout.Cluster.Status.Standby is { Revision: null })
-                    await _keeper.CreateVolumeAsync(layout, view, token);
-            }
-            else
-            {
-                pod = await _keeper.KeepAsync(layout, volume, token);
-                await _keeper.GrowAsync(layout, claims.First(claim => claim.Uid() == volume.Uid), token);
-            }
-        }
-        catch (Exception refused) when (refused is KubernetesException { IsRefusal: true } or ObstacleException)
-        {
-            pod.Problem = ("NotAllowed", (refused as KubernetesException)?.Status.Message ?? refused.Message);
-        }
+        KeptPod kept = await KeepObjectsAsync(layout, view, claims, token);
+        ReportingStandby? standby = await AskAsync(kept.Current ?? kept.Predecessor, volume, token);
 
-        StandbyStatus? report = pod.Address is { Length: > 0 } at ? await standbys.AskStandbyAsync(at, token) : null;
-        Finding following =
-            pod.Problem is var (reason, message) ? ("False", reason, message) : Assess(layout, report);
-        Finding promotable =
-            await new PromotionNeeds(client, clock).CheckAsync(layout, view, volume?.Member, report, token);
-        KvStandbyStatus status = Merge((volume is null ? null : layout.Cluster.Status.Standby) ?? new(), report);
-        await SaveAsync(
-            layout, status, [(Promotions.Following, following), (Promotions.Promotable, promotable)], token);
+        Verdict following =
+            kept.Problem is { } problem ? Verdict.False(problem) : StandbyReport.Assess(layout, standby?.Data);
+        Verdict promotable = await new PromotionNeeds(client, clock).CheckAsync(layout, view, standby, token);
+        KvStandbyStatus? known = volume is null ? null : layout.Cluster.Status.Standby;
+        KvStandbyStatus status = StandbyReport.Merge(known ?? new KvStandbyStatus(), standby?.Data, Now);
+        V1Condition[] conditions =
+        [
+            ConditionOf(layout, Promotions.Following, following),
+            ConditionOf(layout, Promotions.Promotable, promotable),
+        ];
+        await SaveAsync(layout, status, conditions, token);
         return following.Reason == nameof(StandbyState.Starting) ? 2 * Soon : null;
     }
 
-    private static Finding Assess(ClusterLayout layout, StandbyStatus? report) => (
-        report?.IsFollowing == true ? "True" : "False",
-        $"{report?.State ?? StandbyState.Starting}",
-        report?.State switch
-        {
-            null => "The standby's pod has not answered on port 2381.",
-            StandbyState.Starting => "The standby fetches a base, or waits for the log after it.",
-            StandbyState.CatchingUp => "The standby replays older parts of the log.",
-            StandbyState.Replaying => "The standby replays the source's writes.",
-            StandbyState.SourceIdle => "The source reports that it has no new writes.",
-            StandbyState.SourceSealed => $"The standby matches the source's seal {report.Seal}.",
-            StandbyState.SourceSilent => $"The source has archived nothing since {report.AsOf:u}.",
-            StandbyState.WrongKey => $"Add the archive's private key to the Secret {StandbyPod.IdentityOf(layout)}, " +
-                $"as '{RestoreSource.IdentityKey}'. The standby reports: {report.Problem?.TrimEnd('.')}.",
-            _ => $"The standby keeps its data, and reports: {report.Problem?.TrimEnd('.')}.",
-        });
-
-    private KvStandbyStatus Merge(KvStandbyStatus known, StandbyStatus? report)
+    private async Task<KeptPod> KeepObjectsAsync(
+        ClusterLayout layout, PlanContext view, V1PersistentVolumeClaim[] claims, CancellationToken token)
     {
-        bool isRecent = (clock.GetUtcNow().UtcDateTime - known.AsOf)?.Duration() < ReportInterval &&
-            (known.Timeline, known.Seal, known.SourceRelease, known.VerifiedRevision, known.AuthEnabled) ==
-            (report?.Timeline, report?.Seal, report?.Release, report?.VerifiedRevision, report?.IsAuthEnabled);
-        return report is null || (isRecent && report.IsFollowing) ? known : new KvStandbyStatus
+        var kept = new KeptPod();
+        try
         {
-            SourceId = report.ClusterId,
-            SourceRelease = report.Release,
-            AuthEnabled = report.IsAuthEnabled,
-            Timeline = report.Timeline,
-            Revision = report.Revision,
-            AsOf = report.AsOf,
-            VerifiedRevision = report.VerifiedRevision,
-            VerifiedHash = report.VerifiedHash,
-            VerifiedAt = report.VerifiedAt,
-            Seal = report.Seal,
-            RestoreUid = known.RestoreUid,
-        };
+            if (SiteRules.VolumeOf(view) is { } volume)
+            {
+                kept = await _keeper.KeepAsync(layout, volume.Member, token);
+                await _keeper.GrowAsync(layout, claims.First(claim => claim.Uid() == volume.Uid), token);
+                return kept;
+            }
+
+            // What the status says about a deleted volume must be gone before the next one exists.
+            await _keeper.StopAsync(layout, token);
+            if (layout.Cluster.Status.Standby is { Revision: null })
+                await _keeper.CreateVolumeAsync(layout, view, token);
+            return kept;
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal)
+        {
+            return kept with { Problem = new Problem("NotAllowed", refused.Status.Message ?? refused.Message) };
+        }
+        catch (ObstacleException obstacle)
+        {
+            return kept with { Problem = new Problem("NotAllowed", obstacle.Message) };
+        }
+    }
+
+    private async Task<ReportingStandby?> AskAsync(V1Pod? pod, ObservedVolume? volume, CancellationToken token)
+    {
+        if (volume is null || pod?.Status?.PodIP is not { Length: > 0 } address)
+            return null;
+        StandbyStatus? data = await standbys.AskStandbyAsync(address, token);
+        return data is null ? null : new ReportingStandby(pod, volume.Member, data);
+    }
+
+    private async Task<TimeSpan?> YieldAsync(ClusterLayout layout, PlanContext view, CancellationToken token)
+    {
+        await _keeper.StopAsync(layout, token);
+        if (view.HasFormed || SiteRules.VolumeOf(view) is not { } volume)
+            return null;
+
+        // A forced promotion may wait for more space.
+        string name = ClusterLayout.VolumeNameOf(volume.Member);
+        if (await client.GetAsync<V1PersistentVolumeClaim>(name, layout.Namespace, token) is { } claim)
+            await _keeper.GrowAsync(layout, claim, token);
+        return null;
     }
 
     // The source's bucket may be down with its region, so this comes after the promotion, and is tried until it works.
-    private async Task<TimeSpan?> NotifyAsync(ClusterLayout layout, CancellationToken token)
+    private async Task<TimeSpan?> NotifySourceAsync(ClusterLayout layout, CancellationToken token)
     {
-        KvStandbyStatus status = layout.Cluster.Status.Standby!;
-        bool isDue = StatusWriter.ConditionOf(layout.Cluster, Notified) is not null ||
-            (status.RestoreUid is { } uid && uid == layout.Cluster.Status.LastRecovery?.RestoreUid);
-        if (!isDue || layout.Spec.Standby is not { } spec)
+        await _keeper.StopAsync(layout, token);
+        if (layout.Cluster.Status.Standby is not { } status)
+            return null;
+
+        bool hasBegun = StatusWriter.ConditionOf(layout.Cluster, Notified) is not null;
+        bool wasPromoted = status.RestoreUid is { } uid && uid == layout.Cluster.Status.LastRecovery?.RestoreUid;
+        if (!(hasBegun || wasPromoted) || layout.Spec.Standby is not { } spec)
         {
             await SaveAsync(layout, status: null, [], token);
             return null;
         }
 
-        BackupFolder folder =
-            layout.ArchiveDestination is { } own && StoreAccess.Of(own).IsSameStore(StoreAccess.Of(spec.Destination))
-                ? ArchiverPod.FolderOf(layout)
-                : StandbyPod.FolderOf(layout);
-        string[] command = ["archive", "mark-replaced", StandbyPod.FromFlag(layout), $"--cluster-id={status.SourceId}"];
-        FolderOutcome outcome = await new FolderJobs(client, clock).RunAsync(
-            folder, folder.Job($"mark-{ShortHash.Of(layout.Uid)}"[..12], command), token);
-        Finding finding = outcome switch
+        FolderOutcome outcome = await MarkReplacedAsync(layout, spec.Destination, status.SourceId, token);
+        Verdict verdict = outcome switch
         {
-            { Failure: var (reason, cause) } => ("False", reason, $"The source's archive cannot be marked: {cause}"),
-            { Output: not null } => ("True", "Marked", $"The archive of {status.SourceId} says that it was replaced."),
-            _ => ("Unknown", "Marking", "A Job marks the source's archive."),
+            { Failure: { } failure } =>
+                Verdict.False(failure.Reason, $"The source's archive cannot be marked: {failure.Message}"),
+            { Output: not null } =>
+                Verdict.True("Marked", $"The archive of {status.SourceId} says that it was replaced."),
+            _ => Verdict.Unknown("Marking", "A Job marks the source's archive."),
         };
-        await SaveAsync(layout, finding.Status == "True" ? null : status, [(Notified, finding)], token);
+        await SaveAsync(layout, verdict.IsTrue ? null : status, [ConditionOf(layout, Notified, verdict)], token);
         return outcome.Recheck;
     }
 
-    private Task SaveAsync(
-        ClusterLayout layout, KvStandbyStatus? status, (string Type, Finding Is)[] found, CancellationToken token) =>
+    private Task<FolderOutcome> MarkReplacedAsync(
+        ClusterLayout layout, SnapshotDestination source, string? sourceId, CancellationToken token)
+    {
+        // A standby may have credentials that only read. Those of its own archive can write.
+        bool sharesStore =
+            layout.ArchiveDestination is { } own && StoreAccess.Of(own).IsSameStore(StoreAccess.Of(source));
+        BackupFolder folder = sharesStore ? ArchiverPod.FolderOf(layout) : StandbyPod.FolderOf(layout);
+        string[] command = ["archive", "mark-replaced", StandbyPod.FromFlag(layout), $"--cluster-id={sourceId}"];
+        V1Job job = folder.Job($"mark-{ShortHash.Of(layout.Uid)}"[..12], command);
+        return new FolderJobs(client, clock).RunAsync(folder, job, token);
+    }
+
+    private V1Condition ConditionOf(ClusterLayout layout, string type, Verdict verdict) =>
+        StatusWriter.Condition(layout.Cluster, type, verdict.Shorten(), Now);
+
+    private Task SaveAsync(ClusterLayout layout, KvStandbyStatus? status, V1Condition[] own, CancellationToken token) =>
         StatusWriter.SaveAsync(
             client,
             layout.Cluster,
             whole => whole.Standby = status,
             condition => condition.Type is Promotions.Following or Promotions.Promotable or Notified,
-            found.Select(each => StatusWriter.Condition(
-                layout.Cluster,
-                each.Type,
-                each.Is with { Message = each.Is.Message[..Math.Min(each.Is.Message.Length, MessageLengthMax)] },
-                clock.GetUtcNow().UtcDateTime)),
+            own,
             token);
 }

@@ -3,19 +3,21 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Archives;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
+using Kv.Operator.ToolPods;
 using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Sites;
 
 /// <summary>Keeps a standby's volume and its pod. It never deletes the volume.</summary>
-internal sealed class StandbyKeeper(IKubernetesClient client)
+internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock)
 {
     private static readonly WriteOptions Own = new() { FieldManager = Names.FieldManager };
+
+    private readonly ToolPodKeeper _pods = new(client, clock);
 
     /// <summary>The claim is fenced, so no rule starts a member on it. It is also marked as having data, which keeps
     /// an operator before 10.4.0 from forming an empty cluster beside it.</summary>
@@ -30,39 +32,27 @@ internal sealed class StandbyKeeper(IKubernetesClient client)
         return client.CreateAsync(claim, Own, cancellationToken);
     }
 
-    /// <returns>The pod's address, or why it does not run if that is known.</returns>
-    public async Task<(string? Address, (string Reason, string Message)? Problem)> KeepAsync(
-        ClusterLayout layout, ObservedVolume volume, CancellationToken token)
+    public async Task<KeptPod> KeepAsync(ClusterLayout layout, string member, CancellationToken token)
     {
-        V1Pod? pod = await client.GetAsync<V1Pod>(StandbyPod.NameOf(layout), layout.Namespace, token);
-        if (pod is not null && (!pod.IsOwnedBy(layout.Cluster) || pod.DeletionTimestamp() is not null))
-            return (null, ("PodNotRunning", $"The pod {pod.Name()} is terminating, or belongs to another owner."));
-
-        // Without its settings or its credentials, a pod that works is left alone.
-        (string, string)? obstacle = layout.Spec.Standby is null
-            ? ("InvalidSpec", "spec.standby was removed. Set it again, or promote the standby with a KvRestore.")
-            : await new SnapshotPrerequisites(client).FindAsync(StandbyPod.FolderOf(layout), token);
-        if (obstacle is not null)
-            return (pod?.Status.PodIP, obstacle);
-
-        V1Pod wanted = StandbyPod.Build(layout, volume.Member, await FingerprintAsync(layout, token));
-        if (pod is null)
+        V1Pod[] pods = await _pods.ListAsync(layout, StandbyPod.LabelOf(layout), token);
+        V1Pod? running = ToolPodKeeper.LiveOf(layout, pods).FirstOrDefault();
+        if (layout.Spec.Standby is null)
         {
-            await new LogClaims(client).CreateAsync(layout, volume.Member, token);
-            await client.CreateAsync(wanted, Own, token);
-            return default;
+            const string Cure = "spec.standby was removed. Set it again, or promote the standby with a KvRestore.";
+            return new KeptPod { Predecessor = running, Problem = new Problem("InvalidSpec", Cure) };
         }
 
-        if (pod.GetAnnotation(Names.TemplateHash) != wanted.GetAnnotation(Names.TemplateHash) ||
-            pod.Status.Phase is "Failed" or "Succeeded")
+        V1Pod pod = StandbyPod.Build(layout, member, await FingerprintAsync(layout, token));
+        var wanted = new WantedPod(pod, "spec.resources")
         {
-            await client.DeleteAsync(pod, token);
-            return default;
-        }
-
-        return ArchiverKeeper.TroubleOf(pod, StandbyPod.Container, "spec.resources") is { } trouble
-            ? (null, ("PodNotRunning", trouble))
-            : (pod.Status.PodIP, null);
+            Obstacle = await new SnapshotPrerequisites(client).FindAsync(StandbyPod.FolderOf(layout), token),
+            MayRunBeside = _ => false,
+            OwnClaim = ClusterLayout.VolumeNameOf(member),
+        };
+        if (running is null && wanted.Obstacle is null)
+            await new LogClaims(client).CreateAsync(layout, member, token);
+        KeptPod kept = await _pods.KeepAsync(layout, wanted, pods, token);
+        return kept with { Problem = wanted.Obstacle ?? kept.Problem };
     }
 
     public async Task GrowAsync(ClusterLayout layout, V1PersistentVolumeClaim claim, CancellationToken token)
@@ -76,14 +66,8 @@ internal sealed class StandbyKeeper(IKubernetesClient client)
 
     public async Task StopAsync(ClusterLayout layout, CancellationToken token)
     {
-        foreach (string name in new[] { StandbyPod.NameOf(layout), MemberTrial.NameOf(layout) })
-        {
-            if (await client.GetAsync<V1Pod>(name, layout.Namespace, token) is { } pod &&
-                pod.IsOwnedBy(layout.Cluster) && pod.DeletionTimestamp() is null)
-            {
-                await client.DeleteAsync(pod, token);
-            }
-        }
+        await _pods.StopAsync(layout, StandbyPod.LabelOf(layout), token);
+        await _pods.StopAsync(layout, MemberTrial.LabelOf(layout), token);
     }
 
     private async Task<string> FingerprintAsync(ClusterLayout layout, CancellationToken token)

@@ -100,8 +100,8 @@ internal sealed class BackupCondition(V1KvCluster cluster, DestinationState targ
 
     private V1Condition Say(string status, string reason, string message)
     {
-        V1Condition condition =
-            StatusWriter.Condition(cluster, SchedulePlan.ConditionType, (status, reason, message), now.UtcDateTime);
+        var verdict = new Verdict(status, reason, message);
+        V1Condition condition = StatusWriter.Condition(cluster, SchedulePlan.ConditionType, verdict, now.UtcDateTime);
         condition.ObservedGeneration = cluster.Generation();
         return condition;
     }

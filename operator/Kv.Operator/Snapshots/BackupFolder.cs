@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Snapshots;
 
@@ -33,9 +34,23 @@ internal sealed record BackupFolder(ClusterLayout Layout, SnapshotDestination De
     {
         V1Job job = BackupJob.Build(Layout, Layout.Cluster, JobName(what), ServiceAccountName);
         (job.Spec.ActiveDeadlineSeconds, job.Spec.TtlSecondsAfterFinished) = (DeadlineSeconds, TtlSeconds);
-        Storage.AddTo(job.Spec.Template);
-        job.Spec.Template.Spec!.Containers![0].Args =
-            [.. arguments, $"--message-file={BackupJob.MessageFile}", .. Storage.Access.Flags()];
+        AddCommand(job.Spec.Template, arguments);
         return job;
+    }
+
+    /// <summary>Runs any command that uses the destination, until the pod is deleted.</summary>
+    public V1PodTemplateSpec LongLivedPod(ToolLabel label, string container, string[] arguments)
+    {
+        V1PodTemplateSpec template = ToolPod.Template(Layout, label, ServiceAccountName);
+        AddCommand(template, arguments);
+        ToolPod.MakeLongLived(template, container);
+        return template;
+    }
+
+    private void AddCommand(V1PodTemplateSpec template, string[] arguments)
+    {
+        Storage.AddTo(template);
+        template.Spec.Containers[0].Args =
+            [.. arguments, $"--message-file={ToolPod.MessageFile}", .. Storage.Access.Flags()];
     }
 }

@@ -111,12 +111,11 @@ internal sealed class DeletionWithFinalizer(
             return AwaitLock(snapshot, snapshot.Status.LockedUntil);
 
         V1KvSnapshot renewed = await BucketCredentials.RenewAsync(client, snapshot, reader: null, cancellationToken);
-        (string Reason, string Message)? obstacle =
-            await _obstacles.FindAtDestinationAsync(renewed, cancellationToken);
+        Problem? obstacle = await _obstacles.FindAtDestinationAsync(renewed, cancellationToken);
         if (obstacle?.Reason == "ClaimMissing")
             return await RemoveFinalizerAsync(snapshot, cancellationToken); // the file was deleted with the volume
-        if (obstacle is { } found)
-            return Block(snapshot, found.Message);
+        if (obstacle is not null)
+            return Block(snapshot, obstacle.Message);
         await _jobs.StartAsync(SnapshotJob.Delete(renewed, layout), snapshot, layout, cancellationToken);
         return Recheck;
     }

@@ -64,7 +64,7 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
     {
         string place = FolderJobs.PlaceOf(destination);
         FolderStep Report(string status, string reason, string text) => new(StatusWriter.Condition(
-            layout.Cluster, type, (status, reason, place + text), clock.GetUtcNow().UtcDateTime));
+            layout.Cluster, type, new Verdict(status, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
         if (outcome.Failure is var (reason, cause))
         {

@@ -35,7 +35,7 @@ internal sealed record DestinationState(SnapshotDestination Destination, string 
             _ => null,
         };
 
-        // As in BackupJob. A service account can carry a workload identity, which matters only for a bucket.
+        // As in ToolPod. A service account can carry a workload identity, which matters only for a bucket.
         string? account = store.Root is null
             ? null
             : folder.ServiceAccountName ?? layout.Spec.Snapshots?.ServiceAccountName ??

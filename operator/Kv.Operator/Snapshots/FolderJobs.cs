@@ -45,7 +45,7 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         if (await _obstacles.FindAsync(folder, token) is { } obstacle)
             return new FolderOutcome { Failure = obstacle };
         return await JobRunner.RefusalOfAsync(_jobs.StartAsync(job, folder.Layout, token)) is { } refusal
-            ? new FolderOutcome { Failure = ("NotAllowed", refusal) }
+            ? new FolderOutcome { Failure = new Problem("NotAllowed", refusal) }
             : new FolderOutcome();
     }
 
@@ -66,8 +66,8 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
         {
             Job = job,
             Failure = isUnknownCommand
-                ? (FolderOutcome.ImageTooOld, "The members' image may be too old for this.")
-                : ("JobFailed", cause),
+                ? new Problem(FolderOutcome.ImageTooOld, "The members' image may be too old for this.")
+                : new Problem("JobFailed", cause),
         };
     }
 }
@@ -81,7 +81,7 @@ internal sealed record FolderOutcome
 
     public string? Output { get; init; }
 
-    public (string Reason, string Message)? Failure { get; init; }
+    public Problem? Failure { get; init; }
 
     /// <summary>The requeue delay: short while the Job runs, and longer after a failure.</summary>
     public TimeSpan Recheck => TimeSpan.FromSeconds((Job, Failure, Output) switch

@@ -154,7 +154,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
     {
         DateTime now = clock.GetUtcNow().UtcDateTime;
         V1Condition condition = StatusWriter.Condition(
-            cluster, ConditionType, (status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
+            cluster, ConditionType, new Verdict(status, reason, PlaceOf(cluster.Spec.Snapshots!) + text), now);
         return new DestinationCheck(condition, now);
     }
 

@@ -3,6 +3,7 @@ using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Snapshots;
 
@@ -52,7 +53,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     private async Task CreateAsync(
         V1Job job, ClusterLayout layout, V1ResourceRequirements? given, CancellationToken cancellationToken)
     {
-        job.SetAnnotation(Settings, BackupJob.SettingsOf(layout));
+        job.SetAnnotation(Settings, ToolPod.SettingsOf(layout));
         V1Container container = job.Spec.Template.Spec.Containers[0];
         given ??= layout.Spec.Snapshots?.Resources;
         V1ResourceRequirements[] choices = given is null ? DefaultsOf(container, layout) : [given];
@@ -105,7 +106,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     public async Task<bool> DropIfStuckAsync(V1Job job, JobResult answer, ClusterLayout layout, CancellationToken token)
     {
         bool isStuck = answer is { Trouble: not null, HasStarted: false } &&
-            job.GetAnnotation(Settings) is { } used && used != BackupJob.SettingsOf(layout);
+            job.GetAnnotation(Settings) is { } used && used != ToolPod.SettingsOf(layout);
         if (isStuck)
             await client.DeleteAsync(job, "Background", token);
         return isStuck;

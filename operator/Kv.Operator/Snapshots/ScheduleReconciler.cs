@@ -69,7 +69,8 @@ public sealed class ScheduleReconciler(
             await MakeAsync(cluster, plan.Status, cancellationToken);
         if (copies.Missing is { } copy)
             await CreateAsync(cluster, copy, cancellationToken);
-        await DeleteUnwantedAsync(layout, plan, copies, snapshots.LastReadable(keys), cancellationToken);
+        if (cluster.Spec.Paused != true) // A person may be looking for the backup to restore.
+            await DeleteUnwantedAsync(layout, plan, copies, snapshots.LastReadable(keys), cancellationToken);
 
         bool mustCheckAgain = isToBeMade && check.Condition?.Status == "Unknown";
         return steps.Select(step => step.Recheck)

@@ -40,19 +40,19 @@ internal sealed record ScheduledCopies(
         // A copy that cannot start from an earlier destination would block the later ones.
         bool IsOvertaken(V1KvSnapshot each) => each.Status?.StartedAt is null && each.Spec.CopyOf != newest.Name() &&
             snapshots.Any(original => original.Name() == each.Spec.CopyOf && !source.Matches(original));
-        (string, string, string) finding = copy?.Status switch
+        Verdict verdict = copy?.Status switch
         {
             { Phase: SnapshotReport.Done } when target.Reaches(copy) && copy.DeletionTimestamp() is null =>
-                ("True", "Copied", $"The snapshot {newest.Name()} has a verified copy."),
-            { Phase: SnapshotReport.Done } => ("Unknown", "SettingsChanged",
+                Verdict.True("Copied", $"The snapshot {newest.Name()} has a verified copy."),
+            { Phase: SnapshotReport.Done } => Verdict.Unknown("SettingsChanged",
                 $"The snapshot {newest.Name()} has no copy with the present destination and credentials yet."),
-            { Phase: SnapshotReport.Failed or SnapshotReport.Pending } status =>
-                ("False", "NotCopied", $"The KvSnapshot {copy.Name()} is in phase {status.Phase}: {status.Message}"),
-            _ => ("Unknown", "Copying", $"The snapshot {newest.Name()} is being copied."),
+            { Phase: SnapshotReport.Failed or SnapshotReport.Pending } status => Verdict.False(
+                "NotCopied", $"The KvSnapshot {copy.Name()} is in phase {status.Phase}: {status.Message}"),
+            _ => Verdict.Unknown("Copying", $"The snapshot {newest.Name()} is being copied."),
         };
         return plan with
         {
-            Condition = StatusWriter.Condition(layout.Cluster, ConditionType, finding, now.UtcDateTime),
+            Condition = StatusWriter.Condition(layout.Cluster, ConditionType, verdict, now.UtcDateTime),
             Missing = isDue ? Build(layout, newest, target.Destination, copy is null ? 1 : NumberOf(copy) + 1) : null,
             Misplaced = [.. unfinished.Where(each => each.DeletionTimestamp() is null &&
                 (SnapshotReport.HasOutdatedDestination(each, target.Destination) || IsOvertaken(each)))],

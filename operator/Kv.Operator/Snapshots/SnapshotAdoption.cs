@@ -139,19 +139,18 @@ internal sealed partial class SnapshotAdoption(
         return AtOnce;
     }
 
-    private static (string Reason, string Message)? FailureOf(
-        V1KvSnapshot snapshot, V1JobCondition? failed, JobResult answer)
+    private static Problem? FailureOf(V1KvSnapshot snapshot, V1JobCondition? failed, JobResult answer)
     {
         string location = SnapshotStorage.Of(snapshot).Location;
         bool Says(string text) => answer.Trouble?.Contains(text, StringComparison.Ordinal) == true;
         if (Says(NoMember) || Says(NoLabel) || OwnerIn(answer.Trouble) is not null)
         {
-            return ("FileMissing", $"This KvSnapshot was restored, but its file is not at {location}. " +
+            return new Problem("FileMissing", $"This KvSnapshot was restored, but its file is not at {location}. " +
                 "To take a new snapshot, create another KvSnapshot.");
         }
 
         return failed is not null
-            ? ("JobFailed", $"The file {location} could not be verified, and is kept: " +
+            ? new Problem("JobFailed", $"The file {location} could not be verified, and is kept: " +
                 (answer.Trouble ?? failed.Message))
             : null;
     }

@@ -34,7 +34,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
             return new FolderStep(known);
 
         FolderStep Report(string value, string reason, string text) => new(StatusWriter.Condition(
-            layout.Cluster, ConditionType, (value, reason, place + text), clock.GetUtcNow().UtcDateTime));
+            layout.Cluster, ConditionType, new Verdict(value, reason, place + text), clock.GetUtcNow().UtcDateTime));
 
         string? after = status.ImportedUpTo = hasBegun ? layout.Cluster.Status.Snapshots?.ImportedUpTo : null;
 

@@ -1,18 +1,19 @@
 using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
+using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Snapshots;
 
 /// <summary>Builds the Jobs that take, copy, check and delete a snapshot.</summary>
 public static class SnapshotJob
 {
-    public const string Container = BackupJob.Container;
+    public const string Container = ToolPod.Container;
 
     public static readonly TimeSpan DefaultDeadline = TimeSpan.FromHours(1);
 
-    private const string MessageFile = BackupJob.MessageFile;
-    internal const string ScratchFolder = BackupJob.ScratchFolder;
+    private const string MessageFile = ToolPod.MessageFile;
+    internal const string ScratchFolder = ToolPod.ScratchFolder;
     private const string SourceFolder = "/source";
     private const string TlsFolder = "/etc/kv/tls";
     private const string TlsVolume = "tls";

@@ -13,30 +13,31 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     private static readonly string[] TlsKeys = ["ca.crt", "tls.crt", "tls.key"];
 
     /// <returns>Null if all prerequisites are met.</returns>
-    public async Task<(string Reason, string Message)?> FindAsync(
+    public async Task<Problem?> FindAsync(
         V1KvSnapshot snapshot, V1KvCluster? cluster, ClusterLayout layout, CancellationToken cancellationToken)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
-            return ("InvalidSpec", problem);
+            return new Problem("InvalidSpec", problem);
+        string subject = $"The KvCluster {snapshot.Spec.Cluster}";
         if (cluster is null)
-            return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} does not exist in this namespace.");
+            return new Problem("ClusterMissing", $"{subject} does not exist in this namespace.");
         if (cluster.DeletionTimestamp() is not null)
-            return ("ClusterMissing", $"The KvCluster {snapshot.Spec.Cluster} is being deleted.");
+            return new Problem("ClusterMissing", $"{subject} is being deleted.");
         if (await FindForbiddenAsync(snapshot, layout, cancellationToken) is { } forbidden)
-            return ("DestinationNotAllowed", forbidden);
+            return new Problem("DestinationNotAllowed", forbidden);
         if (snapshot.Spec.CopyOf is not null)
             return await FindForCopyAsync(snapshot, layout, cancellationToken);
         if (AllowedDestinations.RecipientsFor(layout.Spec, snapshot.Spec.Destination) is { } required &&
             snapshot.Spec.Destination.Encryption?.Recipients.All(required.Contains) != true)
         {
-            return ("DestinationNotAllowed", NeedsEncryption(snapshot));
+            return new Problem("DestinationNotAllowed", NeedsEncryption(snapshot));
         }
 
         if (layout.IsAsleep)
-            return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} is hibernated.");
+            return new Problem("ClusterNotReady", $"{subject} is hibernated.");
         bool hasFormed = cluster.Status?.ClusterId is not null && SnapshotJob.ReadyMembers(cluster).Count > 0;
         if (!hasFormed)
-            return ("ClusterNotReady", $"The KvCluster {snapshot.Spec.Cluster} has no ready member yet.");
+            return new Problem("ClusterNotReady", $"{subject} has no ready member yet.");
 
         if (SnapshotJob.TlsSecretOf(layout) is { } tls &&
             await MissingAsync(layout.Namespace, tls, MissingTlsKeys, cancellationToken) is { } noTls)
@@ -49,22 +50,22 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
 
     /// <summary>Checks what a Job needs that reads the destination and does not contact the cluster.</summary>
     /// <param name="reader">The spec of a cluster that restores the snapshot.</param>
-    public async Task<(string Reason, string Message)?> FindForReadingAsync(
+    public async Task<Problem?> FindForReadingAsync(
         V1KvSnapshot snapshot, KvClusterSpec? reader, CancellationToken cancellationToken)
     {
         if (ProblemOf(snapshot.Spec) is { } problem)
-            return ("InvalidSpec", problem);
+            return new Problem("InvalidSpec", problem);
         if (!await MayContactAsync(snapshot, cancellationToken))
-            return ("DestinationNotAllowed", NotAllowed(snapshot));
+            return new Problem("DestinationNotAllowed", NotAllowed(snapshot));
         snapshot = await BucketCredentials.RenewAsync(client, snapshot, reader, cancellationToken);
         return await FindInAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
     }
 
     /// <summary>Checks what a Job in a cluster's own folder needs.</summary>
-    internal async Task<(string Reason, string Message)?> FindAsync(
+    internal async Task<Problem?> FindAsync(
         BackupFolder folder, CancellationToken cancellationToken) =>
         ProblemOf(folder.Destination) is { } problem
-            ? ("InvalidSpec", problem)
+            ? new Problem("InvalidSpec", problem)
             : await FindInAsync(folder.Layout.Namespace, folder.Destination, cancellationToken);
 
     /// <returns>Why no Job may delete the snapshot's file; null if one may.</returns>
@@ -74,17 +75,17 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : $"the KvCluster {snapshot.Spec.Cluster} does not allow that destination";
 
     /// <summary>Checks only that the destination's claim or Secret exists.</summary>
-    public Task<(string Reason, string Message)?> FindAtDestinationAsync(
+    public Task<Problem?> FindAtDestinationAsync(
         V1KvSnapshot snapshot, CancellationToken cancellationToken) =>
         FindAtAsync(snapshot.Namespace(), snapshot.Spec.Destination, cancellationToken);
 
-    private async Task<(string Reason, string Message)?> FindInAsync(
+    private async Task<Problem?> FindInAsync(
         string? space, SnapshotDestination destination, CancellationToken cancellationToken) =>
         await FindMemberVolumeAsync(space, destination, cancellationToken) is { } forbidden
-            ? ("DestinationNotAllowed", forbidden)
+            ? new Problem("DestinationNotAllowed", forbidden)
             : await FindAtAsync(space, destination, cancellationToken);
 
-    private async Task<(string Reason, string Message)?> FindAtAsync(
+    private async Task<Problem?> FindAtAsync(
         string? space, SnapshotDestination destination, CancellationToken cancellationToken)
     {
         var site = StoreAccess.Of(destination);
@@ -93,7 +94,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             V1PersistentVolumeClaim? found =
                 await client.GetAsync<V1PersistentVolumeClaim>(claim, space, cancellationToken);
             return found is null || found.DeletionTimestamp() is not null
-                ? ("ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
+                ? new Problem("ClaimMissing", $"The PersistentVolumeClaim {claim} does not exist or is being deleted.")
                 : null;
         }
 
@@ -102,19 +103,19 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
-    private async Task<(string Reason, string Message)?> FindForCopyAsync(
+    private async Task<Problem?> FindForCopyAsync(
         V1KvSnapshot copy, ClusterLayout layout, CancellationToken cancellationToken)
     {
         string name = copy.Spec.CopyOf!;
         V1KvSnapshot? source = await client.GetAsync<V1KvSnapshot>(name, copy.Namespace(), cancellationToken);
         if (source is null || source.Spec.Cluster != copy.Spec.Cluster)
-            return ("SourceMissing", $"The cluster {copy.Spec.Cluster} has no KvSnapshot {name} to copy.");
+            return new Problem("SourceMissing", $"The cluster {copy.Spec.Cluster} has no KvSnapshot {name} to copy.");
         if (!SnapshotReport.IsGood(source))
-            return ("SourceMissing", $"The KvSnapshot {name} cannot be copied until it is Done.");
+            return new Problem("SourceMissing", $"The KvSnapshot {name} cannot be copied until it is Done.");
         if (AllowedDestinations.RecipientsFor(layout.Spec, copy.Spec.Destination) is not null &&
             !SnapshotStorage.Of(source).Ending.EndsWith(".age", StringComparison.Ordinal))
         {
-            return ("DestinationNotAllowed", NeedsEncryption(copy));
+            return new Problem("DestinationNotAllowed", NeedsEncryption(copy));
         }
 
         return await FindForReadingAsync(source, reader: null, cancellationToken) ??
@@ -210,7 +211,7 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
             : null;
     }
 
-    private async Task<(string Reason, string Message)?> MissingAsync(
+    private async Task<Problem?> MissingAsync(
         string? space,
         string name,
         Func<V1Secret, IReadOnlyList<string>> missingIn,
@@ -218,10 +219,10 @@ public sealed class SnapshotPrerequisites(IKubernetesClient client)
     {
         V1Secret? secret = await client.GetAsync<V1Secret>(name, space, cancellationToken);
         if (secret is null)
-            return ("SecretMissing", $"The Secret {name} does not exist in this namespace.");
+            return new Problem("SecretMissing", $"The Secret {name} does not exist in this namespace.");
         IReadOnlyList<string> missing = missingIn(secret);
         return missing.Count == 0
             ? null
-            : ("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");
+            : new Problem("SecretIncomplete", $"The Secret {name} is missing {string.Join(", ", missing)}.");
     }
 }

@@ -70,7 +70,7 @@ public static class SnapshotReport
             status.CompletedAt ??= isRestored ? status.StartedAt : now.UtcDateTime;
 
         V1Condition Say(string type, string value) => StatusWriter.Condition(
-            status.Conditions, type, (value, reason, message), now.UtcDateTime, snapshot.Generation());
+            status.Conditions, type, new Verdict(value, reason, message), now.UtcDateTime, snapshot.Generation());
 
         // Without Stalled, Helm and Flux would wait for a failed snapshot until their timeout.
         bool isStalled = phase == Failed || reason == Unconfirmed;

@@ -35,6 +35,10 @@ public sealed class UserStatus(IKubernetesClient client, ISnapshotEvents events,
             events.Publish(user, isWarning: true, phase, message);
 
         V1Condition Condition(string type, string value) => StatusWriter.Condition(
-            user.Status.Conditions, type, (value, phase, message), clock.GetUtcNow().UtcDateTime, user.Generation());
+            user.Status.Conditions,
+            type,
+            new Verdict(value, phase, message),
+            clock.GetUtcNow().UtcDateTime,
+            user.Generation());
     }
 }

@@ -1,10 +1,10 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Archives;
 using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
+using Kv.Operator.ToolPods;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Members;
@@ -31,7 +31,7 @@ public sealed class PullErrorTests
     [Fact]
     public void An_archiver_names_the_image_and_the_pull_secret() => Assert.Equal(
         $"The pod demo cannot start (ErrImagePull): {Cause}.",
-        ArchiverKeeper.TroubleOf(Refused("containerStatuses", ArchiverPod.Container)));
+        ToolPodHealth.ProblemOf(Refused("containerStatuses", "archiver"), "archiver", "resources")?.Message);
 
     [Fact]
     public void A_Job_names_the_image_and_the_pull_secret()

@@ -173,7 +173,8 @@ internal sealed class BackupWorld : IArchiverClient, IDisposable
     private void RunArchiver()
     {
         V1Pod? pod = Site.Api.All<V1Pod>()
-            .SingleOrDefault(each => each.GetLabel(ArchiverPod.Label) is not null && each.DeletionTimestamp() is null);
+            .Where(each => each.GetLabel(ArchiverPod.Label) is not null && each.DeletionTimestamp() is null)
+            .OrderBy(each => each.Status.PodIP is null).ThenBy(each => each.CreationTimestamp()).LastOrDefault();
         if (pod is not null && pod.Name() != _archiver.Pod)
         {
             V1Container run = pod.Spec.Containers![0];

@@ -174,6 +174,19 @@ public sealed class ScheduleTests
     }
 
     [Fact]
+    public async Task A_paused_cluster_takes_snapshots_and_deletes_none()
+    {
+        using SnapshotHarness harness = Hourly(spec => spec.Retention = new SnapshotRetention { KeepLast = 2 });
+        harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Paused = true);
+        await HoursAsync(harness, 4);
+        Assert.Equal(4, harness.Kept.Count);
+
+        harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Paused = false);
+        await HoursAsync(harness, 1);
+        Assert.Equal(2, harness.Kept.Count);
+    }
+
+    [Fact]
     public async Task Failing_snapshots_are_reported_and_the_last_good_one_is_kept()
     {
         using SnapshotHarness harness =

@@ -1,0 +1,99 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Archives;
+using Kv.Operator.Objects;
+using Kv.Operator.Reconciling;
+using Kv.Operator.Sites;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.Reconciling;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Objects;
+
+/// <summary>The rules for all pods that run beside the members. <see cref="ToolPodKeeperTests"/> has those for the
+/// long-lived ones, and the chart's tests check the operator's own network policy.</summary>
+[Quick]
+public sealed class ToolPodTests
+{
+    internal static readonly Dictionary<string, Func<ClusterLayout, V1Pod>> Builders = new()
+    {
+        ["snapshot"] = layout => PodOf(SnapshotJob.Take(Snapshot(), layout)),
+        ["copy"] = layout => PodOf(SnapshotJob.Copy(Snapshot(), Snapshot(), layout)),
+        ["check"] = layout => PodOf(SnapshotJob.Check(Snapshot(), layout)),
+        ["deletion"] = layout => PodOf(SnapshotJob.Delete(Snapshot(), layout)),
+        ["folder"] = layout => PodOf(ArchiverPod.FolderOf(layout).SnapshotCommand("list", "list")),
+        ["rollout check"] = layout => PodOf(RolloutCheck.JobOf(layout, "0123456789")),
+        ["archiver"] = ArchiverPod.Build,
+        ["standby"] = layout => StandbyPod.Build(layout, "demo-0", secrets: ""),
+        ["standby trial"] = layout => MemberTrial.Build(layout, "demo-0", hash: ""),
+    };
+
+    public static TheoryData<string> Tools { get; } = [.. Builders.Keys];
+
+    [Theory]
+    [MemberData(nameof(Tools))]
+    public void It_has_what_the_spec_gives_to_all_pods(string tool)
+    {
+        V1Pod pod = Build(tool);
+
+        Assert.Equal("disabled", pod.GetAnnotation("linkerd.io/inject"));
+        Assert.Equal("blue", pod.GetLabel("team"));
+        Assert.Contains(pod.Spec.Containers[0].Env, each => each is { Name: "HTTPS_PROXY", Value: "http://proxy" });
+        Assert.Equal("registry", Assert.Single(pod.Spec.ImagePullSecrets).Name);
+        Assert.Equal("kv", pod.Spec.NodeSelector["pool"]);
+    }
+
+    [Theory]
+    [MemberData(nameof(Tools))]
+    public void It_is_restricted_and_is_never_taken_for_a_member(string tool)
+    {
+        V1Pod pod = Build(tool);
+
+        Assert.False(pod.Spec.AutomountServiceAccountToken);
+        Assert.True(pod.Spec.SecurityContext.RunAsNonRoot);
+        Assert.False(Selects(Layout().Selector(), pod));
+        Assert.Equal("true", pod.GetLabel("velero.io/exclude-from-backup"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Tools))]
+    public void The_network_policy_lets_it_reach_the_client_port_but_not_the_peer_port(string tool)
+    {
+        bool Admits(int port) => IngressRules.Of(Layout()).Single(rule => rule.Ports[0].Port.Value == $"{port}")
+            .FromProperty.Any(source => Selects(source.PodSelector.MatchLabels, Build(tool)));
+
+        Assert.True(Admits(ClusterLayout.ClientPort));
+        Assert.False(Admits(ClusterLayout.PeerPort));
+    }
+
+    internal static V1Pod Build(string tool) => Builders[tool](Layout());
+
+    private static bool Selects(IEnumerable<KeyValuePair<string, string>> selector, V1Pod pod) =>
+        selector.All(label => pod.GetLabel(label.Key) == label.Value);
+
+    private static V1Pod PodOf(V1Job job) =>
+        new() { Metadata = job.Spec.Template.Metadata, Spec = job.Spec.Template.Spec };
+
+    private static V1KvSnapshot Snapshot() => new()
+    {
+        Metadata = new() { Name = "one", NamespaceProperty = "default", Uid = "u1" },
+        Spec = new() { Cluster = "demo", Destination = SnapshotHarness.ToS3() },
+    };
+
+    private static ClusterLayout Layout()
+    {
+        V1KvCluster cluster = GoldenTests.Layout("small").Cluster;
+        cluster.Spec.Archive = new() { Destination = SnapshotHarness.ToS3() };
+        cluster.Spec.Standby = new() { Destination = SnapshotHarness.ToS3() };
+        cluster.Spec.NetworkPolicy = new() { ClientsFrom = [] };
+        cluster.Spec.Env = [new() { Name = "HTTPS_PROXY", Value = "http://proxy" }];
+        cluster.Spec.ImagePullSecrets = [new() { Name = "registry" }];
+        cluster.Spec.Scheduling = new() { NodeSelector = new Dictionary<string, string> { ["pool"] = "kv" } };
+        cluster.Spec.PodMetadata = new()
+        {
+            Annotations = new Dictionary<string, string> { ["linkerd.io/inject"] = "disabled" },
+            Labels = new Dictionary<string, string> { ["team"] = "blue" },
+        };
+        return new ClusterLayout(cluster, new OperatorDefaults());
+    }
+}
