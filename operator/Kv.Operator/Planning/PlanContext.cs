@@ -102,6 +102,14 @@ public sealed class PlanContext
         answer.Id == entry.Id && IsOurs(answer) && LagOf(answer) <= LagMax &&
         !HasAlarm(entry.Id, AlarmKind.Corrupt);
 
+    /// <summary>Whether the quorum lasts if this member stops. Another whose pod is terminating may still answer, but
+    /// does not count.</summary>
+    public bool AllowsStopOf(MemberContext member)
+    {
+        int ending = Voters.Count(other => other != member && other is { IsHealthy: true, Pod.IsTerminating: true });
+        return (Quorum with { Healthy = Quorum.Healthy - ending }).AllowsStopOf(member.IsHealthy);
+    }
+
     /// <summary>Whether a surplus member may be removed. A quorum of the remaining voters must be healthy and have
     /// intact volumes. A voter whose volume is being deleted does not count, because it cannot survive a restart.
     /// </summary>

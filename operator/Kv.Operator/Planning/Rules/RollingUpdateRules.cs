@@ -58,7 +58,7 @@ public static class RollingUpdateRules
         // Its process may hold the only copy of a deleted file.
         if (member.Answer?.DamagedFile is { } file)
             return context.Wait($"{member.Name} to be replaced, because its {file} is damaged (delete its PVC)");
-        if (!context.Quorum.AllowsStopOf(member.IsHealthy))
+        if (!context.AllowsStopOf(member))
         {
             return new ClusterAction.Blocked(
                 Obstacle.QuorumAtRisk,

@@ -122,7 +122,7 @@ public static class TemplateRules
             bool staysUnready =
                 pod.ReadySince is null && context.Now - pod.CreatedAt >= context.Desired.Times.RollDeadline;
             bool takesNoWrites = LoweredLimits.ExceededBy(context, member) is not null;
-            return (staysUnready || takesNoWrites) && context.Quorum.AllowsStopOf(isHealthy: true);
+            return (staysUnready || takesNoWrites) && context.AllowsStopOf(member);
         }
 
         // With the old settings, a long start or a repair would only begin again.
