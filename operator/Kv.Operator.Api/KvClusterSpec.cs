@@ -165,7 +165,7 @@ public sealed class KvClusterSpec : ApiModel
     [Description("Settings of the automatic replacement of members.")]
     public RepairSpec? Repair { get; set; }
 
-    [Description("If true, the operator stops changing and repairing the cluster and only updates its status.")]
+    [Description("If true, the operator stops changing and repairing the cluster. Backups go on, but none expires.")]
     public bool? Paused { get; set; }
 
     [Description(

@@ -158,6 +158,10 @@ public sealed class KvClusterStatus : ApiModel
     [Description("State of spec.auth.enabled and of the KvUsers. Unset if the cluster has never had either.")]
     public KvAuthStatus? Auth { get; set; }
 
+    [ItemsMaximum(KvProblem.CountMax)]
+    [Description("All that is wrong, the worst first. The condition Degraded repeats the first entry.")]
+    public IList<KvProblem>? Problems { get; set; }
+
     [ItemsMaximum(32)]
     [XListMapKeys("type")]
     [Description("Conditions of the cluster, such as Available, Ready, Progressing and Degraded.")]

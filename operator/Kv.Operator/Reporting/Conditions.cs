@@ -42,8 +42,8 @@ public static class Conditions
             writer.Set("Ready", isDone, isDone ? AllAsWanted : reason, isDone ? "" : step.Message);
         bool isMoving = !isDone && blocked is null && !context.Desired.IsPaused;
         writer.Set("Progressing", isMoving, reason, step.Message);
-        Degraded(writer, context, blocked ?? step.Beside, step.AdoptionDelay);
-        Updated(writer, context);
+        Degraded(writer, status);
+        writer.Set("MembersUpdated", RolloutProgress.Of(context));
         Storage(writer, context, status);
         Adoption(writer, context);
         Sleep(writer, context);
@@ -92,40 +92,12 @@ public static class Conditions
             writer.Set(DeletionProtection.ConditionType, on, on ? "Enforced" : "PolicyMissing", on ? "" : Missing);
     }
 
-    private static void Degraded(
-        Writer writer, PlanContext context, ClusterAction.Blocked? blocked, string? adoptionDelay)
+    private static void Degraded(Writer writer, KvClusterStatus status)
     {
-        if (blocked is not null && blocked.Obstacle != Obstacle.InvalidSpec)
-        {
-            writer.Set("Degraded", true, blocked.Obstacle.ToString(), blocked.Why);
-            return;
-        }
-
-        MemberContext? troubled =
-            context.Members.FirstOrDefault(member => member.Pod is { Trouble: not PodProblem.None });
-        MemberContext? silent =
-            context.Ready.FirstOrDefault(member => !member.IsHealthy && StatusReport.SleepOf(context) is null);
-        if (troubled is not null)
-            writer.Set("Degraded", true, $"Pod{troubled.Pod!.Trouble}", NotRunning(troubled.Pod));
-        else if (silent is not null)
-            writer.Set("Degraded", true, "MemberDown", $"{silent.Name} is unhealthy. Check its pod and its log.");
-        else if (context.IsReplacing)
-            writer.Set("Degraded", true, "MemberReplacing", "A member has failed. Its replacement does not vote yet.");
-        else if (TemplateRules.ReportFailure(context) is { } failed)
-            writer.Set("Degraded", true, failed.Obstacle.ToString(), failed.Why);
-        else if (adoptionDelay is not null)
-            writer.Set("Degraded", true, "AdoptionDelayed", adoptionDelay);
+        if (status.Problems is [var worst, ..])
+            writer.Set("Degraded", true, worst.Reason, worst.Message);
         else
             writer.Set("Degraded", false, "AllMembersServe", "");
-    }
-
-    private static string NotRunning(ObservedPod pod) => $"Pod {pod.Member} is not running: {pod.ProblemText}";
-
-    private static void Updated(Writer writer, PlanContext context)
-    {
-        string[] outdated = [.. context.Members.Where(member => member.IsOutdated).Select(member => member.Name)];
-        writer.Set("MembersUpdated", outdated.Length == 0, outdated.Length == 0 ? "AllUpdated" : "Outdated",
-            outdated.Length == 0 ? "" : $"These members still have outdated settings: {string.Join(", ", outdated)}.");
     }
 
     private static void Storage(Writer writer, PlanContext context, KvClusterStatus status)
@@ -151,7 +123,10 @@ public static class Conditions
     {
         public List<V1Condition> Written { get; } = [];
 
-        public void Set(string type, bool isTrue, string reason, string message) => Written.Add(StatusWriter.Condition(
-            before, type, Verdict.Of(isTrue, reason, message), now.UtcDateTime, generation));
+        public void Set(string type, bool isTrue, string reason, string message) =>
+            Set(type, Verdict.Of(isTrue, reason, message));
+
+        public void Set(string type, Verdict verdict) =>
+            Written.Add(StatusWriter.Condition(before, type, verdict, now.UtcDateTime, generation));
     }
 }

@@ -58,7 +58,7 @@ internal static partial class Diagnosis
         ["DataLost"] = "Run kubectl kv backups NAME, then kubectl kv restore NAME.",
         ["LowSpace"] = "Expand the volumes, or run kubectl kv top NAME and delete keys.",
         ["LowMemory"] = "Raise the memory limit, or run kubectl kv top NAME and delete keys.",
-        ["StoreFull"] = "Run kubectl kv top NAME, and delete keys. Or raise spec.storage.quota or the memory limit.",
+        ["StoreFull"] = "Raise the limit that the message names. Or run kubectl kv top NAME, and delete keys.",
     };
 
     private static readonly Lazy<Dictionary<string, string>> Manual = new(ReadManual);
@@ -116,29 +116,44 @@ internal static partial class Diagnosis
             yield return new Finding(StaleStatus, $"This status is {Screen.Age(age)} old.", CheckOperator, true);
         foreach ((string type, string status, bool isFault, string advice) in Watched)
         {
-            JsonNode? condition = cluster.Condition(type);
-            string reason = condition.Text("reason");
-            if (!cluster.Says(type, status) || reason is "Forming" or "Hibernated" or "NoneYet" or "Starting")
+            if (!cluster.Says(type, status))
                 continue;
-            if ((cluster.IsAsleep || cluster.IsStandby) && reason is "Suspended" or "Standby")
-                continue;
-
-            // Without a quorum, advice about a single member or about the number of members would be misleading.
-            if (cluster.Says("Available", "False") && (type == "FaultTolerant" || reason == "MemberDown"))
-                continue;
-            string text = reason switch
+            foreach (JsonNode? entry in EntriesOf(cluster, type))
             {
-                "QuorumLost" when cluster.Status.At("recovery") is not null =>
-                    "A restore has stopped the members. Follow it with kubectl get kvr.",
-                "TooFewMembers" when cluster.Spec.Number("replicas") >= 3 =>
-                    "Wait for the missing members to join. If a pod is Pending, give it a node.",
-                "TooFewMembers" => "Run at least three members.",
-                _ => (AdviceFor(reason) ?? advice).Replace("NAME", cluster.Arguments, StringComparison.Ordinal),
-            };
-            yield return new Finding(
-                isFault ? reason : $"{type}={status} ({reason})", condition.Text("message"), text, isFault);
+                string reason = entry.Text("reason");
+                if (IsExpected(cluster, type, reason))
+                    continue;
+                string title = isFault ? reason : $"{type}={status} ({reason})";
+                yield return new Finding(title, entry.Text("message"), AdviceOn(cluster, reason, advice), isFault);
+            }
         }
     }
+
+    /// <summary>Degraded names only the worst of status.problems. Earlier operators do not write that list.</summary>
+    private static JsonNode?[] EntriesOf(ClusterView cluster, string type) => type == "Degraded"
+        ? [cluster.Condition(type), .. cluster.Status.Items("problems").Skip(1)]
+        : [cluster.Condition(type)];
+
+    private static bool IsExpected(ClusterView cluster, string type, string reason)
+    {
+        if (reason is "Forming" or "Hibernated" or "NoneYet" or "Starting")
+            return true;
+        if ((cluster.IsAsleep || cluster.IsStandby) && reason is "Suspended" or "Standby")
+            return true;
+
+        // Without a quorum, advice about a single member or about the number of members would be misleading.
+        return cluster.Says("Available", "False") && (type == "FaultTolerant" || reason == "MemberDown");
+    }
+
+    private static string AdviceOn(ClusterView cluster, string reason, string general) => reason switch
+    {
+        "QuorumLost" when cluster.Status.At("recovery") is not null =>
+            "A restore has stopped the members. Follow it with kubectl get kvr.",
+        "TooFewMembers" when cluster.Spec.Number("replicas") >= 3 =>
+            "Wait for the missing members to join. If a pod is Pending, give it a node.",
+        "TooFewMembers" => "Run at least three members.",
+        _ => (AdviceFor(reason) ?? general).Replace("NAME", cluster.Arguments, StringComparison.Ordinal),
+    };
 
     private static Dictionary<string, string> ReadManual()
     {

@@ -163,7 +163,7 @@ public sealed class SafetyInvariants(MemoryApi api, SimulatedMembers members, st
     {
         string image = pod.Spec.Containers![0].Image!;
         bool isWanted = cluster.Spec is { Snapshots: not null, Upgrade: not { SnapshotBefore: false } } &&
-            cluster.Status.Image is { } settled && settled != image &&
+            cluster.Status.Image is { } settled && settled.Split('/')[^1] != image.Split('/')[^1] &&
             cluster.Status.UpgradeSnapshot?.Step != "Skipped";
         Demand(
             !isWanted || api.All<V1KvSnapshot>().Any(each =>

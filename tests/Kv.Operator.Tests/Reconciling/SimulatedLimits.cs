@@ -1,6 +1,7 @@
 using System.Globalization;
 using k8s.Models;
 using Kv.Operator.Observing;
+using Kv.Operator.Planning;
 
 namespace Kv.Operator.Tests.Reconciling;
 
@@ -22,7 +23,20 @@ internal sealed class SimulatedLimits(MemoryApi api, SimulatedMembers members)
         get
         {
             string[] running = [.. members.Members.Select(SimulatedMembers.HostOf).Where(members.IsUp)];
-            return members.HasQuorum() && !running.Any(IsAboveQuota) && !running.All(IsMemoryFull);
+            return members.HasQuorum() && members.Alarms.Count == 0 && !running.Any(IsAboveQuota) &&
+                !running.All(IsMemoryFull);
+        }
+    }
+
+    /// <summary>Offers a write to each member.</summary>
+    public void TryWrite()
+    {
+        foreach (var member in members.Members.Where(_ => members.HasQuorum()))
+        {
+            string host = SimulatedMembers.HostOf(member);
+            var alarm = new ObservedAlarm(member.Id, AlarmKind.NoSpace);
+            if (members.IsUp(host) && IsAboveQuota(host) && !members.Alarms.Contains(alarm))
+                members.Alarms.Add(alarm);
         }
     }
 

@@ -1470,7 +1470,7 @@ spec:
                 - message: spec.options.electionTimeoutMilliseconds must be at least 5 times heartbeatIntervalMilliseconds
                   rule: self.electionTimeoutMilliseconds >= 5 * self.heartbeatIntervalMilliseconds
               paused:
-                description: If true, the operator stops changing and repairing the cluster and only updates its status.
+                description: If true, the operator stops changing and repairing the cluster. Backups go on, but none expires.
                 type: boolean
               pod:
                 description: More containers, volumes and flags for the member pods, and their user.
@@ -3296,6 +3296,19 @@ spec:
               phase:
                 description: "One-word summary of the cluster's state, such as Running. See conditions for details."
                 type: string
+              problems:
+                description: All that is wrong, the worst first. The condition Degraded repeats the first entry.
+                type: array
+                maxItems: 16
+                items:
+                  type: object
+                  properties:
+                    message:
+                      description: The cause, and what cures it.
+                      type: string
+                    reason:
+                      description: One of the reasons of the condition Degraded.
+                      type: string
               quorumLostSince:
                 description: Time when the cluster lost quorum. Unset while it has quorum.
                 type: string

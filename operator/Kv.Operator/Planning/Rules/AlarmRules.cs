@@ -46,8 +46,7 @@ public static class AlarmRules
         if (context.IsAdopting && context.Others.Any())
             return null; // the original owner may still need the history
 
-        bool isRoomy =
-            context.Observed.Members!.All(entry => context.AnswerOf(entry) is { } answer && HasRoom(context, answer));
+        bool isRoomy = HaveAllRoom(context);
         if (isRoomy && !context.Rollout.IsStopped && context.Ready.Any(member => member.IsOutdated))
             return null; // some members may not run with the new quota yet
         if (isRoomy)
@@ -67,7 +66,7 @@ public static class AlarmRules
             .OrderBy(member => HasRoom(context, member.Answer!))
             .ThenBy(member => member.IsLeader).ThenBy(member => member.Record.Serial)
             .FirstOrDefault();
-        if (next is not null && context.Quorum.AllowsStopOf(isHealthy: true)) // it cannot serve while defragmenting
+        if (next is not null && context.AllowsStopOf(next)) // it cannot serve while defragmenting
             return new ClusterAction.Defragment(next.Name, "The database has reached its quota.");
 
         // Deleted and overwritten keys take up space until the next compaction.
@@ -75,6 +74,10 @@ public static class AlarmRules
             ? Compact(context)
             : null;
     }
+
+    /// <summary>Whether the operator may yet clear a NOSPACE alarm by itself.</summary>
+    public static bool IsMakingRoom(PlanContext context) => context.HasAlarm(AlarmKind.NoSpace) &&
+        (!context.Quorum.Holds || HaveAllRoom(context) || ReclaimSpace(context) is not null);
 
     /// <summary>Reports a NOSPACE alarm that the operator could not clear, or a member whose memory is full.</summary>
     public static ClusterAction? ReportFull(PlanContext context)
@@ -156,6 +159,9 @@ public static class AlarmRules
     private static bool IsWorthDefragmenting(PlanContext context, MemberContext member) =>
         member.Answer!.StoreInUseBytes < context.Rollout.QuotaBytes * RoomFrom ||
         !(context.Now - member.Record.DefragmentedAt < context.Desired.Times.BetweenSpaceRecoveries);
+
+    private static bool HaveAllRoom(PlanContext context) =>
+        context.Observed.Members!.All(entry => context.AnswerOf(entry) is { } answer && HasRoom(context, answer));
 
     private static bool HasRoom(PlanContext context, ObservedMemberStatus answer) =>
         answer.StoreBytes < context.Rollout.QuotaBytes * RoomFrom;

@@ -1,0 +1,173 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Tests.Planning;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>Mixes limits that are too low with images, Secrets and ConfigMaps that vanish, two at a time. The
+/// administrator reads only status.problems, and does only what it says. That must end every outage.</summary>
+[Quick]
+public sealed class AdviceStormTests
+{
+    private const long Mebibyte = 1 << 20;
+
+    /// <summary>Five minutes, in steps of one pass each. The operator replaces a member only after ten.</summary>
+    private const int OutageMax = 150;
+
+    [Theory]
+    [Seeds(40, Few = 6)]
+    [InlineData(42)] // a member must go back while the pod of another is terminating
+    public async Task Following_the_status_ends_every_outage(int seed)
+    {
+        var random = new Random(seed);
+        using var world = new Harness(random.GetItems<int>([1, 3, 3, 3, 5], 1)[0], isCacheBehind: true);
+        var site = new Site(world);
+        world.Change(cluster => cluster.Spec.Snapshots = random.Next(2) == 0 ? Disasters.Nightly() : null);
+        await world.SettleAsync();
+
+        for (int round = 0; round < 5; round++)
+        {
+            world.Events.Add($"Storm: {site.Disturb(random)}");
+            await StepAsync(world, random.Next(12));
+            world.Events.Add($"Storm: {site.Disturb(random)}");
+            site.LosePods(random);
+            await StepAsync(world, random.Next(2, 40));
+            await FollowAdviceAsync(world, site);
+        }
+
+        // A rollout that the storm has left behind may meet one of its faults later.
+        world.Change(cluster => cluster.Spec.RolloutWindows = null);
+        for (int minute = 0; minute < 120 && !world.IsInDesiredState(); minute++)
+        {
+            await world.RunAsync(minutes: 1);
+            site.FollowAdvice();
+        }
+
+        Assert.True(world.IsInDesiredState(), Tell(world));
+    }
+
+    private static async Task FollowAdviceAsync(Harness world, Site site)
+    {
+        bool Serves() => world.Members.Limits.TakesWrites &&
+            world.Members.Members.Select(SimulatedMembers.HostOf).All(world.Members.IsUp);
+        for (int step = 0; step < OutageMax && !Serves(); step++)
+        {
+            await StepAsync(world, 1);
+            if (step % 10 == 9)
+                site.FollowAdvice();
+        }
+
+        Assert.True(Serves(), Tell(world));
+    }
+
+    private static async Task StepAsync(Harness world, int steps)
+    {
+        for (int step = 0; step < steps; step++)
+        {
+            world.Members.Limits.TryWrite();
+            try
+            {
+                await world.StepAsync();
+            }
+            catch (UnsafeActionException fault)
+            {
+                Assert.Fail($"{fault.Message}\n{Tell(world)}");
+            }
+        }
+    }
+
+    private static string Tell(Harness world) =>
+        string.Concat(world.Cluster!.Status.Problems?.Select(each => $"{each.Reason}: {each.Message}\n") ?? []) +
+        world.Tell();
+
+    /// <summary>What the spec names, and the people who change it.</summary>
+    private sealed class Site
+    {
+        private readonly Harness _world;
+        private readonly Dictionary<string, string> _names = [];
+        private long _limitBytes;
+        private int _serial;
+
+        public Site(Harness world)
+        {
+            _world = world;
+            (world.Members.Limits.MemoryBytes, world.Members.Limits.DatabaseBytes) = (200 * Mebibyte, 200 * Mebibyte);
+            Limit(512 * Mebibyte);
+            Array.ForEach(Kinds, Rename);
+        }
+
+        private static string[] Kinds => ["image", "secret", "configmap"];
+
+        private long NeededBytes => _world.Members.Limits.MemoryBytes;
+
+        public string Disturb(Random random)
+        {
+            string kind = random.GetItems(Kinds, 1)[0];
+            Action vanish = () => _world.Kubelet.Vanished.Add(_names[kind]);
+            (string what, Action act) = random.Next(10) switch
+            {
+                < 2 => ($"the {kind} vanishes", vanish),
+                < 5 => ($"the {kind} is renamed and pruned", vanish + (() => Rename(kind))),
+                5 => ("low memory limit", () => Limit(NeededBytes / 2)),
+                6 => ("low quota", () => Edit(spec => spec.Storage.Quota = "100Mi")),
+                7 => ("the data grows", () => _world.Members.Limits.MemoryBytes += 200 * Mebibyte),
+                8 => ("window", () => Edit(spec => spec.RolloutWindows = Mistakes.Window())),
+                _ => ("good change", () => Edit(spec => spec.Options = new() { MaxTxnOps = random.Next(1, 999) })),
+            };
+            act();
+            return what;
+        }
+
+        public void LosePods(Random random)
+        {
+            foreach (V1Pod pod in _world.Api.All<V1Pod>().Where(_ => random.Next(3) == 0))
+                _world.Api.MarkDeleted<V1Pod>(pod.Name());
+        }
+
+        public void FollowAdvice()
+        {
+            foreach (KvProblem problem in _world.Cluster!.Status.Problems ?? [])
+                Follow(problem);
+        }
+
+        // A person can tell whether the spec itself has the fault that a message names. If not, there is nothing to do.
+        private void Follow(KvProblem problem)
+        {
+            bool Says(string text) => problem.Message.Contains(text, StringComparison.Ordinal);
+            bool isAboutImage = problem.Reason == "PodImageMissing" || Says("image");
+            if ((Says("limits.memory") || Says("memory limit")) && _limitBytes < NeededBytes)
+                Limit(2 * NeededBytes);
+            if (Says("spec.storage.quota"))
+                Edit(spec => spec.Storage.Quota = null);
+            foreach (string kind in Kinds.Where(kind => _world.Kubelet.Vanished.Contains(_names[kind])))
+            {
+                if (Says(_names[kind]) || (kind == "image" && isAboutImage))
+                    Rename(kind);
+            }
+        }
+
+        private void Limit(long bytes)
+        {
+            _limitBytes = bytes;
+            Edit(spec => spec.Resources = Mistakes.Memory("64Mi", $"{bytes / Mebibyte}Mi"));
+        }
+
+        private void Rename(string kind)
+        {
+            // Some new images are upgrades, and others only come from another registry.
+            _serial++;
+            string name = kind == "image" ? $"mirror{_serial}/kv-node:3.7.{_serial / 3}" : $"{kind}-{_serial}";
+            _names[kind] = name;
+            _world.Events.Add($"Storm: the spec names {name}");
+            if (kind == "image")
+                Edit(spec => spec.Image = name);
+            else if (kind == "secret")
+                Edit(spec => spec.Auth = new() { Jwt = new() { SecretName = name } });
+            else
+                Edit(spec => spec.Pod = VanishedObjectTests.Mounting(name));
+        }
+
+        private void Edit(Action<KvClusterSpec> change) => _world.Change(cluster => change(cluster.Spec));
+    }
+}

@@ -1,0 +1,70 @@
+using k8s.Models;
+using Kv.Operator.Api;
+using Kv.Operator.Objects;
+using Kv.Operator.Planning;
+using Kv.Testing;
+
+namespace Kv.Operator.Tests.Reconciling;
+
+/// <summary>The rule that picks the action hides no other fact.</summary>
+[Quick]
+public sealed class ProblemListTests
+{
+    [Fact]
+    public async Task Each_problem_is_listed_the_worst_first_and_leaves_with_its_cause()
+    {
+        using var world = new Harness(replicas: 5);
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("64Mi", "1Gi"));
+        await world.SettleAsync();
+
+        world.Kubelet.Troubles["demo-1"] = PodProblem.Crashing;
+        world.Kubelet.Troubles["demo-2"] = PodProblem.ImageMissing;
+        world.Members.Limits.MemoryBytes = 2L << 30;
+        await world.StepUntilAsync(() => world.Cluster!.Status.Problems?.Count >= 3, stepsMax: 4);
+
+        IEnumerable<string> reasons = world.Cluster!.Status.Problems!.Select(each => each.Reason);
+        Assert.Equal(["PodCrashing", "PodImageMissing", "StoreFull"], reasons.Order());
+        Assert.Equal("StoreFull", SitePair.ReasonOf(world, "Degraded"));
+
+        world.Kubelet.Troubles.Clear();
+        world.Members.Limits.MemoryBytes = 0;
+        await world.SettleAsync();
+        Assert.Null(world.Cluster!.Status.Problems);
+    }
+
+    [Theory]
+    [InlineData("spec.paused")]
+    [InlineData("rollout window")]
+    [InlineData("demo-1 to be healthy")]
+    [InlineData("snapshot before the upgrade")]
+    public async Task A_safeguard_that_holds_a_rollout_says_so(string hold)
+    {
+        using var world = new Harness();
+        world.Change(cluster => cluster.Spec.Image = "kv-node:3.7.1");
+        world.Change(cluster => cluster.Spec.Snapshots = Disasters.Nightly());
+        await world.SettleAsync();
+
+        world.Change(cluster => Hold(world, cluster.Spec, hold));
+        for (int step = 0; step < 4; step++)
+            await world.StepAsync();
+
+        V1Condition? updated = StatusWriter.ConditionOf(world.Cluster!, "MembersUpdated");
+        Assert.Equal("False", updated?.Status);
+        Assert.Contains(hold, updated?.Message, StringComparison.Ordinal);
+    }
+
+    private static void Hold(Harness world, KvClusterSpec spec, string hold)
+    {
+        if (hold == "snapshot before the upgrade")
+        {
+            (spec.Image, world.Snapshots.Awaited) = ("kv-node:3.7.2", "Its pod cannot start.");
+            return;
+        }
+
+        spec.Options = new() { MaxTxnOps = 99 };
+        spec.Paused = hold == "spec.paused";
+        spec.RolloutWindows = hold == "rollout window" ? Mistakes.Window() : null;
+        if (hold == "demo-1 to be healthy")
+            world.Kubelet.LoseNodeOf("demo-1");
+    }
+}
