@@ -3339,7 +3339,7 @@ spec:
                 description: "One-word summary of the cluster's state, such as Running. See conditions for details."
                 type: string
               problems:
-                description: All that is wrong, the worst first. The condition Degraded repeats the first entry.
+                description: All that is wrong, the worst first. The condition Degraded names one of them.
                 type: array
                 maxItems: 16
                 items:

@@ -159,7 +159,7 @@ public sealed class KvClusterStatus : ApiModel
     public KvAuthStatus? Auth { get; set; }
 
     [ItemsMaximum(KvProblem.CountMax)]
-    [Description("All that is wrong, the worst first. The condition Degraded repeats the first entry.")]
+    [Description("All that is wrong, the worst first. The condition Degraded names one of them.")]
     public IList<KvProblem>? Problems { get; set; }
 
     [ItemsMaximum(32)]

@@ -29,6 +29,7 @@ public sealed class ArchiveReconciler(
     public const string ConditionType = "ArchiveReady";
 
     private const string Restorable = "The cluster can be restored to any moment that status.archive shows.";
+    private const string GoesOn = "goes on with the old settings, and the old retention.";
     private const int TimelinesMax = 16;
 
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
@@ -69,7 +70,7 @@ public sealed class ArchiveReconciler(
         ArchiverReport? report = kept.Current?.Status?.PodIP is { Length: > 0 } address
             ? await archivers.AskAsync(address, cancellationToken)
             : null;
-        await _pods.RetirePredecessorAsync(layout, kept, report, cancellationToken);
+        await _pods.RetirePredecessorAsync(kept, report, cancellationToken);
         var keys = new ArchiveKeys(
             await DestinationState.ReadAsync(client, ArchiverPod.FolderOf(layout), cancellationToken),
             await BackupKeys.ReadAsync(client, @namespace, layout.ArchiveIdentitySecret, cancellationToken));
@@ -78,7 +79,7 @@ public sealed class ArchiveReconciler(
         if (verdict.IsTrue)
             verdict = Qualify(verdict.Message, status, keys);
         else if (kept is { Predecessor: { } earlier, Problem: not null })
-            verdict = verdict with { Message = $"{verdict.Message} {earlier.Name()} goes on with the old settings." };
+            verdict = verdict with { Message = $"{verdict.Message} {earlier.Name()} {GoesOn}" };
 
         bool isUpToDate =
             verdict.Reason is "Archiving" or "UpkeepFailing" or "ClocksDiffer" && !keys.AwaitsBase(report);
@@ -92,7 +93,9 @@ public sealed class ArchiveReconciler(
         PublishGap(cluster, status);
         if (trial.Finished is { } job)
             await client.DeleteAsync(job, "Background", cancellationToken);
-        TimeSpan pause = verdict.Reason == "Starting" && !layout.IsAsleep ? WhileStarting : Heartbeat;
+        bool isHandingOver = kept is { Current: not null, Predecessor: not null, Problem: null };
+        bool isStarting = verdict.Reason == "Starting" && !layout.IsAsleep;
+        TimeSpan pause = isStarting || isHandingOver ? WhileStarting : Heartbeat;
         return trial.Recheck < pause ? trial.Recheck : pause;
     }
 

@@ -7,13 +7,14 @@ using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Archives;
 
-/// <summary>Decides which archiver a cluster needs, if any. An old and a new pod may overlap, because concurrent
-/// archivers cannot damage the archive.</summary>
+/// <summary>Decides which archiver a cluster needs, if any, and when the previous one may stop.</summary>
 internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider clock)
 {
     /// <summary>Pod annotation with a short hash of the bucket's credentials. The archiver reads them only at startup,
     /// so the pod is replaced when the hash changes.</summary>
     private const string BucketKey = "kvoperator.io/credentials-hash";
+
+    private static readonly TimeSpan FirstAnswerMax = TimeSpan.FromSeconds(20);
 
     private readonly ToolPodKeeper _pods = new(client, clock);
 
@@ -33,16 +34,17 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         return await _pods.KeepAsync(layout, await DescribeAsync(layout, pods, token), pods, token);
     }
 
-    /// <summary>Stops the earlier archiver once the current one has stored something. Before that, its report only
-    /// repeats what it has found in the archive.</summary>
-    public async Task RetirePredecessorAsync(
-        ClusterLayout layout, KeptPod kept, ArchiverReport? report, CancellationToken token)
+    /// <summary>Stops the earlier archiver as soon as the current one has opened the archive. That is an interval
+    /// before its first write, so the two do not race in a bucket that ignores conditional writes.</summary>
+    public async Task RetirePredecessorAsync(KeptPod kept, ArchiverReport? report, CancellationToken token)
     {
         if (kept is not { Current: { } current, Predecessor: { } predecessor })
             return;
-        DateTime? firstWriteDue = ToolPodHealth.RunningSince(current, ArchiverPod.Container)
-            ?.AddSeconds(layout.Spec.Archive?.IntervalSeconds ?? 0);
-        if (report is { Until: { } until, Problem: null } && !(until < firstWriteDue))
+
+        // A successor that the operator cannot reach probably writes too.
+        DateTime? runningSince = ToolPodHealth.RunningSince(current, ArchiverPod.Container);
+        bool isSilent = report is null && clock.GetUtcNow().UtcDateTime - runningSince > FirstAnswerMax;
+        if (report?.Until is not null || isSilent)
             await client.DeleteAsync(predecessor, token);
     }
 
@@ -57,7 +59,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         long scratchBytes = pods.Any(each => LacksScratch(each, layout)) ? 0 : ScratchOf(layout);
         return new WantedPod(pod, "spec.archive.resources")
         {
-            Obstacle = await new SnapshotPrerequisites(client).FindAsync(ArchiverPod.FolderOf(layout), token),
+            FindObstacleAsync = () => new SnapshotPrerequisites(client).FindAsync(ArchiverPod.FolderOf(layout), token),
             Resources = JobResources.WithScratch([pod.Spec.Containers[0].Resources], scratchBytes),
             IsUnfit = other => HasOldKey(other, key, layout) || LacksScratch(other, layout),
 

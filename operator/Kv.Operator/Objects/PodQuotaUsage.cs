@@ -15,12 +15,21 @@ internal static partial class PodQuotaUsage
             return false;
         Dictionary<string, decimal> freed = SumOf(old);
 
-        // The operator may not read quotas, but the refusal lists the figures of each exceeded resource.
-        if (Figures().Match(refusal.Status.Message ?? "") is not { Success: true } figures)
-            return SumOf(pod).All(need => need.Value <= freed.GetValueOrDefault(need.Key));
+        string[] growing =
+            [.. SumOf(pod).Where(need => need.Value > freed.GetValueOrDefault(need.Key)).Select(need => need.Key)];
+        if (growing.Length == 0)
+            return true;
+
+        // The operator may not read quotas, but the refusal lists the figures of each exceeded resource. It names only
+        // one quota, so one that is about something else may hide the one that matters.
+        Match figures = Figures().Match(refusal.Status.Message ?? "");
+        Dictionary<string, decimal> requested = Parse(figures.Groups["requested"].Value);
+        if (!growing.Any(requested.ContainsKey))
+            return false;
+
         Dictionary<string, decimal> used = Parse(figures.Groups["used"].Value);
         Dictionary<string, decimal> limited = Parse(figures.Groups["limited"].Value);
-        return Parse(figures.Groups["requested"].Value).All(need =>
+        return requested.All(need =>
             used.GetValueOrDefault(need.Key) - freed.GetValueOrDefault(need.Key) + need.Value <=
             limited.GetValueOrDefault(need.Key));
     }

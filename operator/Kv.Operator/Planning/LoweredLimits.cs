@@ -6,8 +6,13 @@ namespace Kv.Operator.Planning;
 internal static class LoweredLimits
 {
     /// <summary>Null if the member's data fits the desired settings, or if that is not known yet.</summary>
-    public static ExceededLimit? ExceededBy(PlanContext context, MemberContext member) =>
-        QuotaExceededBy(context, member) ?? MemoryExceededBy(context, member);
+    public static ExceededLimit? ExceededBy(PlanContext context, MemberContext member)
+    {
+        // After a revert, a member that never got the withdrawn settings must not be sent "back" to them.
+        if (member.Record.RolledTo != context.Desired.Template)
+            return null;
+        return QuotaExceededBy(context, member) ?? MemoryExceededBy(context, member);
+    }
 
     /// <summary>The size of the database shows this before any member has tried the quota. One write on such a member
     /// would raise an alarm that stops the writes of all members.</summary>

@@ -32,6 +32,10 @@ public sealed record PlanTimeouts
     /// </summary>
     public TimeSpan FailingBeforeChange { get; init; } = TimeSpan.FromSeconds(20);
 
+    /// <summary>How long a member must lack its image before an upgrade hurries. A registry may fail for a moment.
+    /// </summary>
+    public TimeSpan ImageMissingFor { get; init; } = TimeSpan.FromMinutes(1);
+
     /// <summary>The delay before a failed template is tried again. It grows fourfold with each attempt.</summary>
     public TimeSpan BetweenRollouts { get; init; } = TimeSpan.FromMinutes(5);
 

@@ -28,12 +28,12 @@ public sealed class Rollout(PlanContext context)
         }
     }
 
-    /// <summary>The quota that the members have, or are getting.</summary>
-    public long QuotaBytes => IsStopped && Proven is { } proven ? proven.QuotaBytes : context.Desired.QuotaBytes;
+    /// <summary>The quota that all members are getting, or the smallest one that they are left with.</summary>
+    public long QuotaBytes => (IsStopped ? Served.Min(each => (long?)each.QuotaBytes) : null) ??
+        context.Desired.QuotaBytes;
 
     /// <summary>The newest template with which a member has served; null if none is known.</summary>
-    public PodTemplate? Proven => context.Observed.Templates.LastOrDefault(
-        each => !each.IsTooOld && context.Members.Any(member => member.Record.Served == each.Hash));
+    public PodTemplate? Proven => Served.LastOrDefault(each => !each.IsTooOld);
 
     /// <summary>Whether the member that failed has been removed. The fault may have been its own, so the check alone
     /// decides. That doubt is not worth an outage if the member's old settings have worked since.</summary>
@@ -56,6 +56,9 @@ public sealed class Rollout(PlanContext context)
         member is { IsHealthy: true, Volume.IsTerminating: true } && WayBackOf(member) is { HasOtherPlacement: true });
 
     private string Desired => context.Desired.Template;
+
+    private IEnumerable<PodTemplate> Served =>
+        context.Observed.Templates.Where(each => context.Members.Any(member => member.Record.Served == each.Hash));
 
     private ClusterAction.Blocked? TooSmallQuota =>
         context.Members.FirstOrDefault(member => LoweredLimits.QuotaExceededBy(context, member) is not null) is { } full

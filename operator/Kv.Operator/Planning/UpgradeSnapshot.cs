@@ -44,4 +44,7 @@ public sealed record ObservedUpgradeSnapshot(bool IsOurs)
 
     /// <summary>Why the snapshot is waiting or has failed; empty if no problem is known.</summary>
     public string Trouble { get; init; } = "";
+
+    /// <summary>Whether the kubelet cannot get the image of its Job.</summary>
+    public bool LacksImage { get; init; }
 }

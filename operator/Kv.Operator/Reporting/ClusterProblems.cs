@@ -16,15 +16,22 @@ internal static class ClusterProblems
         nameof(Obstacle.StoreFull), nameof(Obstacle.Sealed),
     ];
 
-    /// <summary>The worst first.</summary>
+    /// <summary>What blocks the step comes first. That one is the reason of Degraded, for which scripts wait.</summary>
     public static Problem[] Of(PlanContext context, Step step)
     {
         IEnumerable<Problem> all = From(step.Action, step.Beside)
             .Concat(OfMembers(context, step))
             .Concat(OfLaterRules(context))
             .Concat(step.AdoptionDelay is { } delay ? [new Problem("AdoptionDelayed", delay)] : []);
-        return [.. all.Distinct().OrderBy(RankOf).Take(KvProblem.CountMax)];
+        return [.. all.Distinct()];
     }
+
+    /// <summary>The list for the status, the worst first.</summary>
+    public static KvProblem[]? Rank(Problem[] problems) => problems.Length == 0 ? null :
+    [
+        .. problems.OrderBy(RankOf).Take(KvProblem.CountMax)
+            .Select(each => new KvProblem { Reason = each.Reason, Message = each.Message }),
+    ];
 
     private static int RankOf(Problem problem) =>
         Worst.Contains(problem.Reason) ? Array.IndexOf(Worst, problem.Reason) : Worst.Length;
@@ -67,9 +74,9 @@ internal static class ClusterProblems
             return From(TemplateRules.ReportFailure(context));
 
         return From(
+            TemplateRules.ReportFailure(context),
             SiteRules.Report(context),
             AlarmRules.IsMakingRoom(context) ? null : AlarmRules.ReportFull(context),
-            TemplateRules.ReportFailure(context),
             VersionRules.Refuse(context),
             UpgradeRules.TakeSnapshot(context),
             VolumeRules.AwaitGrowth(context));

@@ -42,7 +42,7 @@ public static class Conditions
             writer.Set("Ready", isDone, isDone ? AllAsWanted : reason, isDone ? "" : step.Message);
         bool isMoving = !isDone && blocked is null && !context.Desired.IsPaused;
         writer.Set("Progressing", isMoving, reason, step.Message);
-        Degraded(writer, status);
+        Degraded(writer, ClusterProblems.Of(context, step), status);
         writer.Set("MembersUpdated", RolloutProgress.Of(context));
         Storage(writer, context, status);
         Adoption(writer, context);
@@ -92,10 +92,11 @@ public static class Conditions
             writer.Set(DeletionProtection.ConditionType, on, on ? "Enforced" : "PolicyMissing", on ? "" : Missing);
     }
 
-    private static void Degraded(Writer writer, KvClusterStatus status)
+    private static void Degraded(Writer writer, Problem[] problems, KvClusterStatus status)
     {
-        if (status.Problems is [var worst, ..])
-            writer.Set("Degraded", true, worst.Reason, worst.Message);
+        status.Problems = ClusterProblems.Rank(problems);
+        if (problems is [var first, ..])
+            writer.Set("Degraded", true, first.Reason, first.Message);
         else
             writer.Set("Degraded", false, "AllMembersServe", "");
     }

@@ -59,7 +59,6 @@ public static class StatusReport
         status.Phase = PhaseOf(context, step);
         status.Message = step.Message;
         status.Operation = OperationOf(step, status.Operation, observation.Observed.Now);
-        status.Problems = ProblemsOf(context, step) is [_, ..] problems ? problems : null;
         Conditions.Write(layout, context, step, Exposure.Of(layout, observation), status);
         AccessConditions.Write(layout, observation, step, status);
         return status;
@@ -78,12 +77,6 @@ public static class StatusReport
             Refused = context.Desired.Refusal is null ? null : true,
             Templates = PodTemplates.Write(context),
         };
-
-    private static KvProblem[] ProblemsOf(PlanContext context, Step step) =>
-    [
-        .. ClusterProblems.Of(context, step)
-            .Select(each => new KvProblem { Reason = each.Reason, Message = each.Message }),
-    ];
 
     private static long? RevisionLeadOf(PlanContext context)
     {

@@ -43,16 +43,17 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         }
 
         V1Pod pod = StandbyPod.Build(layout, member, await FingerprintAsync(layout, token));
+        Problem? obstacle = await new SnapshotPrerequisites(client).FindAsync(StandbyPod.FolderOf(layout), token);
         var wanted = new WantedPod(pod, "spec.resources")
         {
-            Obstacle = await new SnapshotPrerequisites(client).FindAsync(StandbyPod.FolderOf(layout), token),
+            FindObstacleAsync = () => Task.FromResult(obstacle),
             MayRunBeside = _ => false,
             OwnClaim = ClusterLayout.VolumeNameOf(member),
         };
-        if (running is null && wanted.Obstacle is null)
+        if (running is null && obstacle is null)
             await new LogClaims(client).CreateAsync(layout, member, token);
         KeptPod kept = await _pods.KeepAsync(layout, wanted, pods, token);
-        return kept with { Problem = wanted.Obstacle ?? kept.Problem };
+        return kept with { Problem = obstacle ?? kept.Problem };
     }
 
     public async Task GrowAsync(ClusterLayout layout, V1PersistentVolumeClaim claim, CancellationToken token)

@@ -6,7 +6,7 @@ using Kv.Operator.Objects;
 
 namespace Kv.Operator.ToolPods;
 
-/// <summary>Builds every pod that runs beside the members: those of all Jobs, the archiver, the standby and the
+/// <summary>Builds the pods that run beside the members: those of all Jobs, the archiver, the standby and the
 /// trials. The plugin's Jobs copy the archiver's pod. So a rule that is added here holds for all of them.</summary>
 /// <remarks>Such a pod runs the kv-node image on a node that could run a member, and meets the restricted Pod Security
 /// Standard.</remarks>

@@ -53,7 +53,7 @@ internal static class ToolPodHealth
     }
 
     private static V1ContainerStatus? StatusOf(V1Pod pod, string container) =>
-        pod.Status.ContainerStatuses?.FirstOrDefault(each => each.Name == container);
+        pod.Status?.ContainerStatuses?.FirstOrDefault(each => each.Name == container);
 
     private static string? ErrorIn(string? terminationMessage)
     {

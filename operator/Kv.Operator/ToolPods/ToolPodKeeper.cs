@@ -14,6 +14,8 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
     /// <summary>A pod that has not ended so long after its grace period is on a node that does not respond.</summary>
     private static readonly TimeSpan TerminatingMax = TimeSpan.FromMinutes(1);
 
+    private static readonly TimeSpan PendingMax = TimeSpan.FromMinutes(1);
+
     private DateTime Now => clock.GetUtcNow().UtcDateTime;
 
     /// <summary>The pods with that label, whoever owns them, the oldest first.</summary>
@@ -40,17 +42,20 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         V1Pod? current = Array.Find(alive, wanted.IsMetBy);
 
         // Only the oldest is known to have worked: it would be gone if a later one had.
-        V1Pod? predecessor = Array.Find(alive, pod => pod != current && Runs(pod, wanted));
+        bool IsEarlier(V1Pod pod) => pod != current && !(pod.CreationTimestamp() > current?.CreationTimestamp());
+        V1Pod? predecessor = Array.Find(alive, pod => IsEarlier(pod) && Runs(pod, wanted));
+        if (predecessor is not null && IsCrowdedOut(current, predecessor))
+            predecessor = null;
         foreach (V1Pod pod in live.Where(pod => pod != current && pod != predecessor))
             await client.DeleteAsync(pod, token);
 
         if (current is not null)
             return new KeptPod { Current = current, Predecessor = predecessor, Problem = ProblemOf(current, wanted) };
-        if (wanted.Obstacle is not null)
-            return new KeptPod { Predecessor = predecessor, Problem = wanted.Obstacle };
+        if (await wanted.FindObstacleAsync() is { } obstacle)
+            return new KeptPod { Predecessor = predecessor, Problem = obstacle };
         try
         {
-            return await ReplaceAsync(wanted, predecessor, pods, token);
+            return await ReplaceAsync(layout, wanted, predecessor, pods, token);
         }
         catch (KubernetesException refused) when (refused.IsRefusal)
         {
@@ -66,7 +71,7 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         !string.IsNullOrEmpty(pod.Status.PodIP) && ProblemOf(pod, wanted) is null;
 
     private async Task<KeptPod> ReplaceAsync(
-        WantedPod wanted, V1Pod? predecessor, V1Pod[] pods, CancellationToken token)
+        ClusterLayout layout, WantedPod wanted, V1Pod? predecessor, V1Pod[] pods, CancellationToken token)
     {
         bool fitsBeside = await ChooseResourcesAsync(wanted, predecessor, token);
         bool IsInTheWay(V1Pod pod) => !fitsBeside || !wanted.MayRunBeside(pod) || wanted.SharesClaimWith(pod);
@@ -79,7 +84,7 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         if (!fitsBeside)
             return new KeptPod();
         if (Array.Find(pods, wanted.MustWaitFor) is { } holder)
-            return new KeptPod { Problem = DescribeWait(wanted, holder) };
+            return new KeptPod { Problem = DescribeWait(layout, holder) };
 
         // A pod on a dead node keeps its name.
         if (pods.Any(pod => pod.Name() == wanted.Pod.Name()))
@@ -117,14 +122,39 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         }
     }
 
-    private Problem? DescribeWait(WantedPod wanted, V1Pod holder)
+    /// <summary>Whether no node has room for both pods, although the same place would do for the successor.</summary>
+    private bool IsCrowdedOut(V1Pod? successor, V1Pod predecessor)
     {
-        if (!(Now - holder.DeletionTimestamp() > TerminatingMax))
-            return null;
-        return new Problem(
-            "PodNotRunning",
-            $"The pod {holder.Name()} does not end, because its node {holder.Spec.NodeName} does not respond. If " +
-            $"that node is gone, start again on a new volume: kubectl delete pvc {wanted.OwnClaim} " +
-            $"-n {holder.Namespace()} --wait=false");
+        V1PodCondition? scheduled = successor?.Status.Conditions?.FirstOrDefault(each => each.Type == "PodScheduled");
+        if (successor is null || scheduled?.Status != "False" || !(Now - successor.CreationTimestamp() > PendingMax))
+            return false;
+
+        static string NeedsOf(V1Pod pod) => KubernetesJson.Serialize(new V1PodSpec
+        {
+            Containers = [.. pod.Spec.Containers.Select(each => new V1Container { Resources = each.Resources })],
+            NodeSelector = pod.Spec.NodeSelector,
+            Affinity = pod.Spec.Affinity,
+            Tolerations = pod.Spec.Tolerations,
+        });
+        return NeedsOf(successor) == NeedsOf(predecessor) && !IsCordoned(scheduled);
+    }
+
+    // The predecessor's own node may be one that takes no new pods.
+    private static bool IsCordoned(V1PodCondition scheduled) =>
+        scheduled.Message?.Contains("were unschedulable", StringComparison.Ordinal) == true;
+
+    private Problem? DescribeWait(ClusterLayout layout, V1Pod holder)
+    {
+        string delete = $"kubectl delete pod {holder.Name()} -n {holder.Namespace()}";
+        string? cause = holder.DeletionTimestamp() switch
+        {
+            null when !holder.IsOwnedBy(layout.Cluster) => $"belongs to another owner. Run: {delete}",
+            { } due when Now - due > TerminatingMax =>
+                $"does not end. If its node {holder.Spec.NodeName} is off, run: {delete} --force",
+            _ => null,
+        };
+        return cause is null
+            ? null
+            : new Problem("PodNotRunning", $"The pod {holder.Name()} has the volume, and {cause}");
     }
 }

@@ -9,8 +9,8 @@ namespace Kv.Operator.ToolPods;
 /// <param name="ResourcesField">The field of the spec that sets its memory limit.</param>
 internal sealed record WantedPod(V1Pod Pod, string ResourcesField)
 {
-    /// <summary>Why a new pod could not work, such as a missing Secret.</summary>
-    public Problem? Obstacle { get; init; }
+    /// <summary>Finds why a new pod could not work, such as a missing Secret. It runs only if one is needed.</summary>
+    public required Func<Task<Problem?>> FindObstacleAsync { get; init; }
 
     /// <summary>In order of preference. The pod gets the first that the namespace admits.</summary>
     public IReadOnlyList<V1ResourceRequirements?> Resources { get; init; } = [Pod.Spec.Containers[0].Resources];

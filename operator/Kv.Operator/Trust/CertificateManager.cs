@@ -261,7 +261,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     {
         string name = port == TlsPort.Client ? layout.ClientTlsSecret : layout.PeerTlsSecret;
         V1Secret? secret = await client.GetAsync<V1Secret>(name, layout.Namespace, token) ??
-            await _bridge.FindStandInAsync(layout, port, token);
+            await _bridge.FindStandInAsync(layout, port, name, token);
         return RequireKeys(secret, secret?.Name() ?? name);
     }
 

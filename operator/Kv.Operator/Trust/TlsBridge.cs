@@ -53,10 +53,11 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
     }
 
     /// <summary>Finds what replaces the former Secret if that was deleted before the change has finished with it: the
-    /// bridge, or else the Secret that the spec names now. If the latter has another CA, the first member that gets it
-    /// cannot join, and the change waits until the former Secret is back.</summary>
+    /// bridge, or else the Secret that the spec names now. The latter may have another CA, with which no member could
+    /// join. So it is used only once a member is down for lack of the former Secret.</summary>
     /// <returns>Null if the issuer does not change, or if there is no such Secret.</returns>
-    public async Task<V1Secret?> FindStandInAsync(ClusterLayout layout, TlsPort port, CancellationToken token)
+    public async Task<V1Secret?> FindStandInAsync(
+        ClusterLayout layout, TlsPort port, string former, CancellationToken token)
     {
         TlsState state = layout.TlsState.Of(port);
         bool needsFormer = state is { UsesTls: true, Step: IssuerStep.None or IssuerStep.Copying };
@@ -64,11 +65,18 @@ internal sealed class TlsBridge(IKubernetesClient client, TimeProvider clock)
             return null;
         if (await client.GetAsync<V1Secret>(layout.BridgeSecretOf(port), layout.Namespace, token) is { } bridge)
             return bridge;
+        if (!IsAwaited(layout, former))
+            return null;
 
         TlsSpec? wanted = layout.Cluster.Spec.Tls;
         string? name = port == TlsPort.Client ? wanted?.Client?.SecretName : wanted?.Peer?.SecretName;
         return name is null ? null : await client.GetAsync<V1Secret>(name, layout.Namespace, token);
     }
+
+    // Certificates are prepared before a pass reads the pods, so this relies on what the last pass has seen.
+    private static bool IsAwaited(ClusterLayout layout, string secret) =>
+        (layout.Cluster.Status?.Problems ?? []).Any(problem => problem.Reason == $"Pod{PodProblem.NotStarting}" &&
+            problem.Message.Contains($"\"{secret}\" not found", StringComparison.Ordinal));
 
     private static Dictionary<string, byte[]> DataOf(IssuerStep step, V1Secret issued, V1Secret? before)
     {

@@ -62,6 +62,19 @@ internal sealed class ClusterView(JsonNode json)
     public JsonNode? Condition(string type) =>
         Array.Find(Status.Items("conditions"), each => each.Text("type") == type);
 
+    /// <summary>All that is wrong, the worst first. An earlier operator writes only the condition Degraded, and may
+    /// have left an old list alone.</summary>
+    public JsonNode?[] Problems
+    {
+        get
+        {
+            JsonNode[] listed = Status.Items("problems");
+            JsonNode? degraded = Condition("Degraded");
+            bool isCurrent = listed.Any(each => each.Text("reason") == degraded.Text("reason"));
+            return isCurrent ? [.. listed] : [degraded];
+        }
+    }
+
     /// <summary>What the spec asks for. A running pod also has the annotations of sidecar injectors, which would then
     /// skip the new pod.</summary>
     public JsonObject PodAnnotations() => Spec.At("podMetadata.annotations")?.DeepClone().AsObject() ?? [];

@@ -118,7 +118,8 @@ internal static partial class Diagnosis
         {
             if (!cluster.Says(type, status))
                 continue;
-            foreach (JsonNode? entry in EntriesOf(cluster, type))
+            JsonNode?[] entries = type == "Degraded" ? cluster.Problems : [cluster.Condition(type)];
+            foreach (JsonNode? entry in entries)
             {
                 string reason = entry.Text("reason");
                 if (IsExpected(cluster, type, reason))
@@ -128,11 +129,6 @@ internal static partial class Diagnosis
             }
         }
     }
-
-    /// <summary>Degraded names only the worst of status.problems. Earlier operators do not write that list.</summary>
-    private static JsonNode?[] EntriesOf(ClusterView cluster, string type) => type == "Degraded"
-        ? [cluster.Condition(type), .. cluster.Status.Items("problems").Skip(1)]
-        : [cluster.Condition(type)];
 
     private static bool IsExpected(ClusterView cluster, string type, string reason)
     {

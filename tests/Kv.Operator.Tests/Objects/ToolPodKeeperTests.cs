@@ -6,6 +6,7 @@ using Kv.Operator.Sites;
 using Kv.Operator.Tests.Reconciling;
 using Kv.Operator.ToolPods;
 using Kv.Testing;
+using static System.StringComparison;
 
 namespace Kv.Operator.Tests.Objects;
 
@@ -68,14 +69,14 @@ public sealed class ToolPodKeeperTests : IDisposable
     }
 
     [Fact]
-    public async Task A_standby_whose_node_is_gone_names_its_cure_and_starts_on_a_new_volume()
+    public async Task A_standby_whose_node_is_gone_names_its_cure_and_can_start_on_a_new_volume()
     {
         V1Pod lost = await StartAsync(Standby);
         _world.Api.MarkDeleted<V1Pod>(lost.Name());
         _world.Clock.Advance(TimeSpan.FromMinutes(5));
 
         KeptPod waiting = await KeepAsync(Standby);
-        Assert.Contains("kubectl delete pvc data-demo-7 ", waiting.Problem?.Message, StringComparison.Ordinal);
+        Assert.Contains("delete pod demo-standby -n default --force", waiting.Problem?.Message, Ordinal);
         Assert.Empty(Live());
 
         _member = "demo-8";
@@ -83,7 +84,7 @@ public sealed class ToolPodKeeperTests : IDisposable
     }
 
     [Fact]
-    public async Task The_last_archiver_that_worked_stays_until_a_successor_has_written()
+    public async Task The_last_archiver_that_worked_stays_until_a_successor_has_opened_the_archive()
     {
         V1Pod proven = await StartAsync(Archiver);
         Relabel("second");
@@ -92,12 +93,53 @@ public sealed class ToolPodKeeperTests : IDisposable
         V1Pod third = await StartAsync(Archiver);
         Assert.DoesNotContain(Live(), pod => pod.Uid() == second.Uid());
 
-        await ReportAsync(new() { Until = Now });
-        await ReportAsync(new() { Until = Now.AddMinutes(1), Problem = "access denied" });
+        await ReportAsync(report: null);
+        _world.Clock.Advance(TimeSpan.FromHours(1));
+        await ReportAsync(new() { Problem = "access denied" });
         Assert.Contains(Live(), pod => pod.Uid() == proven.Uid());
 
-        await ReportAsync(new() { Until = Now.AddMinutes(1) });
+        await ReportAsync(new() { Until = Now });
         Assert.Equal(third.Uid(), Assert.Single(Live()).Uid());
+    }
+
+    [Fact]
+    public async Task Two_archivers_do_not_go_on_because_the_operator_cannot_reach_the_new_one()
+    {
+        await StartAsync(Archiver);
+        Relabel("new");
+        V1Pod silent = await StartAsync(Archiver);
+
+        _world.Clock.Advance(TimeSpan.FromMinutes(1));
+        await ReportAsync(report: null);
+
+        Assert.Equal(silent.Uid(), Assert.Single(Live()).Uid());
+    }
+
+    [Fact]
+    public async Task A_standby_names_the_pod_of_another_owner_that_has_its_volume()
+    {
+        V1Pod orphan = await StartAsync(Standby);
+        _world.Api.Change<V1Pod>(orphan.Name(), pod => pod.Metadata.OwnerReferences = null);
+
+        Assert.Contains("belongs to another owner", (await KeepAsync(Standby)).Problem?.Message, Ordinal);
+    }
+
+    [Theory]
+    [InlineData("3 Insufficient cpu", 1)]
+    [InlineData("1 node(s) were unschedulable, 2 Insufficient cpu", 2)]
+    public async Task An_archiver_gives_its_place_to_a_successor_that_needs_no_other(string cause, int pods)
+    {
+        await StartAsync(Archiver);
+        Relabel("new");
+        string successor = (await KeepAsync(Archiver)).Current!.Name();
+        _world.Api.Change<V1Pod>(successor, pod =>
+            pod.Status.Conditions = [new() { Type = "PodScheduled", Status = "False", Message = cause }]);
+
+        _world.Clock.Advance(TimeSpan.FromMinutes(2));
+        await KeepAsync(Archiver);
+
+        Assert.Equal(pods, Live().Length);
+        Assert.Contains(Live(), pod => pod.Name() == successor);
     }
 
     [Fact]
@@ -150,8 +192,8 @@ public sealed class ToolPodKeeperTests : IDisposable
         ? new ArchiverKeeper(_world.Api, _world.Clock).KeepAsync(Layout, CancellationToken.None)
         : new StandbyKeeper(_world.Api, _world.Clock).KeepAsync(Layout, _member, CancellationToken.None);
 
-    private async Task ReportAsync(ArchiverReport report) => await new ArchiverKeeper(_world.Api, _world.Clock)
-        .RetirePredecessorAsync(Layout, await KeepAsync(Archiver), report, CancellationToken.None);
+    private async Task ReportAsync(ArchiverReport? report) => await new ArchiverKeeper(_world.Api, _world.Clock)
+        .RetirePredecessorAsync(await KeepAsync(Archiver), report, CancellationToken.None);
 
     private async Task<V1Pod> StartAsync(string tool)
     {

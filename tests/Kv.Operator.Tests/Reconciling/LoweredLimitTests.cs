@@ -54,6 +54,20 @@ public sealed class LoweredLimitTests
     }
 
     [Fact]
+    public async Task Settings_that_were_withdrawn_reach_no_further_member()
+    {
+        using Harness world = await StartAsync(replicas: 3);
+        world.Members.Limits.MemoryBytes = 3L << 29;
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("64Mi", "2Gi"));
+        await world.StepUntilAsync(() => world.Cluster!.Status.Members!.DistinctBy(line => line.Served).Count() == 2);
+
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("64Mi", "1Gi"));
+        await world.RunAsync(minutes: 3);
+
+        Assert.InRange(world.Api.All<V1Pod>().Count(pod => world.Members.Limits.IsMemoryFull(pod.Name())), 2, 3);
+    }
+
+    [Fact]
     public async Task A_quota_below_the_database_reaches_no_member_until_the_data_has_shrunk()
     {
         using Harness world = await StartAsync(replicas: 3);
@@ -93,6 +107,20 @@ public sealed class LoweredLimitTests
         Assert.Equal((reason, 3), (SitePair.ReasonOf(world, "MembersUpdated"), world.Cluster!.Status.ReadyReplicas));
         Assert.Equal("AllBound", SitePair.ReasonOf(world, "StorageReady"));
         Assert.Equal(version, world.Cluster.ResourceVersion());
+    }
+
+    [Fact]
+    public async Task A_quota_of_pods_may_hide_one_that_has_no_room_for_the_result()
+    {
+        using Harness world = await StartAsync(replicas: 3);
+        string[] before = UidsOf(world);
+        world.Api.Forbids = made =>
+            made is V1Pod ? "exceeded quota: few, requested: pods=1, used: pods=3, limited: pods=3" : null;
+
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("900Mi", "1Gi"));
+        await world.RunAsync(minutes: 1);
+
+        Assert.Equal(before, UidsOf(world));
     }
 
     /// <summary>In the words of the API server.</summary>

@@ -17,19 +17,33 @@ public sealed class ProblemListTests
         world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("64Mi", "1Gi"));
         await world.SettleAsync();
 
-        world.Kubelet.Troubles["demo-1"] = PodProblem.Crashing;
+        world.Kubelet.Troubles["demo-1"] = PodProblem.Unschedulable;
         world.Kubelet.Troubles["demo-2"] = PodProblem.ImageMissing;
         world.Members.Limits.MemoryBytes = 2L << 30;
-        await world.StepUntilAsync(() => world.Cluster!.Status.Problems?.Count >= 3, stepsMax: 4);
+        await world.RunAsync(minutes: 1);
 
-        IEnumerable<string> reasons = world.Cluster!.Status.Problems!.Select(each => each.Reason);
-        Assert.Equal(["PodCrashing", "PodImageMissing", "StoreFull"], reasons.Order());
-        Assert.Equal("StoreFull", SitePair.ReasonOf(world, "Degraded"));
+        string[] reasons = [.. world.Cluster!.Status.Problems!.Select(each => each.Reason)];
+        Assert.Equal("StoreFull", reasons[0]);
+        Assert.Equal(["PodImageMissing", "PodUnschedulable", "StoreFull"], reasons.Order());
 
         world.Kubelet.Troubles.Clear();
         world.Members.Limits.MemoryBytes = 0;
         await world.SettleAsync();
         Assert.Null(world.Cluster!.Status.Problems);
+    }
+
+    [Fact]
+    public async Task A_paused_cluster_says_that_it_is_full()
+    {
+        using var world = new Harness();
+        await world.SettleAsync();
+        world.Change(cluster => cluster.Spec.Paused = true);
+
+        world.Members.Alarms.Add(new ObservedAlarm(world.Members.Leader, AlarmKind.NoSpace));
+        await world.RunAsync(minutes: 1);
+
+        KvProblem problem = Assert.Single(world.Cluster!.Status.Problems!);
+        Assert.Contains("spec.paused", problem.Message, StringComparison.Ordinal);
     }
 
     [Theory]

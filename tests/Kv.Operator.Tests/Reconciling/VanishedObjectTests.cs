@@ -45,7 +45,7 @@ public sealed class VanishedObjectTests
 
     [Theory]
     [InlineData("demo-1", "", "Verified")]
-    [InlineData("demo-1", "Its pod cannot start.", "Skipped")]
+    [InlineData("demo-1", "Its pod cannot start (ErrImagePull).", "Skipped")]
     [InlineData("demo-1 demo-2", "", "Skipped")]
     public async Task A_vanished_image_is_replaced_after_the_snapshot_if_one_can_be_taken(
         string lost, string snapshotProblem, string step)
@@ -56,13 +56,32 @@ public sealed class VanishedObjectTests
         world.Kubelet.Vanished.Add(OldImage);
         world.Snapshots.Awaited = snapshotProblem;
         await LoseAsync(world, lost.Split(' '));
-        await world.RunAsync(minutes: 1);
+        await world.RunAsync(minutes: 2);
 
         world.Change(cluster => cluster.Spec.RolloutWindows = Mistakes.Window());
         world.Change(cluster => cluster.Spec.Image = "kv-node:3.7.2");
 
         await world.StepUntilAsync(() => lost.Split(' ').All(world.Members.IsUp), Soon);
         Assert.Equal(step, world.Cluster!.Status.UpgradeSnapshot!.Step);
+    }
+
+    [Fact]
+    public async Task A_snapshot_that_fails_for_another_cause_is_not_skipped_and_the_status_names_the_way_out()
+    {
+        using var world = new Harness();
+        world.Change(cluster => (cluster.Spec.Image, cluster.Spec.Snapshots) = (OldImage, Disasters.Nightly()));
+        await world.SettleAsync();
+        world.Snapshots.Awaited = "The bucket does not answer.";
+        world.Change(cluster => cluster.Spec.Image = "kv-node:3.7.2");
+        await world.RunAsync(minutes: 1);
+
+        world.Kubelet.Vanished.Add(OldImage);
+        await LoseAsync(world, "demo-1");
+        await world.RunAsync(minutes: 2);
+
+        KvClusterStatus status = world.Cluster!.Status;
+        Assert.Equal("Taking", status.UpgradeSnapshot?.Step);
+        Assert.Contains(status.Problems!, each => each.Message.Contains("snapshotBefore", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -77,9 +96,15 @@ public sealed class VanishedObjectTests
         world.Api.Remove<V1Secret>("v1");
         world.Kubelet.Vanished.Add("v1");
         world.Change(cluster => cluster.Spec.Tls!.Peer!.SecretName = "v2");
-        await LoseAsync(world, "demo-1");
 
-        await world.StepUntilAsync(() => world.Members.IsUp("demo-1"), Soon);
+        // The new Secret may have another CA, so no member that serves is put at risk.
+        string[] before = [.. world.Api.All<V1Pod>().Select(pod => pod.Uid())];
+        await world.RunAsync(minutes: 2);
+        Assert.Equal(before, world.Api.All<V1Pod>().Select(pod => pod.Uid()));
+        Assert.Contains("v1", world.Cluster!.Status.Message, StringComparison.Ordinal);
+
+        await LoseAsync(world, "demo-1");
+        await world.StepUntilAsync(() => world.Members.IsUp("demo-1"), 2 * Soon);
         await world.StepUntilAsync(() => world.Cluster!.Status.Phase == "Running" && world.Api.All<V1Pod>()
             .All(pod => pod.Spec.Volumes.Any(volume => volume.Secret?.SecretName == "v2")));
     }

@@ -76,7 +76,8 @@ public static class AlarmRules
     }
 
     /// <summary>Whether the operator may yet clear a NOSPACE alarm by itself.</summary>
-    public static bool IsMakingRoom(PlanContext context) => context.HasAlarm(AlarmKind.NoSpace) &&
+    public static bool IsMakingRoom(PlanContext context) =>
+        context.HasAlarm(AlarmKind.NoSpace) && !context.Desired.IsPaused &&
         (!context.Quorum.Holds || HaveAllRoom(context) || ReclaimSpace(context) is not null);
 
     /// <summary>Reports a NOSPACE alarm that the operator could not clear, or a member whose memory is full.</summary>
@@ -127,6 +128,10 @@ public static class AlarmRules
     {
         const string Remedies = "Delete keys, or raise spec.storage.quota and, if necessary, spec.storage.size.";
         PlanTimeouts times = context.Desired.Times;
+        if (context.Desired.IsPaused)
+            return "The operator makes no room while spec.paused is true.";
+        if (context.Voters.FirstOrDefault(member => member.Answer is null) is { } silent)
+            return $"The alarm stays until {silent.Name} answers again, or is replaced.";
         if (HasNewHistory(context))
         {
             return "Keys have changed since the last compaction, so the operator compacts again within " +

@@ -74,8 +74,8 @@ public static class ClusterPlan
         // It does not change the membership, so it is always safe.
         new("recreate pod", ProgressReason.Repairing, ReattachRules.Reattach),
 
-        // Later rules would wait for the member that needs the upgrade.
-        new("hurry upgrade", ProgressReason.TakingSnapshot, UpgradeRules.HurryForMissingImage),
+        // The quorum may return only with the new image.
+        new("upgrade without quorum", ProgressReason.Rolling, UpgradeRules.SkipForLostQuorum),
 
         // It must not block automatic healing.
         new("reject invalid recovery", ProgressReason.QuorumLost, RecoveryRules.RefuseRequest),
@@ -101,6 +101,9 @@ public static class ClusterPlan
 
         // Writes fail until this is done.
         new("reclaim space", ProgressReason.MakingRoom, AlarmRules.ReclaimSpace),
+
+        // Later rules would wait for the member that needs the upgrade.
+        new("hurry upgrade", ProgressReason.TakingSnapshot, UpgradeRules.HurryForMissingImage),
 
         // A joining member would block the repair.
         new("cancel move", ProgressReason.Repairing, PlacementRules.Cancel),

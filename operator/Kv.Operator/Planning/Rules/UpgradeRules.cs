@@ -13,24 +13,28 @@ public static class UpgradeRules
                 "spec.snapshots is set.")
             : null;
 
-    /// <summary>A member whose image cannot be pulled needs the new image, so the snapshot must not keep that from it.
-    /// The snapshot is taken at once, whatever the window. If that is impossible, the upgrade begins without it.
-    /// </summary>
+    /// <summary>A member whose old image cannot be pulled needs the new one. Without a quorum, no snapshot can be taken
+    /// first.</summary>
+    public static ClusterAction? SkipForLostQuorum(PlanContext context)
+    {
+        MemberContext? stranded = FindStranded(context, context.Desired.Times.FailingBeforeChange);
+        return context.HasLostQuorum && stranded is not null && AwaitingSnapshot(context) is { } upgrade
+            ? Skip(upgrade, stranded)
+            : null;
+    }
+
+    /// <summary>With a quorum, the snapshot is taken at once for such a member, whatever the window. It is skipped only
+    /// if its Job lacks the old image too.</summary>
     public static ClusterAction? HurryForMissingImage(PlanContext context)
     {
-        MemberContext? stranded = context.Members.FirstOrDefault(member => member.Pod is { LacksImage: true });
+        MemberContext? stranded = FindStranded(context, context.Desired.Times.ImageMissingFor);
         if (stranded is null || AwaitingSnapshot(context) is not { } upgrade)
             return null;
 
-        ClusterAction? step = context.Quorum.Holds ? AdvanceSnapshot(context, upgrade) : null;
-        bool keepsFailing = step is ClusterAction.Blocked &&
-            context.Now - RecordOf(context)?.At >= context.Desired.Times.FailingBeforeChange;
-        if (!keepsFailing && !context.HasLostQuorum)
-            return step is { IsPassive: false } ? step : null;
-        return new ClusterAction.SkipSnapshot(
-            upgrade.From,
-            $"Upgrading to {upgrade.To} without a snapshot, because none can be taken, and {stranded.Name} cannot " +
-            "pull its old image.");
+        bool hasTried = context.Now - RecordOf(context)?.At >= context.Desired.Times.FailingBeforeChange;
+        if (hasTried && context.Observed.UpgradeSnapshot is { IsOurs: true, LacksImage: true })
+            return Skip(upgrade, stranded);
+        return AdvanceSnapshot(context, upgrade) is { IsPassive: false } step ? step : null;
     }
 
     public static ClusterAction? TakeSnapshot(PlanContext context)
@@ -74,8 +78,8 @@ public static class UpgradeRules
                 asked.Name, $"The snapshot {asked.Name} is verified. The upgrade can start."),
             { EndedAt: { } ended } when context.Now - ended >= context.Desired.Times.BetweenUpgradeSnapshots =>
                 Ask(context, upgrade, asked.Attempt + 1),
-            { EndedAt: not null } failed => Report(asked, upgrade, failed),
-            { Trouble.Length: > 0 } waiting => Report(asked, upgrade, waiting),
+            { EndedAt: not null } failed => Report(context, asked, upgrade, failed),
+            { Trouble.Length: > 0 } waiting => Report(context, asked, upgrade, waiting),
             _ => context.Wait($"the snapshot {asked.Name} to complete before the upgrade to {upgrade.To}"),
         };
     }
@@ -103,8 +107,23 @@ public static class UpgradeRules
             $"The upgrade to {upgrade.To} starts once the snapshot is verified.");
     }
 
+    private static MemberContext? FindStranded(PlanContext context, TimeSpan atLeast) =>
+        context.Members.FirstOrDefault(member => member.Pod is { LacksImage: true } && member.FailingFor >= atLeast);
+
+    private static ClusterAction.SkipSnapshot Skip(DesiredUpgrade upgrade, MemberContext stranded) => new(
+        upgrade.From,
+        $"Upgrading to {upgrade.To} without a snapshot, because none can be taken, and {stranded.Name} cannot pull " +
+        "its old image.");
+
     private static ClusterAction.Blocked Report(
-        UpgradeSnapshot asked, DesiredUpgrade upgrade, ObservedUpgradeSnapshot found) => new(
-        Obstacle.UpgradeSnapshotFailed,
-        $"The upgrade to {upgrade.To} is on hold because the snapshot {asked.Name} has not succeeded. {found.Trouble}");
+        PlanContext context, UpgradeSnapshot asked, DesiredUpgrade upgrade, ObservedUpgradeSnapshot found)
+    {
+        string wayOut = FindStranded(context, TimeSpan.Zero) is { } stranded
+            ? $" To give {stranded.Name} the new image without it, set spec.upgrade.snapshotBefore to false."
+            : "";
+        return new ClusterAction.Blocked(
+            Obstacle.UpgradeSnapshotFailed,
+            $"The upgrade to {upgrade.To} is on hold because the snapshot {asked.Name} has not succeeded. " +
+            found.Trouble + wayOut);
+    }
 }
