@@ -1,6 +1,5 @@
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
 using Kv.Operator.ToolPods;

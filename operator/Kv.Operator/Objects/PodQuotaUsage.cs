@@ -57,7 +57,7 @@ internal static partial class PodQuotaUsage
     {
         IEnumerable<V1Container> sidecars =
             (pod.Spec.InitContainers ?? []).Where(each => each.RestartPolicy == "Always");
-        Dictionary<string, decimal> sums = (pod.Spec.Containers ?? []).Concat(sidecars)
+        var sums = (pod.Spec.Containers ?? []).Concat(sidecars)
             .SelectMany(container => NeedsOf(container.Resources))
             .GroupBy(need => need.Name)
             .ToDictionary(needs => needs.Key, needs => needs.Sum(need => need.Amount.ToDecimal()));

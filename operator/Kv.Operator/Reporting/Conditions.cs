@@ -4,7 +4,6 @@ using Kv.Operator.Api;
 using Kv.Operator.Nodes;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
-using Kv.Operator.Planning.Rules;
 
 namespace Kv.Operator.Reporting;
 

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Operator.Api;
 
 namespace Kv.Operator.Sites;
 

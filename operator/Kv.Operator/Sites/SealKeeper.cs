@@ -1,4 +1,3 @@
-using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Snapshots;
 using Kv.Operator.ToolPods;

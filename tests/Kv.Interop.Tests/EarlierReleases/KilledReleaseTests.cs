@@ -144,7 +144,7 @@ public sealed class KilledReleaseTests : IDisposable
     /// <returns>False if the member refuses to start. One that starts must have every key.</returns>
     private static async Task<bool> TryServeAsync(NodeSettings member, string context)
     {
-        await using NodeProcess node = NodeProcess.Launch(NodeProgram.Ours, member);
+        await using var node = NodeProcess.Launch(NodeProgram.Ours, member);
         if (!await node.WaitForOutputAsync("ready to serve client requests", ProgramRun.TimeMax))
         {
             await node.WaitForExitAsync();

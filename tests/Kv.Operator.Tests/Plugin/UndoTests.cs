@@ -145,7 +145,7 @@ public sealed class UndoTests : IDisposable
         (int code, _, string error) = await UndoAsync();
 
         Assert.True(code == 0, error);
-        JsonNode? job = JsonNode.Parse(File.ReadAllText(_folder["job1"]));
+        var job = JsonNode.Parse(File.ReadAllText(_folder["job1"]));
         Assert.Equal("off", job.Text("spec.template.metadata.annotations.mesh"));
     }
 

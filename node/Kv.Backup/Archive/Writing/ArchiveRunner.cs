@@ -80,7 +80,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
         }
         finally
         {
-            Task others = Task.WhenAll(jobs);
+            var others = Task.WhenAll(jobs);
             await others.WaitAsync(TidyLimit, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
