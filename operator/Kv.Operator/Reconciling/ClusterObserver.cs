@@ -54,7 +54,6 @@ public sealed class ClusterObserver(
 
         var (found, stranded) = await FindAsync(layout, desired, pods, volumes, state.Starts, cancellationToken);
         ObservedVolume[] volumesFound = await ReadAllAsync(layout, volumes, claims, stranded, cancellationToken);
-        bool mustGrow = volumesFound.Any(volume => volume.RequestedBytes < desired.VolumeBytes);
         (RestoreSource? snapshot, string? problem) =
             await new SnapshotFinder(client).FindAsync(layout, record, clock.GetUtcNow(), cancellationToken);
         var observed = new ObservedCluster
@@ -67,7 +66,7 @@ public sealed class ClusterObserver(
             Members = MembersOf(layout, reports),
             Answers = CountObservations(reports, state),
             Alarms = await AlarmsAsync(endpoints, reports, cancellationToken),
-            CanVolumesGrow = mustGrow && (await objects.CanGrowAsync(ClassOf(volumes), cancellationToken) ?? true),
+            CanVolumesGrow = await CanGrowAsync(desired, volumesFound, volumes, cancellationToken),
             ResizeRefusal = state.ResizeRefusal(desired.VolumeBytes, clock),
             RefusedRollout = state.RefusedRollout,
             Source = source?.Observed,
@@ -93,6 +92,14 @@ public sealed class ClusterObserver(
             IsAuthEnabled = observed.IsAuthEnabled,
             Denial = denial is null ? null : state.Access.OnDenied(layout, certificates.Trust, denial),
         };
+    }
+
+    /// <summary>The storage class is read only if a volume must grow.</summary>
+    private async Task<bool> CanGrowAsync(
+        DesiredCluster desired, ObservedVolume[] found, List<V1PersistentVolumeClaim> claims, CancellationToken token)
+    {
+        bool mustGrow = found.Any(volume => volume.RequestedBytes < desired.VolumeBytes);
+        return mustGrow && (await objects.CanGrowAsync(ClassOf(claims), token) ?? true);
     }
 
     private static bool IsLog(V1PersistentVolumeClaim claim) => ClusterLayout.MemberOfLog(claim.Name()) is not null;

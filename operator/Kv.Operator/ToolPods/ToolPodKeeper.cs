@@ -18,7 +18,7 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
 
     private DateTime Now => clock.GetUtcNow().UtcDateTime;
 
-    /// <summary>The pods with that label, whoever owns them, the oldest first.</summary>
+    /// <summary>The pods with that label, of any owner, the oldest first.</summary>
     public async Task<V1Pod[]> ListAsync(ClusterLayout layout, ToolLabel label, CancellationToken token) =>
     [
         .. (await client.ListAsync<V1Pod>(layout.Namespace, label.Selector, token))

@@ -133,7 +133,7 @@ public sealed class KilledReleaseTests : IDisposable
             return;
         }
 
-        // Given a file, 10.4.0 restores straight into the member's folder. What it leaves there cannot be told from a
+        // Given a file, 10.4.0 restores straight into the member's folder. What it leaves there looks like a
         // member that has lost files, so a person must move it away.
         Assert.True(arguments is ["snapshot", "restore", ['/', ..], ..], $"{context}: {second}");
         Directory.Delete(Path.Combine(member.DataDirectory, "member"), recursive: true);

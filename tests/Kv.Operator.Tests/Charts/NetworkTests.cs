@@ -1,7 +1,5 @@
 using System.Text.Json.Nodes;
-using Kv.Kubernetes.Json;
 using Kv.Operator.Objects;
-using Kv.Operator.Tests.Objects;
 using Kv.Operator.Tests.Programs;
 using Kv.Sandbox.Json;
 
@@ -36,11 +34,6 @@ public sealed class NetworkTests : IDisposable
         JsonObject members = egress[2].Items("to").Single();
         Assert.Empty(members.Map("namespaceSelector")!); // matches all namespaces
         MustChoose(members.Map("podSelector", "matchLabels"), Member());
-
-        Assert.Equal([ClusterLayout.MetricsPort], Ports(egress[3]));
-        JsonObject? tools = egress[3].Items("to").Single().Map("podSelector", "matchLabels");
-        foreach (string tool in ToolPodTests.Builders.Keys)
-            MustChoose(tools, JsonNode.Parse(KubernetesJson.Serialize(ToolPodTests.Build(tool)))!.AsObject());
     }
 
     [Fact]

@@ -11,7 +11,7 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Objects;
 
 /// <summary>The rules for all pods that run beside the members. <see cref="ToolPodKeeperTests"/> has those for the
-/// long-lived ones, and the chart's tests check the operator's own network policy.</summary>
+/// long-lived ones, and <see cref="ToolPodEgressTests"/> checks the operator's network policy.</summary>
 [Quick]
 public sealed class ToolPodTests
 {
