@@ -6,6 +6,10 @@ namespace Kv.Operator.Objects;
 /// registry's refusal, so the text names the Secrets.</summary>
 internal static class PullError
 {
+    /// <summary>The kubelet's reasons for a container that waits for its image.</summary>
+    public static readonly IReadOnlyList<string> Reasons =
+        ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull"];
+
     /// <returns>Null if all of the pod's pulls have succeeded so far.</returns>
     public static string? Of(V1Pod pod) => (pod.Status.InitContainerStatuses ?? [])
         .Concat(pod.Status.ContainerStatuses ?? []).Select(each => Of(pod, each)).OfType<string>().FirstOrDefault();
@@ -13,7 +17,7 @@ internal static class PullError
     public static string? Of(V1Pod pod, V1ContainerStatus? container)
     {
         V1ContainerStateWaiting? waiting = container?.State?.Waiting;
-        return waiting?.Reason is "ErrImagePull" or "ImagePullBackOff" or "InvalidImageName" or "ErrImageNeverPull"
+        return waiting?.Reason is { } reason && Reasons.Contains(reason)
             ? $"its image {container!.Image} cannot be pulled{LoginOf(pod)}: {waiting.Message ?? waiting.Reason}"
             : null;
     }

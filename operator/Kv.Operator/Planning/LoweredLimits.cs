@@ -21,7 +21,7 @@ internal static class LoweredLimits
         long quota = context.Desired.QuotaBytes;
         if (member.Answer is not { } answer || answer.StoreBytes < quota)
             return null;
-        return FindServed(context, template => template.QuotaBytes > quota) is { } earlier
+        return context.Rollout.Served.LastOrDefault(template => template.QuotaBytes > quota) is { } earlier
             ? new ExceededLimit("its database is larger than the new quota", earlier)
             : null;
     }
@@ -30,14 +30,10 @@ internal static class LoweredLimits
     {
         if (member is not { IsUpdated: true, Answer.IsMemoryFull: true })
             return null;
-        return FindServed(context, template => template.HasMoreMemory) is { } earlier
+        return context.Rollout.Served.LastOrDefault(template => template.HasMoreMemory) is { } earlier
             ? new ExceededLimit("it rejects writes, because its data does not fit the lower memory limit", earlier)
             : null;
     }
-
-    private static PodTemplate? FindServed(PlanContext context, Func<PodTemplate, bool> isWanted) =>
-        context.Observed.Templates.Where(isWanted)
-            .LastOrDefault(template => context.Members.Any(member => member.Record.Served == template.Hash));
 }
 
 /// <param name="Cause">What is wrong with the member, as a clause.</param>

@@ -32,6 +32,10 @@ public sealed class Rollout(PlanContext context)
     public long QuotaBytes => (IsStopped ? Served.Min(each => (long?)each.QuotaBytes) : null) ??
         context.Desired.QuotaBytes;
 
+    /// <summary>The templates with which the members have last served, the newest last.</summary>
+    public IEnumerable<PodTemplate> Served =>
+        context.Observed.Templates.Where(each => context.Members.Any(member => member.Record.Served == each.Hash));
+
     /// <summary>The newest template with which a member has served; null if none is known.</summary>
     public PodTemplate? Proven => Served.LastOrDefault(each => !each.IsTooOld);
 
@@ -56,9 +60,6 @@ public sealed class Rollout(PlanContext context)
         member is { IsHealthy: true, Volume.IsTerminating: true } && WayBackOf(member) is { HasOtherPlacement: true });
 
     private string Desired => context.Desired.Template;
-
-    private IEnumerable<PodTemplate> Served =>
-        context.Observed.Templates.Where(each => context.Members.Any(member => member.Record.Served == each.Hash));
 
     private ClusterAction.Blocked? TooSmallQuota =>
         context.Members.FirstOrDefault(member => LoweredLimits.QuotaExceededBy(context, member) is not null) is { } full

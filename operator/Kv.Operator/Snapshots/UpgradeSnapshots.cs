@@ -11,9 +11,6 @@ namespace Kv.Operator.Snapshots;
 /// their cluster.</summary>
 public static class UpgradeSnapshots
 {
-    /// <summary>The kubelet's reasons, which a snapshot's message quotes.</summary>
-    private static readonly string[] PullReasons = ["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull"];
-
     public static V1KvSnapshot Build(ClusterLayout layout, ClusterAction.TakeSnapshot take) =>
         Build(layout, take.Name, take.At, SnapshotNames.UpgradeLabel, layout.UpgradeDestination!);
 
@@ -95,7 +92,7 @@ public static class UpgradeSnapshots
             HasOutdatedDestination = isOurs && SnapshotReport.HasOutdatedDestination(snapshot, destination),
             EndedAt = isOver ? new DateTimeOffset(Retention.TimeOf(snapshot), TimeSpan.Zero) : null,
             Trouble = (isOver && !isGood) || isWaiting ? snapshot.Status?.Message ?? "It is being deleted." : "",
-            LacksImage = isWaiting && PullReasons.Any(reason =>
+            LacksImage = isWaiting && PullError.Reasons.Any(reason =>
                 snapshot.Status?.Message?.Contains($"({reason})", StringComparison.Ordinal) == true),
         };
     }
