@@ -30,7 +30,18 @@ public sealed partial class SnapshotJson : JsonSerializerContext
 }
 
 /// <summary>The result of a command that has failed.</summary>
-public sealed record SnapshotError(string Error);
+/// <param name="Error">For people.</param>
+/// <param name="Reason">For the operator: the name of a <see cref="JobFailure"/>.</param>
+public sealed record SnapshotError(string Error, string Reason, string? Owner = null)
+{
+    public static SnapshotError Of(Exception fault, string text) => fault switch
+    {
+        MissingSnapshotException => new(text, nameof(JobFailure.FileMissing)),
+        ForeignSnapshotException { Owner: { } owner } => new(text, nameof(JobFailure.OtherOwner), owner),
+        ForeignSnapshotException => new(text, nameof(JobFailure.NoOwner)),
+        _ => new(text, nameof(JobFailure.Other)),
+    };
+}
 
 /// <summary>The result of <c>snapshot delete</c> if it has left the file alone.</summary>
 /// <param name="Kept">The reason.</param>

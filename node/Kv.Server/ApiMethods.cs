@@ -60,6 +60,8 @@ internal static class ApiMethods
         new("Election.Resign", Access.Write, Load.Counted),
         new("LogFeed.Hold", Access.Write, Load.Priority),
         new("LogFeed.Follow", Access.Read, Load.Priority),
+        new("MemberState.Describe", Access.Read, Load.Priority),
+        new("MemberState.SetPreferred", Access.Write, Load.Priority),
         new("StoreUsage.Prefixes", Access.Read, Load.Counted),
         new("StoreUsage.SetQuotas", Access.Write, Load.Priority),
         new("Health.Check", Access.Read, Load.Priority),

@@ -5,7 +5,6 @@ using Grpc.Core;
 using Kv.Client;
 using Kv.Grpc;
 using Kv.Raft;
-using Kv.Replication;
 using Kv.Server.Consensus;
 using Kv.Server.Leaders;
 using Kv.Server.Maintenance;
@@ -22,14 +21,13 @@ internal sealed class MaintenanceGrpcService(
     RequestProposer log,
     DowngradeHandler downgrades,
     Leadership leadership,
-    Quota quota,
     Authorizer authorizer,
     ResponseHeaders headers,
-    StatusHeaders extras,
-    string version) : Etcdserverpb.Maintenance.MaintenanceBase
+    MemberDescriber member) : Etcdserverpb.Maintenance.MaintenanceBase
 {
     private const int SnapshotPieceBytes = 64 * 1024;
 
+    private readonly StatusHeaders _extras = new(member, leadership.View.Rank);
     private readonly OneAtATime _hashes = new();
     private readonly OneAtATime _hashesFromMemory = new();
     private readonly OneAtATime _defragmentations = new();
@@ -54,39 +52,13 @@ internal sealed class MaintenanceGrpcService(
         if (authorizer.CheckLogin(context) is { } login)
         {
             await context.WriteResponseHeadersAsync(new() { { LoginCheck.Header, login } });
-            return new StatusResponse { IsLearner = store.Members.Find(headers.MemberId) is { IsLearner: true } };
+            return new StatusResponse { IsLearner = member.IsLearner };
         }
 
         Caller caller = authorizer.RequireUser(context);
-        if (context is GrpcCall call && extras.For(call, authorizer.IsRoot(caller)) is { Count: > 0 } asked)
+        if (context is GrpcCall call && _extras.For(call, authorizer.IsRoot(caller)) is { Count: > 0 } asked)
             await context.WriteResponseHeadersAsync(asked);
-        ReplicaView view = leadership.View;
-        TermView now = view.Now;
-        var response = new StatusResponse
-        {
-            Header = headers.Now(),
-            Version = version,
-            DbSize = store.Backend.FileBytes,
-            DbSizeInUse = store.Backend.InUseBytes,
-            DbSizeQuota = quota.Bytes,
-            Leader = now.Leader.Value,
-            RaftIndex = view.Committed,
-            RaftTerm = now.Term,
-            RaftAppliedIndex = view.Applied,
-            IsLearner = store.Members.Find(headers.MemberId) is { IsLearner: true },
-            StorageVersion = maintenance.StorageVersion,
-            DowngradeInfo = new DowngradeInfo
-            {
-                Enabled = store.Members.Downgrade is not null,
-                TargetVersion = store.Members.Downgrade ?? "",
-            },
-        };
-        if (now.Leader == NodeId.None)
-            response.Errors.Add(KvErrorTable.Text(KvError.NoLeader));
-        if (quota.Memory is { IsMemoryFull: true })
-            response.Errors.Add(NodeHealth.MemoryFull);
-        response.Errors.AddRange(store.Alarms.Texts());
-        return response;
+        return member.ReadStatus();
     }
 
     public override async Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context)

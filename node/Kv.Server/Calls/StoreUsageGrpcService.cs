@@ -7,7 +7,7 @@ using Kvoperator;
 namespace Kv.Server.Calls;
 
 /// <summary>Reports the store's usage by prefix and by caller, and receives the prefix quotas from the operator; see
-/// <see cref="StatusHeaders"/>.</summary>
+/// <see cref="QuotaFile"/>.</summary>
 internal sealed class StoreUsageGrpcService(MvccStore store, MemberUsage usage, Authorizer authorizer)
     : StoreUsage.StoreUsageBase
 {

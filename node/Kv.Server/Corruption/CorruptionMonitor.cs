@@ -5,6 +5,7 @@ using Kv.Server.Metrics;
 using Kv.Server.Observers;
 using Kv.Server.Opening;
 using Kv.Store;
+using Kvoperator;
 using Microsoft.Extensions.Logging;
 
 namespace Kv.Server.Corruption;
@@ -171,10 +172,24 @@ internal sealed class CorruptionMonitor(
         return comparison.Vote.IsPassed || comparison.Vote.HasDifference;
     }
 
+    private static ComparedHashes Describe(HashComparison comparison)
+    {
+        var described = new ComparedHashes { Revision = comparison.Own.Revision };
+        foreach (MemberHash each in comparison.Vote.Members)
+        {
+            var compared = new ComparedHash { MemberId = each.Member, IsCopy = each.IsCopy };
+            if (each.Hash is { } hash)
+                compared.Hash = hash;
+            described.Members.Add(compared);
+        }
+
+        return described;
+    }
+
     private async Task ConcludeAsync(HashComparison comparison, ulong applied, CancellationToken stop)
     {
         if (comparison.PeersCompared > 0)
-            _metrics.LastHashes = $"at revision {comparison.Own.Revision}: {comparison.Vote.Describe()}";
+            _metrics.LastComparison = Describe(comparison);
         if (comparison.Vote.Confirms(member.MemberId))
         {
             HashVote states = await resolver.CompareStatesAsync(stop);

@@ -12,8 +12,10 @@ internal sealed class LearnerRule(ulong self, MembershipStore members)
     private const string SnapshotPath = "/etcdserverpb.Maintenance/Snapshot";
     private const string RangePath = "/etcdserverpb.KV/Range";
 
-    // A learner gets its quotas before it is promoted.
+    // The operator watches a learner, and gives it its settings before it is promoted.
     private const string QuotasPath = "/kvoperator.StoreUsage/SetQuotas";
+    private const string DescribePath = "/kvoperator.MemberState/Describe";
+    private const string PreferredPath = "/kvoperator.MemberState/SetPreferred";
 
     private volatile bool _isLearner;
 
@@ -25,7 +27,8 @@ internal sealed class LearnerRule(ulong self, MembershipStore members)
     /// <summary>Decides whether a call may start. Range is always admitted; its handler checks whether the request is
     /// serializable.</summary>
     public Status Admit(GrpcMethod method) =>
-        !_isLearner || method.Path is StatusPath or SnapshotPath or RangePath or QuotasPath
+        !_isLearner || method.Path is StatusPath or SnapshotPath or RangePath or QuotasPath or DescribePath
+            or PreferredPath
             ? Status.DefaultSuccess
             : GrpcErrors.ToStatus(KvError.NotSupportedForLearner);
 }

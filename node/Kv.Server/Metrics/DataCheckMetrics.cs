@@ -1,3 +1,5 @@
+using Kvoperator;
+
 namespace Kv.Server.Metrics;
 
 /// <summary>When this member's data last passed each check, and when it was last repaired. A time is 0 until that has
@@ -44,15 +46,15 @@ public sealed class DataCheckMetrics
 
     public Gauge Repaired { get; }
 
-    /// <summary>The members' hashes at the last comparison, as readable text. Empty if there was no comparison.
-    /// </summary>
-    public string LastHashes { get; set; } = "";
+    /// <summary>Null if there was no comparison. It is replaced, and never changed.</summary>
+    public ComparedHashes? LastComparison { get; set; }
 
     /// <summary>The oldest of the times at which each check last passed, in Unix seconds; 0 until all have passed.
     /// </summary>
     public long AllPassedSince => (long)Math.Min(Database.Value, Math.Min(Log.Value, Peers.Value));
 
-    public string? DamagedFile => LogDamaged.Value > 0 ? "wal" : DatabaseDamaged.Value > 0 ? "database" : null;
+    public DamagedFile DamagedFile =>
+        LogDamaged.Value > 0 ? DamagedFile.Wal : DatabaseDamaged.Value > 0 ? DamagedFile.Database : DamagedFile.None;
 
     public static void SetToNow(Gauge gauge, TimeProvider time) => gauge.Set(time.GetUtcNow().ToUnixTimeSeconds());
 }

@@ -162,17 +162,20 @@ internal sealed class NodeServices : IDisposable
             .AddTo(server);
         server.Add(Cluster.BindService(new ClusterGrpcService(
             store.Members, Reconfiguration, Reads, _authorizer, _headers, TimeProvider.System)));
+        var describer = new MemberDescriber(
+            store, Health, Leadership.View, Quota, Usage.File, Clients, _diagnostics.Metrics, _headers,
+            StoreMaintenance);
         server.Add(Etcdserverpb.Maintenance.BindService(new MaintenanceGrpcService(
             store,
             StoreMaintenance,
             Proposals,
             new DowngradeHandler(store.Members, Proposals, Reads),
             Leadership,
-            Quota,
             _authorizer,
             _headers,
-            new StatusHeaders(Clients, _diagnostics.Metrics, Leadership.View, Usage.File, store.Alarms),
-            _configuration.Member.AnnouncedVersion)));
+            describer)));
+        server.Add(Kvoperator.MemberState.BindService(
+            new MemberStateGrpcService(describer, Leadership.View.Rank, _authorizer)));
         server.Add(Auth.BindService(new AuthGrpcService(
             Proposals, Reads, store.Auth, _authorizer, _headers, _logins)));
         server.Add(V3lockpb.Lock.BindService(new LockGrpcService(server.Local)));

@@ -8,9 +8,9 @@ namespace Kv.Server.Usage;
 /// <summary>Loads a member's prefix quotas, either from --prefix-quotas-file, which is read again every second, or from
 /// a file in the data directory.
 /// <para>The operator sets the file in the data directory. It reads the <see cref="Fingerprint"/> with each status, and
-/// sends the quotas if that differs from its spec's; <c>StatusHeaders</c> describes the protocol. So a change restarts
-/// no pod, and a new member has its quotas before it votes. The member stores the text, so that the quotas also apply
-/// after a restart while the operator is down.</para></summary>
+/// sends the quotas if that differs from its spec's. So a change restarts no pod, and a new member has its quotas
+/// before it votes. The member stores the text, so that the quotas also apply after a restart while the operator is
+/// down.</para></summary>
 internal sealed class QuotaFile(PrefixQuotas quotas, string? userPath, string ownPath, ILogger log)
 {
     private readonly Lock _lock = new();

@@ -45,7 +45,7 @@ internal sealed class JobCommand(TextWriter output, TextWriter error)
             catch (Exception fault) when (Explain(fault, cancellationToken) is { } text)
             {
                 await error.WriteLineAsync($"Error: {text}");
-                WriteMessage(parsed, SnapshotJson.Of(new SnapshotError(text)));
+                WriteMessage(parsed, SnapshotJson.Of(SnapshotError.Of(fault, text)));
                 return ExitError;
             }
         });

@@ -144,8 +144,8 @@ public sealed class NodeCommands
         var folders = new CatalogCommands(job, BackupFormats);
         return new Command("snapshot", "Manages etcd node snapshots")
         {
-            status, restore.Build(DoAsync), files.Take(), files.Copy(), files.Delete(), folders.Latest(),
-            folders.Check(), folders.List((parsed, table) => Answer(parsed, () => table)),
+            status, restore.Build(DoAsync), files.Take(), files.Copy(), files.Verify(), files.Delete(),
+            folders.Latest(), folders.Check(), folders.List((parsed, table) => Answer(parsed, () => table)),
         };
     }
 

@@ -5,8 +5,8 @@ using Kv.Primitives;
 
 namespace Kv.Tools.Commands;
 
-/// <summary>The commands that write and delete snapshots, run by the operator's Jobs or by hand. They have no
-/// counterpart in <c>etcdutl</c>, which never contacts running members.</summary>
+/// <summary>The commands that write, verify and delete snapshots, run by the operator's Jobs or by hand. They have
+/// no counterpart in <c>etcdutl</c>, which never contacts running members.</summary>
 /// <param name="formats">Null in kv-node.</param>
 internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, bool lowersPriority)
 {
@@ -87,6 +87,19 @@ internal sealed class SnapshotCommands(JobCommand job, IBackupFormats? formats, 
             if (!job.IsRepeatable(parsed))
                 await RequireFreeOrSameAsync(source, target, ReadOwner(parsed), cancellationToken);
             return ResultOf(await SnapshotCopier.RunAsync(source, target, ReadOwner(parsed), cancellationToken));
+        });
+    }
+
+    public Command Verify()
+    {
+        var at = new Option<string>("--at") { Description = "location of the snapshot", Required = true };
+        var owner = new Option<string?>("--owner") { Description = "fail unless the snapshot has this owner" };
+        var command = new Command("verify", "Compares a stored snapshot with the checksum in its label") { at, owner };
+        return job.DefineWatched(_store.AddTo(command), async (parsed, cancellationToken) =>
+        {
+            using IObjectStore store = Open(parsed, at, _store, out SnapshotStorage storage);
+            TakenSnapshot found = await storage.VerifyAsync(parsed.GetValue(owner), cancellationToken);
+            return job.IsRepeatable(parsed) ? SnapshotJson.Of(found) : ResultOf(found);
         });
     }
 

@@ -6,7 +6,9 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Kv.Client;
+using Kv.Operator.EarlierReleases;
 using Kv.Operator.Planning;
+using Kvoperator;
 
 namespace Kv.Operator.Members;
 
@@ -269,15 +271,27 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
     private async Task<MemberReport> LookAsync(
         MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
     {
+        MemberDescription state = await DescribeAsync(member, options, cancellationToken);
+        IReadOnlyList<MemberListItem>? list =
+            state.Status is { IsLearner: false } ? await ListAsync(channels.For(member), options) : null;
+        return MemberDescriptions.ToReport(member.Member, state, list);
+    }
+
+    private async Task<MemberDescription> DescribeAsync(
+        MemberEndpoint member, CallOptions options, CancellationToken cancellationToken)
+    {
         CallInvoker invoker = channels.For(member);
-        Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, cancellationToken);
-        CallOptions asking = options.WithHeaders(StatusHeaders.Request(options.Headers));
-        using AsyncUnaryCall<StatusResponse> call =
-            new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), asking);
-        StatusResponse status = await call;
-        IReadOnlyList<MemberListItem>? list = status.IsLearner ? null : await ListAsync(invoker, options);
-        MemberReport report = ReportOf(member, status, await version, list);
-        return report with { Answer = StatusHeaders.AddTo(report.Answer, await call.ResponseHeadersAsync) };
+        try
+        {
+            return await new MemberState.MemberStateClient(invoker).DescribeAsync(new DescribeRequest(), options);
+        }
+        catch (RpcException unknown) when (unknown.StatusCode == StatusCode.Unimplemented)
+        {
+            Task<string> version = channels.ClusterVersionAsync(member, QueryTimeout, cancellationToken);
+            MemberDescription state = await StatusHeaders.DescribeAsync(invoker, options);
+            state.ClusterVersion = await version;
+            return state;
+        }
     }
 
     /// <summary>Whether the TLS handshake failed, locally or through an alert from the server. With TLS 1.3 that alert
@@ -346,34 +360,6 @@ public sealed class GrpcMemberClient(MemberChannels channels, TimeProvider clock
             return null; // a voter without quorum
         }
     }
-
-    private static MemberReport ReportOf(
-        MemberEndpoint member,
-        StatusResponse status,
-        string clusterVersion,
-        IReadOnlyList<MemberListItem>? members) => new(
-        new ObservedMemberStatus(member.Member, status.Header.MemberId, status.Header.ClusterId)
-        {
-            LeaderId = status.Leader,
-            IsLearner = status.IsLearner,
-            RaftIndex = status.RaftIndex,
-            AppliedIndex = status.RaftAppliedIndex,
-            Revision = status.Header.Revision,
-            Term = status.RaftTerm,
-            ServesReads = members is not null,
-            MembersSeen = members is null ? "" : SeenIn(members),
-            StoreBytes = status.DbSize,
-            StoreInUseBytes = status.DbSizeInUse,
-            IsMemoryFull = status.Errors.Any(error => error.Contains("memory is nearly", StringComparison.Ordinal)),
-            Version = status.Version,
-            ClusterVersion = clusterVersion,
-            DataVersion = status.StorageVersion,
-        },
-        members,
-        status.Errors.Any(error => error.Contains("alarm", StringComparison.OrdinalIgnoreCase)));
-
-    private static string SeenIn(IReadOnlyList<MemberListItem> members) =>
-        string.Join(' ', members.OrderBy(line => line.Id).Select(line => $"{line.Id:x}{(line.IsLearner ? "-" : "+")}"));
 
     public Task<T> CallAsync<T>(
         MemberEndpoint member,

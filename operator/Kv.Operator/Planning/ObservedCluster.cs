@@ -189,8 +189,8 @@ public sealed record ObservedMemberStatus(string Member, ulong Id, ulong Cluster
     /// <summary>The file that is damaged or gone although the member serves, or null.</summary>
     public string? DamagedFile { get; init; }
 
-    /// <summary>The hashes of its last comparison, as text with <c>ID=HASH</c> for each member; or empty.</summary>
-    public string Hashes { get; init; } = "";
+    /// <summary>The hashes of its last comparison; null if this process has made none.</summary>
+    public Kvoperator.ComparedHashes? Hashes { get; init; }
 
     /// <summary>The fingerprint of its quotas for prefixes; null if its release has none.</summary>
     public string? Quotas { get; init; }

@@ -1,8 +1,10 @@
-using Etcdserverpb;
+using Grpc.Core;
 using Kv.Operator.Api;
+using Kv.Operator.EarlierReleases;
 using Kv.Operator.Members;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
+using Kvoperator;
 
 namespace Kv.Operator.Reconciling;
 
@@ -21,25 +23,39 @@ internal static class PreferenceSender
             if ((zone.Length > 0 || zones.Count == 0) && member.IsPreferred == !zones.Contains(zone) &&
                 observation.EndpointOf(member.Member) is { } endpoint)
             {
-                await SendAsync(endpoint, zones.Contains(zone) ? "yes" : "no", calls, token);
+                await SendAsync(endpoint, zones.Contains(zone), calls, token);
             }
         }
     }
 
-    private static async Task SendAsync(MemberEndpoint member, string word, IMemberCalls calls, CancellationToken token)
+    private static async Task SendAsync(
+        MemberEndpoint member, bool isPreferred, IMemberCalls calls, CancellationToken token)
     {
         try
         {
             await calls.CallAsync(
                 member,
                 "take spec.preferredLeaderZones",
-                async (invoker, options) => await new Maintenance.MaintenanceClient(invoker).StatusAsync(
-                    new(), options.WithHeaders([.. options.Headers ?? [], new(StatusHeaders.Preferred, word)])),
+                (invoker, options) => SetAsync(invoker, isPreferred, options),
                 token);
         }
         catch (MemberCallException)
         {
             // The next pass sees the same difference.
+        }
+    }
+
+    private static async Task<SetPreferredResponse> SetAsync(CallInvoker member, bool isPreferred, CallOptions options)
+    {
+        try
+        {
+            var request = new SetPreferredRequest { IsPreferred = isPreferred };
+            return await new MemberState.MemberStateClient(member).SetPreferredAsync(request, options);
+        }
+        catch (RpcException unknown) when (unknown.StatusCode == StatusCode.Unimplemented)
+        {
+            await StatusHeaders.SetPreferredAsync(member, isPreferred, options);
+            return new SetPreferredResponse();
         }
     }
 }

@@ -1,6 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
+using Kv.Operator.EarlierReleases;
 using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
@@ -56,12 +57,12 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
             return new FolderOutcome();
         V1JobCondition? failed = await _jobs.FailIfIdleAsync(job, answer, JobDeadline.IdleMax, cancellationToken);
         if (answer.Output is not null || (failed is null && !SnapshotJob.IsComplete(job) && !answer.HasEnded))
-            return new FolderOutcome { Job = job, Output = answer.Output };
+            return new FolderOutcome { Job = job, Output = answer.Output, Age = AgeOf(job) };
         string cause = answer.Trouble ?? failed?.Message ?? "The Job's result was lost.";
 
         // Earlier images print their usage instead of an error in JSON.
-        bool isUnknownCommand = answer.HasEnded && !answer.HasReportedError &&
-            !JobResources.Streams(job.Spec.Template.Spec!.Containers![0].Image!);
+        bool isUnknownCommand = answer.HasEnded && answer.Failure is null &&
+            !JobImages.ReadsFolders(job.Spec.Template.Spec.Containers[0].Image);
         return new FolderOutcome
         {
             Job = job,
@@ -70,6 +71,8 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
                 : new Problem("JobFailed", cause),
         };
     }
+
+    private TimeSpan AgeOf(V1Job job) => (clock.GetUtcNow().UtcDateTime - job.CreationTimestamp()) ?? TimeSpan.Zero;
 }
 
 /// <summary>The state of a Job in a folder. Without output and failure, it has not ended yet.</summary>
@@ -83,10 +86,13 @@ internal sealed record FolderOutcome
 
     public Problem? Failure { get; init; }
 
-    /// <summary>The requeue delay: short while the Job runs, and longer after a failure.</summary>
+    /// <summary>For how long the Job has existed.</summary>
+    public TimeSpan Age { get; init; }
+
+    /// <summary>The requeue delay. A trial restore can run for hours, so it grows with the Job's age.</summary>
     public TimeSpan Recheck => TimeSpan.FromSeconds((Job, Failure, Output) switch
     {
-        (_, null, null) => 2,
+        (_, null, null) => Math.Clamp(Age.TotalSeconds / 10, 2, 60),
         (null, _, _) => 10,
         _ => 60,
     });

@@ -106,7 +106,7 @@ internal sealed class ForeignBackups(IKubernetesClient client, TimeProvider cloc
         V1JobCondition? failed = SnapshotJob.FailureOf(job);
         if (failed is null && !SnapshotJob.IsComplete(job) && !answer.HasEnded)
             return null;
-        string cause = answer.HasEnded && !answer.HasReportedError
+        string cause = answer.HasEnded && answer.Failure is null
             ? "The members' image may be too old for this check."
             : answer.Trouble ?? failed?.Message ?? "The Job's result was lost.";
         return Failed(cluster, cause) with { Finished = job };

@@ -1,6 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
+using Kv.Operator.EarlierReleases;
 
 namespace Kv.Operator.Snapshots;
 
@@ -14,11 +14,9 @@ internal static class JobDeadline
     /// <summary>Ends a Job whose process cannot exit, for example on a hung mount.</summary>
     private static readonly TimeSpan LastResort = TimeSpan.FromDays(7);
 
-    private static readonly Version FirstWithStallCheck = new(10, 5, 0);
-
     /// <summary>An image that may not notice a stall gets the least time, and one second for each MiB.</summary>
     public static long SecondsOf(V1Job job, V1KvCluster cluster, TimeSpan least) =>
-        Releases.OfImage(job.Spec.Template.Spec.Containers[0].Image) >= FirstWithStallCheck
+        JobImages.NoticesStalls(job.Spec.Template.Spec.Containers[0].Image)
             ? (long)LastResort.TotalSeconds
             : (long)least.TotalSeconds + (JobResources.DatabaseBytesOf(cluster) >> 20);
 }

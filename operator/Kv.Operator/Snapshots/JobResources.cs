@@ -1,7 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
-using Kv.Operator.Planning;
 
 namespace Kv.Operator.Snapshots;
 
@@ -47,9 +46,6 @@ internal static class JobResources
         limits["memory"] = StreamingMemory;
         return [new() { Limits = limits, Requests = choices[0].Requests }, .. choices];
     }
-
-    /// <summary>Whether the image is known to upload a snapshot without a local copy.</summary>
-    public static bool Streams(string image) => Releases.OfImage(image) >= new Version(10, 2);
 
     public static long DatabaseBytesOf(V1KvCluster cluster) =>
         cluster.Status?.Members?.Max(member => member.DbSize) ?? 0;

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using k8s.Models;
+using Kv.Operator.EarlierReleases;
 using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
@@ -32,8 +33,11 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
     /// <summary>Whether our container has exited in any pod, except an evicted one that the Job replaces.</summary>
     public bool HasEnded { get; private init; }
 
-    /// <summary>Whether kv-node ran the command and reported why it failed.</summary>
-    public bool HasReportedError { get; private init; }
+    /// <summary>Why kv-node has failed in the last attempt; null if it has reported no error.</summary>
+    public JobFailure? Failure { get; private init; }
+
+    /// <summary>The owner of the file that the command found; null unless that is why it has failed.</summary>
+    public string? OtherOwner { get; private init; }
 
     /// <summary>Whether a deletion did not happen, because the bucket still protects the file.</summary>
     public bool IsLocked { get; private init; }
@@ -57,6 +61,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             (_, []) => $"its pod was evicted ({EvictionOf(own[^1])!.Reason}), and has no replacement yet",
             _ => counted.Select(pod => TroubleOf(pod) ?? WarningOf(pod, warnings)).OfType<string>().LastOrDefault(),
         };
+        Message? error = counted.Select(pod => Read(StateOf(pod)?.Terminated?.Message))
+            .LastOrDefault(message => message?.Error is not null);
         return new JobResult(result?.Revision, result?.Size, result?.Sha256, result?.Verified == true, trouble)
         {
             HasSucceeded = succeeded is not null,
@@ -68,7 +74,8 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
             AttemptSince = own.Max(pod => EvictionOf(pod)?.LastTransitionTime ?? pod.CreationTimestamp()),
             IdleSince = IdleSinceOf(job, own),
             HasEnded = counted.Any(pod => StateOf(pod)?.Terminated is not null),
-            HasReportedError = counted.Any(pod => Read(StateOf(pod)?.Terminated?.Message)?.Error is not null),
+            Failure = error?.FailureOf(job),
+            OtherOwner = error?.OtherOwner(),
             LingeringPod = own.FirstOrDefault(IsLingering),
         };
     }
@@ -157,6 +164,25 @@ public sealed record JobResult(long? Revision, long? Size, string? Sha256, bool 
         string? Sha256,
         bool? Verified,
         string? Error,
+        string? Reason,
+        string? Owner,
         bool? Locked,
-        DateTimeOffset? LockedUntil);
+        DateTimeOffset? LockedUntil)
+    {
+        public JobFailure FailureOf(V1Job job)
+        {
+            if (Reason is null)
+                return JobPhrases.ReasonOf(Error ?? "", job.Spec?.Template.Spec.Containers[0].Args ?? []);
+            return Enum.TryParse(Reason, out JobFailure known) ? known : JobFailure.Other;
+        }
+
+        public string? OtherOwner()
+        {
+            if (Reason is null)
+                return JobPhrases.OwnerIn(Error ?? "");
+
+            // The owner comes from the bucket, and becomes an argument of the next Job.
+            return Owner is not null && SnapshotRecord.IsOwner(Owner) ? Owner : null;
+        }
+    }
 }

@@ -2,6 +2,7 @@ using System.Net;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
+using Kv.Operator.EarlierReleases;
 using Kv.Operator.Objects;
 using Kv.Operator.ToolPods;
 
@@ -10,7 +11,7 @@ namespace Kv.Operator.Snapshots;
 /// <summary>Starts the operator's Jobs and reads their progress and results.</summary>
 /// <remarks>A Job has no access to the Kubernetes API, so it returns its result in its termination message. The
 /// operator passes /dev/termination-log in --message-file or --result-file. kv-node writes one JSON object there: the
-/// result with exit code 0, or an "error" field on failure. If it fails without writing the file, the kubelet uses the
+/// result with exit code 0, or an "error" and its "reason". If it fails without writing the file, the kubelet uses the
 /// end of the log instead. The message is limited to 4 KiB, so long listings take one Job per page. On each pass the
 /// reconciler lists the Job's pods, and <see cref="JobResult"/> reads the state of the kv-node container. The Job's own
 /// status is not enough, because an injected sidecar can keep it from completing. If a pod cannot be created or
@@ -33,7 +34,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         CreateAsync(job, layout, given: null, cancellationToken);
 
     private static V1ResourceRequirements[] DefaultsOf(V1Container container, ClusterLayout layout) =>
-        container.Args is ["snapshot", not "restore", ..] && JobResources.Streams(container.Image)
+        container.Args is ["snapshot", not "restore", ..] && JobImages.Streams(container.Image)
             ? JobResources.ForStreaming(layout.Working.Spec.Resources)
             : JobResources.DefaultsFor(layout.Working.Spec.Resources);
 
@@ -43,7 +44,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
         return container.Args switch
         {
             ["archive", "verify", ..] => JobResources.ScratchForCopy(cluster),
-            ["snapshot", "take", ..] when JobResources.Streams(container.Image) =>
+            ["snapshot", "take", ..] when JobImages.Streams(container.Image) =>
                 JobResources.ScratchForHash(JobResources.DatabaseBytesOf(cluster)),
             ["snapshot", "take", ..] when isToS3 => JobResources.ScratchForCopy(cluster),
             _ => 0,

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Operator.Api;
@@ -9,13 +8,10 @@ namespace Kv.Operator.Snapshots;
 
 /// <summary>Gives a restored KvSnapshot its status back, without taking it again. The status comes from the
 /// <see cref="SnapshotRecord"/>. If that is missing or unfinished, Jobs read the file: one learns its owner, and one
-/// verifies it. They use only commands that every released kv-node has.</summary>
-internal sealed partial class SnapshotAdoption(
+/// verifies it.</summary>
+internal sealed class SnapshotAdoption(
     IKubernetesClient client, SnapshotStatusWriter writer, TimeProvider clock)
 {
-    private const string NoMember = "no member responded";
-    private const string NoLabel = "has no owner label";
-
     /// <summary>A backup tool creates the objects of a namespace within this time.</summary>
     private static readonly TimeSpan RestoreTime = TimeSpan.FromMinutes(10);
 
@@ -46,10 +42,6 @@ internal sealed partial class SnapshotAdoption(
         (cluster is not null && snapshot.CreationTimestamp() < cluster.CreationTimestamp() + RestoreTime &&
             snapshot.CreationTimestamp() < cluster.Status?.Conditions?
                 .FirstOrDefault(each => each is { Type: "Available", Status: "True" })?.LastTransitionTime);
-
-    /// <summary>The owner that a Job's error names; null if the error is not about another owner's file.</summary>
-    public static string? OwnerIn(string? error) =>
-        ForeignOwner().Match(error ?? "") is { Success: true } match ? match.Groups[1].Value : null;
 
     /// <param name="owner">The owner of the file, if a Job has already reported it.</param>
     public async Task<TimeSpan?> BeginAsync(V1KvSnapshot snapshot, string? owner, CancellationToken cancellationToken)
@@ -114,7 +106,7 @@ internal sealed partial class SnapshotAdoption(
             string message = $"The existing snapshot of revision {answer.Revision} is verified.";
             await writer.FinishAsync(snapshot, answer, message, cancellationToken);
         }
-        else if (OwnerIn(answer.Trouble) is { } owner && snapshot.Status.Owner is null)
+        else if (answer.OtherOwner is { } owner && snapshot.Status.Owner is null)
         {
             await writer.ReportAsync(
                 snapshot, SnapshotReport.Verifying, "Verifying", "Verifying the existing file.", cancellationToken,
@@ -142,8 +134,7 @@ internal sealed partial class SnapshotAdoption(
     private static Problem? FailureOf(V1KvSnapshot snapshot, V1JobCondition? failed, JobResult answer)
     {
         string location = SnapshotStorage.Of(snapshot).Location;
-        bool Says(string text) => answer.Trouble?.Contains(text, StringComparison.Ordinal) == true;
-        if (Says(NoMember) || Says(NoLabel) || OwnerIn(answer.Trouble) is not null)
+        if (answer.Failure is JobFailure.FileMissing or JobFailure.NoOwner or JobFailure.OtherOwner)
         {
             return new Problem("FileMissing", $"This KvSnapshot was restored, but its file is not at {location}. " +
                 "To take a new snapshot, create another KvSnapshot.");
@@ -167,7 +158,4 @@ internal sealed partial class SnapshotAdoption(
         out DateTimeOffset time)
         ? time.UtcDateTime
         : null;
-
-    [GeneratedRegex("already exists and belongs to ([A-Za-z0-9-]{1,64}),", RegexOptions.CultureInvariant)]
-    private static partial Regex ForeignOwner();
 }

@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.EarlierReleases;
 using Kv.Operator.Objects;
 using Kv.Operator.ToolPods;
 
@@ -103,18 +104,21 @@ public static class SnapshotJob
         return job;
     }
 
-    /// <summary>Verifies an existing file. Without endpoints, the command cannot take a snapshot.</summary>
+    /// <summary>Verifies an existing file.</summary>
     public static V1Job Check(V1KvSnapshot snapshot, ClusterLayout layout)
     {
         var site = SnapshotStorage.Of(snapshot);
         V1Job job = Make(snapshot, layout, site, SnapshotNames.CheckJobOf(snapshot));
         job.Spec.ActiveDeadlineSeconds = SecondsFor(job, snapshot, layout);
         job.Spec.TtlSecondsAfterFinished = TakenTtlSeconds;
-        job.Spec.Template.Spec!.Containers![0].Args =
-        [
-            "snapshot", "take", "--endpoints=,", $"--to={site.Url}", $"--scratch={ScratchFolder}",
-            .. Told(snapshot, site),
-        ];
+        V1Container container = job.Spec.Template.Spec.Containers[0];
+        if (JobImages.HasVerifyCommand(container.Image))
+        {
+            container.Args = ["snapshot", "verify", $"--at={site.Url}", .. Told(snapshot, site)];
+            return job;
+        }
+
+        container.Args = [.. JobPhrases.VerifyCommand(site.Url), $"--scratch={ScratchFolder}", .. Told(snapshot, site)];
         AcceptUnconfirmed(job);
         return job;
     }

@@ -187,7 +187,7 @@ public sealed class SnapshotReconciler(
 
         if (cluster is not null && await _jobs.DropIfStuckAsync(job, answer, new(cluster, defaults), cancellationToken))
             return Soon;
-        if (SnapshotAdoption.OwnerIn(answer.Trouble) is { } owner)
+        if (answer.OtherOwner is { } owner)
             return await ResolveCollisionAsync(snapshot, cluster, job, owner, cancellationToken);
         string? trouble = answer.Trouble ?? (answer.HasPods ? null : snapshot.Status?.JobProblem);
         if (await _jobs.FailIfIdleAsync(job, answer, SnapshotJob.DeadlineOf(snapshot), cancellationToken) is { } failed)

@@ -53,6 +53,8 @@ internal sealed partial record SnapshotRecord(
         return json == snapshot.GetAnnotation(SnapshotNames.Record) ? null : json;
     }
 
+    public static bool IsOwner(string text) => Word().IsMatch(text);
+
     private static string SubjectOf(V1KvSnapshot snapshot) =>
         $"{snapshot.Spec.Cluster}/{snapshot.Name()} in {AllowedDestinations.Describe(snapshot.Spec.Destination)}";
 

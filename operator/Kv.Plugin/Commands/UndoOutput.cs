@@ -1,27 +1,24 @@
-using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
+using Kv.Plugin.EarlierReleases;
 using Kv.Plugin.Kube;
 
 namespace Kv.Plugin.Commands;
 
 /// <summary>The log of a Job that ran <c>archive undo</c>. It consists of lines of JSON. Images of earlier releases
 /// print text, which is converted to the same lines.</summary>
-internal sealed partial class UndoOutput
+internal sealed class UndoOutput
 {
     /// <summary>The environment variable that makes <c>archive undo</c> print JSON lines if it is set to
     /// json.</summary>
     public const string FormatVariable = "KV_UNDO_OUTPUT";
-
-    private const string TextPoint = "# back to ";
 
     private readonly JsonNode? _summary;
 
     public UndoOutput(string log)
     {
         string[] lines = log.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        JsonNode?[] parsed = [.. lines.Select(line => TryParse(line) ?? FromText(line))];
+        JsonNode?[] parsed = [.. lines.Select(line => TryParse(line) ?? UndoText.ToJson(line, TryParse))];
         Point = parsed.Select(each => each.At("point")).OfType<JsonNode>().FirstOrDefault();
         Keys =
         [
@@ -65,27 +62,4 @@ internal sealed partial class UndoOutput
             return null;
         }
     }
-
-    private static JsonObject? FromText(string line)
-    {
-        if (line.StartsWith(TextPoint, StringComparison.Ordinal))
-            return new JsonObject { ["point"] = TryParse(line[TextPoint.Length..]) };
-        if (TextKey().Match(line) is { Success: true } key)
-            return new JsonObject { ["action"] = key.Groups[1].Value, ["key"] = key.Groups[2].Value };
-        if (TextSummary().Match(line) is not { Success: true } summary)
-            return null;
-        var counts = new JsonObject();
-        foreach (Match count in TextCount().Matches(line))
-            counts[count.Groups[2].Value] = long.Parse(count.Groups[1].ValueSpan, CultureInfo.InvariantCulture);
-        return new JsonObject { ["comparedRevision"] = summary.Groups["revision"].Value, ["counts"] = counts };
-    }
-
-    [GeneratedRegex("""^([a-z-]+) "(.*)"$""")]
-    private static partial Regex TextKey();
-
-    [GeneratedRegex(@"^# (done: |.* --apply=(?<revision>\d+)$)")]
-    private static partial Regex TextSummary();
-
-    [GeneratedRegex(@"(\d+) ([a-z-]+)")]
-    private static partial Regex TextCount();
 }

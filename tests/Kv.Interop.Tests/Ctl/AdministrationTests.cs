@@ -5,6 +5,7 @@ using Grpc.Core;
 using Kv.Client;
 using Kv.Interop.Tests.Clusters;
 using Kv.Interop.Tests.Processes;
+using Kvoperator;
 using Metadata = Grpc.Core.Metadata;
 
 namespace Kv.Interop.Tests.Ctl;
@@ -28,6 +29,32 @@ public sealed class AdministrationTests
         Metadata ofUser = await StatusHeadersAsync(channel, "app");
         Assert.Null(ofUser.Get("kv-clients"));
         Assert.NotNull(ofUser.Get("kv-release"));
+    }
+
+    [Fact]
+    public async Task Any_user_can_have_a_member_described_but_only_root_sees_clients_or_moves_the_leader()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(One, "--bcrypt-cost", "4");
+        string endpoint = cluster.Nodes["m1"].Endpoint;
+        using var channel = new ClientChannel($"http://{endpoint}");
+        var member = new MemberState.MemberStateClient(channel);
+        foreach (string command in (string[])["put k v", "user add root:pw", "user add app:pw", "auth enable"])
+            await CtlRun.AskAsync(endpoint, command);
+        Metadata root = await LogInAsync(channel, "root");
+        Metadata app = await LogInAsync(channel, "app");
+
+        await member.SetPreferredAsync(new() { IsPreferred = true }, root);
+        RpcException refused = await Assert.ThrowsAsync<RpcException>(async () =>
+            await member.SetPreferredAsync(new() { IsPreferred = false }, app));
+        MemberDescription ofRoot = await member.DescribeAsync(new(), root);
+        MemberDescription ofUser = await member.DescribeAsync(new(), app);
+
+        Assert.Equal(StatusCode.PermissionDenied, refused.StatusCode);
+        Assert.NotNull(ofRoot.Clients);
+        Assert.Null(ofUser.Clients);
+        Assert.Equal((true, 1L, "none"), (ofUser.IsPreferred, ofUser.Writes, ofUser.Seal));
+        Assert.Equal(ofUser.Status.RaftIndex, ofUser.LastEntry.Index);
+        await Assert.ThrowsAsync<RpcException>(async () => await member.DescribeAsync(new()));
     }
 
     [Fact]
@@ -93,16 +120,18 @@ public sealed class AdministrationTests
     private static JsonObject LastLine(NodeProcess node, string message) => JsonNode.Parse(
         node.Output.Split('\n').Last(line => line.Contains($"\"{message}\"", StringComparison.Ordinal)))!.AsObject();
 
+    private static async Task<Metadata> LogInAsync(ClientChannel channel, string user)
+    {
+        AuthenticateResponse login = await new Auth.AuthClient(channel)
+            .AuthenticateAsync(new AuthenticateRequest { Name = user, Password = "pw" });
+        return new Metadata { { "token", login.Token } };
+    }
+
     private static async Task<Metadata> StatusHeadersAsync(ClientChannel channel, string? user)
     {
-        var request = new Metadata { { "kv-clients", "?" }, { "kv-release", "?" } };
-        if (user is not null)
-        {
-            AuthenticateResponse login = await new Auth.AuthClient(channel)
-                .AuthenticateAsync(new AuthenticateRequest { Name = user, Password = "pw" });
-            request.Add("token", login.Token);
-        }
-
+        Metadata request = user is null ? [] : await LogInAsync(channel, user);
+        request.Add("kv-clients", "?");
+        request.Add("kv-release", "?");
         using AsyncUnaryCall<StatusResponse> call =
             new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), request);
         await call;

@@ -22,6 +22,7 @@ public sealed class EveryMethodTests
         .. KV.Descriptor.File.Services
             .Concat([V3lockpb.Lock.Descriptor, Election.Descriptor, Health.Descriptor])
             .Concat([Kvoperator.LogFeed.Descriptor, Kvoperator.StoreUsage.Descriptor])
+            .Append(Kvoperator.MemberState.Descriptor)
             .SelectMany(service => service.Methods),
     ];
 
@@ -44,7 +45,7 @@ public sealed class EveryMethodTests
         "Maintenance/Alarm", "Maintenance/Status", "Maintenance/Defragment", "Maintenance/Hash", "Maintenance/HashKV",
         "Maintenance/Snapshot", "Maintenance/Downgrade 'action': 'VALIDATE', 'version': '3.4'",
         "Cluster/MemberList", "Health/Check", "Health/List", "Health/Watch",
-        "StoreUsage/Prefixes", "StoreUsage/SetQuotas",
+        "StoreUsage/Prefixes", "StoreUsage/SetQuotas", "MemberState/Describe", "MemberState/SetPreferred",
         "Auth/RoleAdd 'name': 'r'", "Auth/RoleGet 'role': 'r'", "Auth/RoleList",
         "Auth/RoleGrantPermission 'name': 'r', 'perm': { 'key': 'YQ==' }",
         "Auth/RoleRevokePermission 'role': 'r', 'key': 'YQ=='",

@@ -64,6 +64,23 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
     }
 
     [Fact]
+    public void Verify_compares_a_stored_snapshot_with_its_label_and_states_why_it_fails()
+    {
+        Assert.Equal((1, "FileMissing", null), Verify());
+        Take("me");
+        Assert.Equal((0, null, null), Verify());
+        Assert.Equal((0, null, null), Verify("--owner", "me"));
+        Assert.Equal((1, "OtherOwner", "me"), Verify("--owner", "somebody-else"));
+
+        File.WriteAllBytes(Target, new byte[_member.File.Length]);
+        Assert.Equal((1, "Other", null), Verify("--owner", "me"));
+
+        File.Delete($"{Target}.label");
+        Assert.Equal((1, "NoOwner", null), Verify("--owner", "me"));
+        Assert.Equal((1, "Other", null), Verify());
+    }
+
+    [Fact]
     public void A_file_that_reads_back_differently_is_not_verified()
     {
         Take("me");
@@ -363,6 +380,14 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
     private (int Exit, string Output, string Error) Take(string owner) => NodeCommandsTests.Run(
         "snapshot", "take", "--endpoints", $"{_member.Address},{_other.Address}", "--to", $"file://{Target}",
         "--owner", owner, "--scratch", _folder.Path, "--message-file", _folder["message"]);
+
+    private (int Exit, string? Reason, string? Owner) Verify(params string[] flags)
+    {
+        (int exit, _, _) = NodeCommandsTests.Run(
+            ["snapshot", "verify", "--at", $"file://{Target}", "--message-file", _folder["message"], .. flags]);
+        var message = System.Text.Json.Nodes.JsonNode.Parse(File.ReadAllText(_folder["message"]));
+        return (exit, (string?)message?["reason"], (string?)message?["owner"]);
+    }
 
     private async Task<TakenSnapshot> TakeLongAsync()
     {

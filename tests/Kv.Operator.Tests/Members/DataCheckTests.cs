@@ -1,5 +1,6 @@
 using Grpc.Core;
 using k8s.Models;
+using Kv.Operator.EarlierReleases;
 using Kv.Operator.Members;
 using Kv.Operator.Objects;
 using Kv.Operator.Observing;
@@ -13,16 +14,18 @@ namespace Kv.Operator.Tests.Members;
 public sealed class DataCheckTests
 {
     [Theory]
-    [InlineData("1798761600", "at revision 9: a=1, b=2", "2027-01-01", "at revision 9: a=1, b=2")]
-    [InlineData("0", "none", null, "")]
-    [InlineData("99999999999999999", "none", null, "")]
-    public void A_member_without_a_complete_check_has_no_time(string time, string hashes, string? day, string read)
+    [InlineData("1798761600", "at revision 9: a=1 (a copy), b=unknown", "2027-01-01")]
+    [InlineData("0", "none", null)]
+    [InlineData("99999999999999999", "none", null)]
+    public void A_member_without_a_complete_check_has_no_time(string time, string hashes, string? day)
     {
-        ObservedMemberStatus status = StatusHeaders.AddTo(
-            new ObservedMemberStatus("demo-0", 1, 7),
-            new Metadata { { "kv-checked", time }, { "kv-repaired", time }, { "kv-hashes", hashes } });
+        Metadata headers = new() { { "kv-checked", time }, { "kv-repaired", time }, { "kv-hashes", hashes } };
 
-        Assert.Equal((day, read), (status.CheckedAt?.ToString("yyyy-MM-dd", null), status.Hashes));
+        ObservedMemberStatus status =
+            MemberDescriptions.ToReport("demo-0", StatusHeaders.Translate(new(), headers), members: null).Answer;
+
+        Assert.Equal(day, status.CheckedAt?.ToString("yyyy-MM-dd", null));
+        Assert.Equal(hashes, status.Hashes?.Describe(id => $"{id:x}") ?? "none");
         Assert.Equal(status.CheckedAt, status.RepairedAt);
     }
 

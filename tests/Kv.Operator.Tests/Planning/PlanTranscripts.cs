@@ -11,6 +11,14 @@ namespace Kv.Operator.Tests.Planning;
 [Quick]
 public sealed class PlanTranscripts
 {
+    private static readonly Kvoperator.ComparedHashes Disagreement = Kvoperator.ComparedHashes.Parser.ParseJson(
+        """
+        {
+          "revision": 9,
+          "members": [{ "memberId": 100, "hash": 111 }, { "memberId": 101, "hash": 222 }, { "memberId": 102 }]
+        }
+        """);
+
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch + TimeSpan.FromDays(1);
     private static readonly string[] Hidden =
         ["Why", "IsPassive", "Uid", "Version", "Recheck", "IsSeed", "MembersNow", "At"];
@@ -238,7 +246,7 @@ public sealed class PlanTranscripts
         StoreBytes = (long)command.Number("store", 100),
         StoreInUseBytes = (long)command.Number("used", 100),
         IsMemoryFull = command.Has("memory-full"),
-        Hashes = command.Has("compared") ? "at revision 9: 64=111, 65=222, 66=unknown" : "",
+        Hashes = command.Has("compared") ? Disagreement : null,
     });
 
     private string Plan()

@@ -250,6 +250,7 @@ internal sealed class SnapshotHarness : IDisposable
         string message = error is not null ? Error(error) : args[1] switch
         {
             "take" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), ValueOf(args, "--endpoints") != ","),
+            "verify" when args[0] == "snapshot" => Verify(ValueOf(args, "--at"), ValueOf(args, "--owner")),
             "latest" or "check" or "list" when HasEarlierImage => "Unrecognized command",
             "copy" => Take(ValueOf(args, "--to"), ValueOf(args, "--owner"), Kept.ContainsKey(ValueOf(args, "--from"))),
             "verify" => ArchiveResult,
@@ -274,6 +275,14 @@ internal sealed class SnapshotHarness : IDisposable
     }
 
     private static string Error(string text) => $$"""{"error":"{{text}}"}""";
+
+    /// <summary>Its errors have none of the words by which those of earlier releases are recognized.</summary>
+    private string Verify(string url, string owner) => Kept.GetValueOrDefault(url) switch
+    {
+        null => """{"error":"not there","reason":"FileMissing"}""",
+        { } other when other != owner => $$"""{"error":"not yours","reason":"OtherOwner","owner":"{{other}}"}""",
+        _ => Take(url, owner, hasEndpoints: false),
+    };
 
     private string Take(string url, string owner, bool hasEndpoints)
     {

@@ -149,10 +149,14 @@ public sealed class RestoredSnapshotTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, "Verified")]
-    [InlineData(false, "FileMissing")]
-    public async Task A_snapshot_that_was_running_is_done_only_if_its_file_was_written(bool isWritten, string reason)
+    [InlineData(true, "Verified", "10.5.0", "verify")]
+    [InlineData(false, "FileMissing", "10.5.0", "verify")]
+    [InlineData(true, "Verified", "10.4.0", "take")]
+    [InlineData(false, "FileMissing", "10.4.0", "take")]
+    public async Task A_snapshot_that_was_running_is_done_only_if_its_file_was_written(
+        bool isWritten, string reason, string release, string command)
     {
+        _harness.Api.Change<V1KvCluster>("demo", cluster => cluster.Spec.Version = release);
         _harness.AreJobsStuck = !isWritten;
         _harness.AddSnapshot(SnapshotHarness.ToS3());
         await _harness.StepAsync(1);
@@ -165,6 +169,7 @@ public sealed class RestoredSnapshotTests : IDisposable
 
         Assert.Equal(reason, SnapshotReport.ReasonOf(_harness.Only));
         Assert.Equal(isWritten ? 1 : 0, _harness.Written.Count);
+        Assert.Equal(command, _harness.Ran[^1].Spec.Template.Spec.Containers[0].Args[1]);
         Assert.Empty(_harness.Api.All<V1Job>());
     }
 

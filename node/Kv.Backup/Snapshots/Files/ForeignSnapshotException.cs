@@ -1,12 +1,15 @@
 namespace Kv.Backup;
 
-/// <summary>The snapshot location holds a file or object that does not belong to this owner. The operator
-/// reads the owner from the message, so keep its wording.</summary>
-internal sealed class ForeignSnapshotException(string location, string? ownerUid) : IOException(
+/// <summary>The snapshot location holds a file or object that does not belong to this owner. Operators before
+/// 10.5.0 read the owner from the message, so keep its wording.</summary>
+public sealed class ForeignSnapshotException(string location, string? ownerUid) : IOException(
     $"{location} already exists and " +
     (ownerUid is null ? "has no owner label" : $"belongs to {ownerUid}") +
     ", so it was not overwritten or deleted. Choose another location.")
 {
+    /// <summary>Null if the file has no owner.</summary>
+    public string? Owner => ownerUid;
+
     /// <summary>Throws unless the location is empty or holds this owner's snapshot.</summary>
     public static void ThrowIfForeign(string location, StoredSnapshotInfo? info, string ownerUid)
     {

@@ -62,9 +62,9 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
         return new StoredSnapshotInfo(file, store.KeepsMetadata ? owner : label?.OwnerUid, label);
     }
 
-    /// <exception cref="FileNotFoundException">There is no snapshot.</exception>
+    /// <exception cref="MissingSnapshotException">There is no snapshot.</exception>
     public async Task<StoredSnapshotInfo> GetAsync(CancellationToken cancellationToken) =>
-        await FindAsync(cancellationToken) ?? throw new FileNotFoundException($"{Location}: no such object", Location);
+        await FindAsync(cancellationToken) ?? throw new MissingSnapshotException(Location);
 
     public Task<Stream> OpenAsync(StoredSnapshotInfo info, CancellationToken cancellationToken) =>
         store.OpenAsync(info.File, cancellationToken);
@@ -103,6 +103,20 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
         // A response may have been lost, or another attempt may have been faster, so check what is actually stored.
         return await FindOwnAsync(ownerUid, cancellationToken)
             ?? throw new IOException($"{Location} does not exist after it was written");
+    }
+
+    /// <summary>Reads this owner's snapshot, and says what it holds. It needs no key, and writes nothing.</summary>
+    /// <param name="ownerUid">Null accepts any owner.</param>
+    /// <exception cref="IOException">The snapshot is missing, another owner's, or damaged.</exception>
+    public async Task<TakenSnapshot> VerifyAsync(string? ownerUid, CancellationToken cancellationToken)
+    {
+        StoredSnapshotInfo info = await GetAsync(cancellationToken);
+        if (ownerUid is not null)
+            ForeignSnapshotException.ThrowIfForeign(Location, info, ownerUid);
+        if (info.Label is null)
+            throw new IOException($"{Location} has no label that fits it, so there is no checksum to compare");
+        await ReadBackAsync(info, cancellationToken);
+        return TakenSnapshot.Of(Location, info);
     }
 
     /// <summary>Reads the whole snapshot and compares it with its label.</summary>

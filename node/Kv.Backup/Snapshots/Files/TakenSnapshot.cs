@@ -1,7 +1,7 @@
 namespace Kv.Backup;
 
-/// <summary>The result of <c>snapshot take</c> and <c>snapshot copy</c>, printed as one line of JSON. The operator
-/// parses it.</summary>
+/// <summary>The result of <c>snapshot take</c>, <c>copy</c> and <c>verify</c>, printed as one line of JSON. The
+/// operator parses it.</summary>
 public sealed record TakenSnapshot
 {
     public required long Revision { get; init; }

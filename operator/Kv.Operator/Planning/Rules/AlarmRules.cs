@@ -104,10 +104,9 @@ public static class AlarmRules
             { Cause = ReplacementCause.Outvoted };
         }
 
+        string NameOf(ulong id) => context.Members.FirstOrDefault(member => member.Entry?.Id == id)?.Name ?? $"{id:x}";
         string? hashes = context.Members.OrderBy(member => !member.IsLeader)
-            .Select(member => member.Answer?.Hashes).FirstOrDefault(each => !string.IsNullOrEmpty(each));
-        foreach (MemberContext member in context.Members.Where(member => member.Entry is not null))
-            hashes = hashes?.Replace($" {member.Entry!.Id:x}=", $" {member.Name}=", StringComparison.Ordinal);
+            .Select(member => member.Answer?.Hashes?.Describe(NameOf)).FirstOrDefault(each => each is not null);
         return new ClusterAction.Blocked(
             Obstacle.Corrupt,
             "The members' data differed, and no majority showed which is right. " +
