@@ -2995,7 +2995,7 @@ spec:
                     type: string
                     format: date-time
                   until:
-                    description: The last moment that can be restored. It is updated about twice a minute.
+                    description: The last moment that can be restored. It is updated about twice a minute, or less often in a large fleet.
                     type: string
                     format: date-time
                   untilRevision:
@@ -5020,7 +5020,7 @@ spec:
             - --default-version=10.5.0
             - --member-address=0.0.0.0
             - --cluster-domain=cluster.local
-            - --workers=8
+            - --workers=32
             - --qps=50
             - --burst=100
             - --roll-deadline=600

@@ -86,7 +86,7 @@ config:
   # -- CIDR ranges in which the operator may connect to an etcd cluster to adopt it. An empty list allows all addresses, and [none] allows none.
   adoptionRanges: []
   # -- Maximum number of clusters that are reconciled concurrently.
-  workers: 8
+  workers: 32
   client:
     # -- Rate limit for Kubernetes API requests, per second.
     qps: 50

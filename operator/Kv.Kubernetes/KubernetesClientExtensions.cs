@@ -14,26 +14,42 @@ public static class KubernetesClientExtensions
     private static readonly TimeSpan ModifyPause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Reads all pages. The result includes the resource version to watch from.</summary>
-    public static async Task<KubernetesList<TEntity>> ListAllAsync<TEntity>(
+    public static Task<KubernetesList<TEntity>> ListAllAsync<TEntity>(
         this IKubernetesClient client,
         ListOptions options,
         CancellationToken cancellationToken = default)
+        where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
+        client.ListAllAsync<TEntity>(options, entity => entity, cancellationToken);
+
+    /// <param name="prepare">Gets each object before the next page is read, and can make it smaller.</param>
+    public static async Task<KubernetesList<TEntity>> ListAllAsync<TEntity>(
+        this IKubernetesClient client,
+        ListOptions options,
+        Func<TEntity, TEntity> prepare,
+        CancellationToken cancellationToken)
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
     {
-        var all = await client.ListPageAsync<TEntity>(options with { Limit = PageSize }, cancellationToken);
+        async Task<KubernetesList<TEntity>> ReadAsync(ListOptions part)
+        {
+            KubernetesList<TEntity> read = await client.ListPageAsync<TEntity>(part, cancellationToken);
+            read.Items = [.. read.Items.Select(prepare)];
+            return read;
+        }
+
+        var all = await ReadAsync(options with { Limit = PageSize });
         for (string? next = all.Metadata.ContinueProperty; !string.IsNullOrEmpty(next);)
         {
             KubernetesList<TEntity> page;
             try
             {
                 var rest = options with { Limit = PageSize, Continue = next, ResourceVersion = null };
-                page = await client.ListPageAsync<TEntity>(rest, cancellationToken);
+                page = await ReadAsync(rest);
             }
             catch (KubernetesException expired) when (expired.IsGone)
             {
                 // The continue token has expired. Fall back to an unpaged list, which cannot expire halfway.
                 var whole = options with { Limit = null, Continue = null };
-                return await client.ListPageAsync<TEntity>(whole, cancellationToken);
+                return await ReadAsync(whole);
             }
 
             foreach (var item in page.Items)

@@ -21,7 +21,8 @@ public sealed class KvArchiveStatus : ApiModel
     [Description("Revision at that moment.")]
     public long? FromRevision { get; set; }
 
-    [Description("The last moment that can be restored. It is updated about twice a minute.")]
+    [Description(
+        "The last moment that can be restored. It is updated about twice a minute, or less often in a large fleet.")]
     public DateTime? Until { get; set; }
 
     [Description("Revision at that moment.")]

@@ -27,6 +27,7 @@ internal sealed class ApiTransport(
 
     private readonly ApiConnections _connections = new(config);
     private readonly TokenBucket _pace = new(config.QueriesPerSecond, config.Burst, time);
+    private readonly SemaphoreSlim _routineTurn = new(1);
     private readonly string _host = config.Host.Authority;
 
     /// <summary>Sends a request whose response is a single object.</summary>
@@ -38,7 +39,11 @@ internal sealed class ApiTransport(
     public Task<HttpResponseMessage> OpenAsync(ApiRequest request, CancellationToken cancellationToken) =>
         RepeatAsync(request, static (response, _) => Task.FromResult(response), cancellationToken);
 
-    public void Dispose() => _connections.Dispose();
+    public void Dispose()
+    {
+        _connections.Dispose();
+        _routineTurn.Dispose();
+    }
 
     private async Task<T> RepeatAsync<T>(
         ApiRequest request,
@@ -74,10 +79,31 @@ internal sealed class ApiTransport(
         }
     }
 
+    // Routine requests reserve their tokens one at a time. So an urgent request waits for at most one of them.
     private async Task PaceAsync(ApiRequest request, CancellationToken cancellationToken)
     {
+        if (!RoutineWork.IsCurrent)
+        {
+            await AwaitTokenAsync(request, TimeSpan.Zero, cancellationToken);
+            return;
+        }
+
+        long start = time.GetTimestamp();
+        await _routineTurn.WaitAsync(cancellationToken);
+        try
+        {
+            await AwaitTokenAsync(request, time.GetElapsedTime(start), cancellationToken);
+        }
+        finally
+        {
+            _routineTurn.Release();
+        }
+    }
+
+    private async Task AwaitTokenAsync(ApiRequest request, TimeSpan waited, CancellationToken cancellationToken)
+    {
         var wait = _pace.Take();
-        metrics.CountPause(request, _host, wait);
+        metrics.CountPause(request, _host, waited + wait);
         if (wait > TimeSpan.Zero)
             await Task.Delay(wait, time, cancellationToken);
     }

@@ -18,7 +18,16 @@ public sealed class ControllerBuilder<TEntity>
     /// <summary>Selects which changes to the controller's own objects trigger a reconcile.</summary>
     public Func<EntityChange<TEntity>, bool> Filter { get; set; } = ChangeFilters.ByIntent;
 
+    internal Func<TEntity, bool> IsUrgentAtStart { get; private set; } = _ => false;
+
     internal IReadOnlyList<(string Name, IEntityFinalizer<TEntity> Finalizer)> Finalizers => _finalizers;
+
+    /// <summary>Selects the objects that must not wait behind all others when the workers start.</summary>
+    public ControllerBuilder<TEntity> StartWith(Func<TEntity, bool> isUrgent)
+    {
+        IsUrgentAtStart = isUrgent;
+        return this;
+    }
 
     /// <summary>Registers a finalizer, which blocks an object's deletion until it has completed.</summary>
     public ControllerBuilder<TEntity> AddFinalizer(string name, IEntityFinalizer<TEntity> finalizer)
@@ -67,11 +76,11 @@ public sealed class ControllerBuilder<TEntity>
             if (change.Old is not null && !ReferenceEquals(change.Old, change.New))
             {
                 foreach (var key in map(change.Old))
-                    controller.OnChange(key);
+                    controller.OnChange(key, change.IsResync);
             }
 
             foreach (var key in map(change.New))
-                controller.OnChange(key);
+                controller.OnChange(key, change.IsResync);
         });
 
     private static IEnumerable<ObjectKey> OwnersOf<TChild>(TChild child, Informer<TEntity> owners)

@@ -82,12 +82,15 @@ public sealed class OperatorRuntime
         var informer = GetInformer<TEntity>(options.Informer);
         var reconciler = new Reconciler<TEntity>(_client, informer, implementation, builder.Finalizers);
         var logger = _loggers.CreateLogger("Kv.Kubernetes.Reconciliation");
-        var controller = new Controller<TEntity>(options, reconciler, _metrics, logger, _time);
+        var controller = new Controller<TEntity>(options, reconciler, _metrics, logger, _time)
+        {
+            IsUrgentAtStart = builder.IsUrgentAtStart,
+        };
         informer.OnChange(change =>
         {
             reconciler.Observe(change);
             if (builder.Filter(change))
-                controller.OnChange(ObjectKey.Of(change.New));
+                controller.OnChange(ObjectKey.Of(change.New), change.IsResync);
         });
         builder.Connect(controller, informer);
         _controllers.Add(controller);

@@ -58,6 +58,10 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     /// <summary>The kind, and the selector if there is one.</summary>
     public string Name { get; }
 
+    /// <summary>Removes from each object what no reader of the cache needs. Set it before the informer runs. The last
+    /// state of a deleted object stays whole, unless the deletion was missed.</summary>
+    public Action<TEntity> Shrink { get; set; } = _ => { };
+
     public Task Synced => _synced.Task;
 
     /// <summary>Time since the server last answered a list or sent data on a watch; the longest across namespaces.
@@ -67,6 +71,8 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     /// <summary>Each namespace has its own list and watch; null means all namespaces.</summary>
     private IReadOnlyList<string?> Namespaces =>
         _options.Namespaces.Count == 0 ? [null] : [.. _options.Namespaces];
+
+    public int Count => _store.Count;
 
     public TEntity? Get(ObjectKey key) => _store.Get(key);
 
@@ -170,6 +176,7 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
     {
         var unreadable = new HashSet<ObjectKey>();
         var list = await reflector.ListAsync(
+            Prepare,
             each =>
             {
                 unreadable.Add(each.Key);
@@ -245,14 +252,20 @@ public sealed class Informer<TEntity> : IIndexedCache<TEntity>
             if (type == WatchEventType.Deleted)
                 Delete(entity, isTombstone: false);
             else if (type != WatchEventType.Bookmark)
-                Put(entity);
+                Put(Prepare(entity));
         }
+    }
+
+    private TEntity Prepare(TEntity entity)
+    {
+        // Managed fields are large, and no reader of the cache uses them.
+        entity.Metadata.ManagedFields = null;
+        Shrink(entity);
+        return entity;
     }
 
     private void Put(TEntity entity)
     {
-        // Managed fields are large, and no reader of the cache uses them.
-        entity.Metadata.ManagedFields = null;
         var known = _store.Get(ObjectKey.Of(entity));
         if (known is not null && known.Uid() != entity.Uid())
         {

@@ -30,10 +30,10 @@ internal sealed class Reflector<TEntity>(
     /// <param name="skip">Called for objects that cannot be deserialized.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     public async Task<KubernetesList<TEntity>> ListAsync(
-        Action<UnreadableObject> skip, CancellationToken cancellationToken)
+        Func<TEntity, TEntity> prepare, Action<UnreadableObject> skip, CancellationToken cancellationToken)
     {
         // Pass no resource version, so that the list cannot be older than events already seen.
-        var list = await client.ListAllAsync<TEntity>(
+        var list = await client.ListAllAsync(
             new ListOptions
             {
                 Namespace = @namespace,
@@ -42,6 +42,7 @@ internal sealed class Reflector<TEntity>(
                 MetadataOnly = options.MetadataOnly,
                 OnUnreadable = skip,
             },
+            prepare,
             cancellationToken);
         _version = list.Metadata.ResourceVersion ?? throw new IOException("The list response has no resourceVersion.");
         return list;

@@ -42,7 +42,11 @@ public static class KubernetesJson
             DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
             MaxDepth = DepthMax,
-            Converters = { new TimeConverter(), new QuantityConverter(), new JsonStringEnumConverter() },
+            Converters =
+            {
+                new TimeConverter(), new QuantityConverter(), new JsonStringEnumConverter(),
+                new SharedStringConverter(),
+            },
             TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { ModelContracts.Apply } },
         };
         options.MakeReadOnly();

@@ -39,14 +39,14 @@ public sealed class MetricsExporter : IDisposable
         lock (_observing)
         {
             var before = _observed;
-            _observed = [];
+            _observed = new HashSet<Gauge.Child>(before.Count);
             try
             {
                 _listener.RecordObservableInstruments();
             }
             finally
             {
-                foreach (var outdated in before.Except(_observed))
+                foreach (var outdated in before.Where(gauge => !_observed.Contains(gauge)))
                     outdated.Remove();
             }
         }

@@ -6,20 +6,28 @@ namespace Kv.Kubernetes.Queues;
 /// being processed is queued again afterwards. So two workers never hold the same key, and no change is missed.
 ///
 /// A key can also be added with a delay: the earliest time wins, and processing the key in between does not cancel it.
-/// The queue's size is bounded by the number of objects.</summary>
+/// The queue's size is bounded by the number of objects.
+///
+/// Urgent keys go before routine ones; see <see cref="RoutineWork"/>. A routine key that is added as urgent moves up.
+/// </summary>
 public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     where TKey : notnull
 {
     private readonly Lock _lock = new();
-    private readonly Queue<TKey> _ready = new();
-    private readonly Dictionary<TKey, long> _dirty = []; // value: when it was added
-    private readonly Dictionary<TKey, long> _working = []; // value: when work started
+    private readonly LinkedList<Entry> _urgent = [];
+    private readonly LinkedList<Entry> _routine = [];
+
+    // A key that is being processed waits here, but in neither list.
+    private readonly Dictionary<TKey, LinkedListNode<Entry>> _dirty = [];
+    private readonly Dictionary<TKey, Entry> _working = [];
+    private readonly HashSet<TKey> _urgentWhenDue = [];
     private readonly Dictionary<TKey, int> _failures = [];
     private readonly DelayedKeys<TKey> _delayed;
     private readonly SemaphoreSlim _available = new(0);
     private readonly WorkQueueOptions _options;
     private readonly WorkQueueMetrics _metrics;
     private readonly TimeProvider _time;
+    private int _routineWorking;
 
     public WorkQueue(string name, WorkQueueOptions options, RuntimeMetrics metrics, TimeProvider? time = null)
     {
@@ -27,7 +35,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         _options = options;
         _metrics = metrics.Queues;
         _time = time ?? TimeProvider.System;
-        _delayed = new DelayedKeys<TKey>(Add, _time);
+        _delayed = new DelayedKeys<TKey>(OnDue, _time);
         _metrics.Track(name, this);
     }
 
@@ -38,7 +46,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         get
         {
             lock (_lock)
-                return _ready.Count;
+                return _urgent.Count + _routine.Count;
         }
     }
 
@@ -47,7 +55,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         get
         {
             lock (_lock)
-                return _working.Values.Aggregate(TimeSpan.Zero, (sum, start) => sum + _time.GetElapsedTime(start));
+                return _working.Values.Aggregate(TimeSpan.Zero, (sum, each) => sum + AgeOf(each));
         }
     }
 
@@ -56,29 +64,30 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         get
         {
             lock (_lock)
-                return _working.Count == 0 ? TimeSpan.Zero : _time.GetElapsedTime(_working.Values.Min());
+                return _working.Count == 0 ? TimeSpan.Zero : _working.Values.Max(AgeOf);
         }
     }
 
-    public void Add(TKey key)
-    {
-        lock (_lock)
-        {
-            if (!_dirty.TryAdd(key, _time.GetTimestamp()))
-                return;
-            _metrics.CountAdd(Name);
-            if (!_working.ContainsKey(key))
-                Enqueue(key);
-        }
-    }
+    public void Add(TKey key) => Add(key, isRoutine: false);
+
+    public void AddRoutine(TKey key) => Add(key, isRoutine: true);
 
     /// <summary>Adds the key after a delay. If it is already scheduled, the earlier time wins.</summary>
     public void AddAfter(TKey key, TimeSpan delay)
     {
         if (delay <= TimeSpan.Zero)
+        {
             Add(key);
-        else
-            _delayed.Add(key, delay);
+            return;
+        }
+
+        if (delay < _options.RoutineDelay)
+        {
+            lock (_lock)
+                _urgentWhenDue.Add(key);
+        }
+
+        _delayed.Add(key, delay);
     }
 
     /// <summary>Requeues a failed key with exponential backoff.</summary>
@@ -111,15 +120,22 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     /// <summary>Waits for a key. The caller must call <see cref="Done"/> afterwards, even on failure.</summary>
     public async Task<TKey> TakeAsync(CancellationToken cancellationToken)
     {
-        await _available.WaitAsync(cancellationToken);
-        lock (_lock)
+        while (true)
         {
-            var key = _ready.Dequeue();
-            _dirty.Remove(key, out long since);
-            _working[key] = _time.GetTimestamp();
-            _metrics.CountWait(Name, _time.GetElapsedTime(since));
-            return key;
+            await _available.WaitAsync(cancellationToken);
+            lock (_lock)
+            {
+                if (ChooseNext() is { } next)
+                    return Begin(next);
+            }
         }
+    }
+
+    /// <summary>Whether a key that is being processed was taken as routine.</summary>
+    public bool IsRoutine(TKey key)
+    {
+        lock (_lock)
+            return _working[key].IsRoutine;
     }
 
     /// <exception cref="InvalidOperationException">The key is not being processed.</exception>
@@ -127,11 +143,16 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     {
         lock (_lock)
         {
-            if (!_working.Remove(key, out long since))
+            if (!_working.Remove(key, out Entry done))
                 throw new InvalidOperationException($"{key} is not being processed.");
-            _metrics.CountWork(Name, _time.GetElapsedTime(since));
-            if (_dirty.ContainsKey(key))
-                Enqueue(key);
+            _metrics.CountWork(Name, AgeOf(done));
+            if (_dirty.TryGetValue(key, out LinkedListNode<Entry>? again))
+                Enqueue(again);
+            if (!done.IsRoutine)
+                return;
+            _routineWorking--;
+            if (_routine.Count > 0)
+                _available.Release(); // A worker may have passed that key over.
         }
     }
 
@@ -141,9 +162,63 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         _available.Dispose();
     }
 
-    private void Enqueue(TKey key)
+    private void OnDue(TKey key)
     {
-        _ready.Enqueue(key);
+        lock (_lock)
+            Add(key, isRoutine: !_urgentWhenDue.Remove(key));
+    }
+
+    private void Add(TKey key, bool isRoutine)
+    {
+        lock (_lock)
+        {
+            if (!_dirty.TryGetValue(key, out LinkedListNode<Entry>? node))
+            {
+                _dirty[key] = node = new(new Entry(key, _time.GetTimestamp(), isRoutine));
+                _metrics.CountAdd(Name);
+            }
+            else if (node.Value.IsRoutine && !isRoutine)
+            {
+                node.List?.Remove(node);
+                node.Value = node.Value with { IsRoutine = false };
+            }
+            else
+            {
+                return;
+            }
+
+            if (!_working.ContainsKey(key))
+                Enqueue(node);
+        }
+    }
+
+    private void Enqueue(LinkedListNode<Entry> node)
+    {
+        (node.Value.IsRoutine ? _routine : _urgent).AddLast(node);
         _available.Release();
     }
+
+    private LinkedListNode<Entry>? ChooseNext()
+    {
+        LinkedListNode<Entry>? routine = _routineWorking < _options.RoutineMax ? _routine.First : null;
+        if (routine is not null && _routineWorking == 0 && AgeOf(routine.Value) > _options.RoutinePatience)
+            return routine;
+        return _urgent.First ?? routine;
+    }
+
+    private TKey Begin(LinkedListNode<Entry> node)
+    {
+        Entry entry = node.Value;
+        node.List?.Remove(node);
+        _dirty.Remove(entry.Key);
+        _working[entry.Key] = entry with { Since = _time.GetTimestamp() };
+        _routineWorking += entry.IsRoutine ? 1 : 0;
+        _metrics.CountWait(Name, AgeOf(entry));
+        return entry.Key;
+    }
+
+    private TimeSpan AgeOf(Entry entry) => _time.GetElapsedTime(entry.Since);
+
+    /// <param name="Since">When it was added, or when the work on it began.</param>
+    private readonly record struct Entry(TKey Key, long Since, bool IsRoutine);
 }

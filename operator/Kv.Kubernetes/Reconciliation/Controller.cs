@@ -28,7 +28,8 @@ public sealed class Controller<TEntity> : IController, IDisposable
     {
         _options = options;
         _reconciler = reconciler;
-        _queue = new WorkQueue<ObjectKey>(options.Name, options.Queue, metrics, time);
+        WorkQueueOptions queue = options.Queue with { RoutineMax = Math.Max(1, options.Workers * 3 / 4) };
+        _queue = new WorkQueue<ObjectKey>(options.Name, queue, metrics, time);
         _metrics = metrics.Controllers;
         _logger = logger;
         _time = time;
@@ -37,27 +38,38 @@ public sealed class Controller<TEntity> : IController, IDisposable
 
     public string Name => _options.Name;
 
+    /// <summary>Selects the objects that must not wait behind all others when the workers start.</summary>
+    internal Func<TEntity, bool> IsUrgentAtStart { get; init; } = _ => false;
+
     /// <summary>Requests a reconcile without a change in Kubernetes.</summary>
     public void Enqueue(ObjectKey key) => _queue.Add(key);
 
     /// <summary>Enqueues a changed object. Changes are ignored until the workers start: startup enqueues all objects
     /// anyway, and a standby replica would accumulate keys without limit.</summary>
-    internal void OnChange(ObjectKey key)
+    internal void OnChange(ObjectKey key, bool isResync)
     {
         if (_hasBegun)
-            _queue.Add(key);
+            Add(key, isUrgent: !isResync);
     }
 
     /// <summary>Runs until stopped, and returns when all workers have exited.</summary>
     public Task RunAsync(CancellationToken cancellationToken)
     {
         _hasBegun = true; // set before listing, so that no change is missed
-        foreach (var key in _reconciler.Begin())
-            _queue.Add(key);
+        foreach (TEntity entity in _reconciler.Begin())
+            Add(ObjectKey.Of(entity), IsUrgentAtStart(entity));
         return WorkAllAsync(cancellationToken);
     }
 
     public void Dispose() => _queue.Dispose();
+
+    private void Add(ObjectKey key, bool isUrgent)
+    {
+        if (isUrgent)
+            _queue.Add(key);
+        else
+            _queue.AddRoutine(key);
+    }
 
     private Task WorkAllAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(Enumerable.Range(0, _options.Workers)
@@ -74,6 +86,7 @@ public sealed class Controller<TEntity> : IController, IDisposable
         while (true)
         {
             var key = await _queue.TakeAsync(cancellationToken);
+            RoutineWork.IsCurrent = _queue.IsRoutine(key);
             long start = _time.GetTimestamp();
             _metrics.Begin(Name);
             try

@@ -22,12 +22,12 @@ internal sealed class Reconciler<TEntity>(
     private bool _hasBegun;
 
     /// <summary>Marks the start of reconciling.</summary>
-    /// <returns>The keys of all cached objects.</returns>
-    public IEnumerable<ObjectKey> Begin()
+    /// <returns>All cached objects.</returns>
+    public IReadOnlyList<TEntity> Begin()
     {
         lock (_lock)
             _hasBegun = true;
-        return cache.List().Select(each => ObjectKey.Of(each));
+        return cache.List();
     }
 
     /// <summary>Saves a deleted object's last state for DeletedAsync. Does nothing on a standby replica, where the

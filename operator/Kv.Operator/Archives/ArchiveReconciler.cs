@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
@@ -10,15 +11,10 @@ namespace Kv.Operator.Archives;
 
 /// <summary>Runs a cluster's archiver and its trial restores, and reports from when until when the cluster can be
 /// restored. It never deletes anything in the archive, not even when the archive is turned off.</summary>
-/// <remarks>The archiver (<c>kv-node archive run</c>) has no access to the Kubernetes API, so the operator polls it.
-/// Each pass requests /status from the pod's IP address on port 2381, every ten seconds, or every two while the
-/// archiver starts. The response, an <see cref="ArchiverReport"/>, has the restorable time range and any problems. The
-/// range is stored in status.archive; to limit API writes, its end advances only about every 30 seconds. The
-/// ArchiveReady condition is derived from the report, the state of the pod and the age of the range's end. If a request
-/// fails or times out, the stored range stays. A missing response alone makes the condition false only if nothing is
-/// archived yet, or the end is older than six archive intervals plus a minute, so a short restart of the archiver
-/// raises no alert. The operator keeps none of this in memory, and after a restart it continues from the stored
-/// status.</remarks>
+/// <remarks>The archiver has no access to the Kubernetes API, so the operator polls its /status. The restorable range
+/// in that <see cref="ArchiverReport"/> is stored in status.archive, and stays there while the archiver does not
+/// answer. So a short restart of the archiver raises no alert: the condition turns false only once the range's end is
+/// too old.</remarks>
 public sealed class ArchiveReconciler(
     IKubernetesClient client,
     IArchiverClient archivers,
@@ -35,17 +31,38 @@ public sealed class ArchiveReconciler(
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WhileStarting = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often status.archive.until advances. Updating it for every segment would cause too many writes to
-    /// the Kubernetes API.</summary>
-    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(30);
+    /// <summary>How often status.archive.until advances at most. Each time is a write to the Kubernetes API.</summary>
+    private static readonly TimeSpan UsualReportInterval = TimeSpan.FromSeconds(30);
 
     private readonly ArchiverKeeper _pods = new(client, clock);
     private readonly ArchiveJobs _jobs = new(client, clock);
+    private readonly ConcurrentDictionary<ObjectKey, WorkingArchiver> _working = new();
+
+    private TimeSpan ReportInterval => defaults.Pace.BetweenReports(UsualReportInterval);
+
+    public void Forget(V1KvCluster cluster) => _working.TryRemove(ObjectKey.Of(cluster), out _);
+
+    /// <summary>A routine pass. While an archiver works, it asks only that archiver, and relies on the cache and on
+    /// what the last full pass has read.</summary>
+    /// <returns>The requeue delay; null for no requeue.</returns>
+    public async Task<TimeSpan?> PollAsync(V1KvCluster cached, CancellationToken cancellationToken)
+    {
+        var layout = new ClusterLayout(cached, defaults);
+        if (_working.TryGetValue(ObjectKey.Of(cached), out WorkingArchiver? known) && StillHolds(known, layout))
+        {
+            ArchiverReport? report = await archivers.AskAsync(known.Address, cancellationToken);
+            if (report?.IsWell(cached) == true)
+                return await ReportAsync(layout, new KeptPod(), report, known.Keys, cancellationToken);
+        }
+
+        return await ReconcileAsync(layout.Namespace, layout.Name, cancellationToken);
+    }
 
     /// <returns>The requeue delay; null for no requeue.</returns>
     /// <exception cref="KubernetesException">The API server rejected a request; retry later.</exception>
     public async Task<TimeSpan?> ReconcileAsync(string @namespace, string name, CancellationToken cancellationToken)
     {
+        _working.TryRemove(new ObjectKey(@namespace, name), out _);
         V1KvCluster? cluster = await client.GetAsync<V1KvCluster>(name, @namespace, cancellationToken);
         if (cluster is null || cluster.DeletionTimestamp() is not null)
             return null;
@@ -67,13 +84,45 @@ public sealed class ArchiveReconciler(
             return null;
         }
 
-        ArchiverReport? report = kept.Current?.Status?.PodIP is { Length: > 0 } address
-            ? await archivers.AskAsync(address, cancellationToken)
-            : null;
+        string? address = kept.Current?.Status?.PodIP;
+        ArchiverReport? report =
+            string.IsNullOrEmpty(address) ? null : await archivers.AskAsync(address, cancellationToken);
         await _pods.RetirePredecessorAsync(kept, report, cancellationToken);
         var keys = new ArchiveKeys(
             await DestinationState.ReadAsync(client, ArchiverPod.FolderOf(layout), cancellationToken),
             await BackupKeys.ReadAsync(client, @namespace, layout.ArchiveIdentitySecret, cancellationToken));
+        TimeSpan? pause = await ReportAsync(layout, kept, report, keys, cancellationToken);
+        if (kept is { Current: { } pod, Predecessor: null, Problem: null } && report?.IsWell(cluster) == true)
+        {
+            _working[ObjectKey.Of(cluster)] = new WorkingArchiver(
+                layout.Uid, pod.Status.PodIP, pod.GetAnnotation(Names.TemplateHash), keys, clock.GetUtcNow());
+        }
+
+        return pause;
+    }
+
+    private bool StillHolds(WorkingArchiver known, ClusterLayout layout)
+    {
+        V1KvCluster cluster = layout.Cluster;
+        bool isReady = StatusWriter.ConditionOf(cluster, ConditionType)?.Status == "True";
+        if (layout.Uid != known.ClusterUid || !cluster.IsSettled() || !isReady || layout.ArchiveDestination is null)
+            return false;
+        if (clock.GetUtcNow() >= defaults.Pace.NextRead(layout.Uid, known.ReadAt, Heartbeat))
+            return false;
+
+        // The end of a rollout changes the archiver's settings, but not the spec.
+        return ArchiverPod.Build(layout).GetAnnotation(Names.TemplateHash) == known.Template;
+    }
+
+    /// <summary>Writes what the archiver reports, and advances the trial restore.</summary>
+    private async Task<TimeSpan?> ReportAsync(
+        ClusterLayout layout,
+        KeptPod kept,
+        ArchiverReport? report,
+        ArchiveKeys keys,
+        CancellationToken cancellationToken)
+    {
+        V1KvCluster cluster = layout.Cluster;
         KvArchiveStatus status = Merge(Rebind(cluster, report, keys), keys.Narrow(report));
         Verdict verdict = Assess(cluster, report, kept.Problem, status.Until);
         if (verdict.IsTrue)
@@ -95,7 +144,8 @@ public sealed class ArchiveReconciler(
             await client.DeleteAsync(job, "Background", cancellationToken);
         bool isHandingOver = kept is { Current: not null, Predecessor: not null, Problem: null };
         bool isStarting = verdict.Reason == "Starting" && !layout.IsAsleep;
-        TimeSpan pause = isStarting || isHandingOver ? WhileStarting : Heartbeat;
+        TimeSpan usual = verdict.IsTrue ? defaults.Pace.BetweenPolls(Heartbeat) : Heartbeat;
+        TimeSpan pause = isStarting || isHandingOver ? WhileStarting : usual;
         return trial.Recheck < pause ? trial.Recheck : pause;
     }
 
@@ -179,7 +229,7 @@ public sealed class ArchiveReconciler(
                 NotReady("Starting", "The cluster is being restored."),
             { Problem: { } cause } when !isRecent => NotReady("Behind", $"The archiver reports: {cause}"),
             { ClockProblem: { } cause } => NotReady("ClocksDiffer", $"Correct the clocks: {cause}."),
-            { } when until > clock.GetUtcNow().UtcDateTime + ReportInterval =>
+            { } when until > clock.GetUtcNow().UtcDateTime + UsualReportInterval =>
                 NotReady("ClocksDiffer", "That is in the future by the operator's clock."),
             { } when !isRecent => NotReady("Behind", "The archiver is catching up, or waits for an answer."),
             { UpkeepProblem: { } cause } =>
@@ -209,4 +259,8 @@ public sealed class ArchiveReconciler(
             condition => condition.Type is ConditionType or ArchiveJobs.ConditionType,
             own,
             cancellationToken);
+
+    /// <summary>What a full pass has read about an archiver that works.</summary>
+    private sealed record WorkingArchiver(
+        string ClusterUid, string Address, string? Template, ArchiveKeys Keys, DateTimeOffset ReadAt);
 }

@@ -48,6 +48,10 @@ public sealed record ArchiverReport
 
     /// <summary>Null until the archiver has looked for the mark.</summary>
     public bool? Replaced { get; init; }
+
+    /// <summary>Whether the archiver archives this cluster, and knows of no problem.</summary>
+    public bool IsWell(V1KvCluster cluster) => ClusterId == cluster.Status.ClusterId &&
+        this is { Until: not null, Problem: null, UpkeepProblem: null, ClockProblem: null };
 }
 
 /// <summary>A part of a timeline that is encrypted for the same keys.</summary>

@@ -5,6 +5,7 @@ using Kv.Kubernetes.Hosting;
 using Kv.Kubernetes.Informers;
 using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 
 namespace Kv.Operator.Hosting;
@@ -68,6 +69,16 @@ public sealed class CachedObjects : IClusterObjects
     public static IEnumerable<ObjectKey> ClusterOf<TEntity>(TEntity entity)
         where TEntity : k8s.IKubernetesObject<V1ObjectMeta> =>
         entity.GetLabel(Names.Cluster) is { } cluster ? [new ObjectKey(entity.Namespace(), cluster)] : [];
+
+    public int CountClusters() => _clusters.Count;
+
+    /// <summary>Whether the status or the pods show that something is wrong.</summary>
+    public bool NeedsRepair(V1KvCluster cluster)
+    {
+        int ready = _pods.ByIndex(ByCluster, KeyOf(cluster.Namespace() ?? "", cluster.Name())).Count(pod =>
+            pod.Status.Conditions?.Any(each => each is { Type: "Ready", Status: "True" }) == true);
+        return !cluster.IsSettled() || ready < cluster.Status.ReadyReplicas;
+    }
 
     public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken) =>
         Task.FromResult(

@@ -14,13 +14,13 @@ namespace Kv.Operator.Hosting;
 internal sealed class ClusterMetrics
 {
     private readonly Func<IReadOnlyList<V1KvCluster>> _clusters;
-    private readonly Func<IReadOnlyList<V1KvSnapshot>> _snapshots;
+    private readonly Func<V1KvCluster, IEnumerable<V1KvSnapshot>> _snapshots;
 
     /// <param name="meter">Creates the instruments.</param>
     /// <param name="clusters">Returns the current clusters.</param>
-    /// <param name="snapshots">Returns the current snapshots.</param>
+    /// <param name="snapshots">Returns a cluster's current snapshots.</param>
     public ClusterMetrics(
-        Meter meter, Func<IReadOnlyList<V1KvCluster>> clusters, Func<IReadOnlyList<V1KvSnapshot>> snapshots)
+        Meter meter, Func<IReadOnlyList<V1KvCluster>> clusters, Func<V1KvCluster, IEnumerable<V1KvSnapshot>> snapshots)
     {
         (_clusters, _snapshots) = (clusters, snapshots);
         Observe(meter, "kvcluster_info", "Always 1. The version label is the lowest version among the members.", each =>
@@ -139,8 +139,8 @@ internal sealed class ClusterMetrics
 
     /// <summary>The completion times of the cluster's snapshots in the given phase. An unconfirmed one counts as
     /// failed, so that the alerts fire.</summary>
-    private IEnumerable<DateTime?> SnapshotsOf(V1KvCluster cluster, string phase) => _snapshots()
-        .Where(snapshot => snapshot.Namespace() == cluster.Namespace() && snapshot.Spec.Cluster == cluster.Name() &&
+    private IEnumerable<DateTime?> SnapshotsOf(V1KvCluster cluster, string phase) => _snapshots(cluster)
+        .Where(snapshot =>
             (SnapshotReport.IsUnconfirmed(snapshot) ? SnapshotReport.Failed : snapshot.Status?.Phase) == phase)
         .Select(snapshot => (DateTime?)Retention.TimeOf(snapshot));
 

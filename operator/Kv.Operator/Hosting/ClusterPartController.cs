@@ -1,4 +1,3 @@
-using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
@@ -8,18 +7,14 @@ namespace Kv.Operator.Hosting;
 /// <summary>The controller for an optional feature of a cluster, such as its archive. The feature owns its own fields
 /// in the cluster's status.</summary>
 /// <param name="hasPart">Whether a cluster uses the feature. Other clusters are skipped, to save API requests.</param>
-/// <param name="reconcile">Gets the namespace and the name, and returns the requeue delay.</param>
-public class ClusterPartController(
-    Func<V1KvCluster, bool> hasPart, Func<string, string, CancellationToken, Task<TimeSpan?>> reconcile)
-    : IEntityController<V1KvCluster>
+public abstract class ClusterPartController(Func<V1KvCluster, bool> hasPart) : IEntityController<V1KvCluster>
 {
     public async Task<ReconciliationResult<V1KvCluster>> ReconcileAsync(
         V1KvCluster entity, CancellationToken cancellationToken)
     {
         try
         {
-            TimeSpan? again =
-                hasPart(entity) ? await reconcile(entity.Namespace() ?? "", entity.Name(), cancellationToken) : null;
+            TimeSpan? again = hasPart(entity) ? await ReconcilePartAsync(entity, cancellationToken) : null;
             return ReconciliationResult<V1KvCluster>.Success(entity, again);
         }
         catch (KubernetesException conflict) when (conflict.IsConflict)
@@ -29,7 +24,10 @@ public class ClusterPartController(
         }
     }
 
-    public Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
+    public virtual Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
         V1KvCluster entity, CancellationToken cancellationToken) =>
         Task.FromResult(ReconciliationResult<V1KvCluster>.Success(entity));
+
+    /// <returns>The requeue delay; null for no requeue.</returns>
+    protected abstract Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token);
 }

@@ -8,10 +8,19 @@ internal sealed class HeapTrimmer(TimeProvider time) : BackgroundService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
+    /// <summary>A collection stops all work, and takes long with many clusters. It gets this part of the time.
+    /// </summary>
+    private const int PausePart = 200;
+
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(Interval, time);
         while (await timer.WaitForNextTickAsync(stoppingToken))
+        {
+            long start = time.GetTimestamp();
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+            TimeSpan rest = time.GetElapsedTime(start) * PausePart;
+            timer.Period = rest > Interval ? rest : Interval;
+        }
     }
 }

@@ -13,7 +13,7 @@ public sealed class KvSnapshotController(SnapshotReconciler reconciler)
         V1KvSnapshot entity, CancellationToken cancellationToken)
     {
         // Skip finished snapshots, so that refilling the cache does not cost one API request for each.
-        bool isAtRest = SnapshotReconciler.IsSettled(entity) && entity.HasFinalizer(SnapshotNames.Finalizer) ==
+        bool isAtRest = CacheShrinker.IsSettled(entity) && entity.HasFinalizer(SnapshotNames.Finalizer) ==
             await reconciler.NeedsFinalizerAsync(entity, cancellationToken);
         TimeSpan? again = isAtRest
             ? null

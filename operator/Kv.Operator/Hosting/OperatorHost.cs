@@ -127,6 +127,7 @@ internal static class OperatorHost
         {
             OperatorNamespace = services.Get<KubernetesClientConfiguration>().Namespace,
             KubernetesId = ClaimHome.Fingerprint(services.Get<KubernetesClientConfiguration>().Authorities?.ReadPem()),
+            Pace = new FleetPace(services.Get<CachedObjects>().CountClusters),
         })
         .AddSingleton<IClusterEvents, RecordedEvents>()
         .AddSingleton<ISnapshotEvents, RecordedEvents>()

@@ -47,7 +47,7 @@ public sealed record OperatorOptions
     /// <summary>The kubeconfig path; empty for the default kubeconfig or the in-cluster configuration.</summary>
     public string KubeConfig { get; init; } = "";
 
-    public int Workers { get; init; } = 8;
+    public int Workers { get; init; } = 32;
 
     public double QueriesPerSecond { get; init; } = 50;
 
@@ -85,7 +85,7 @@ public sealed record OperatorOptions
             (options, text) => options with { LeaseNamespace = text }),
         ("kubeconfig", "Path to a kubeconfig (default: $KUBECONFIG, ~/.kube/config or the pod's service account).",
             (options, text) => options with { KubeConfig = text }),
-        ("workers", "Number of clusters reconciled concurrently (default: 8).",
+        ("workers", "Number of clusters reconciled concurrently (default: 32).",
             (options, text) => options with { Workers = Number(text, 1, 256) }),
         ("qps", "Maximum sustained requests per second to the API server (default: 50).",
             (options, text) => options with { QueriesPerSecond = Number(text, 1, 10_000) }),

@@ -26,6 +26,8 @@ internal sealed class OperatorService(
     IHostApplicationLifetime lifetime,
     ILogger logger) : BackgroundService
 {
+    private const string ByCluster = "cluster";
+
     private readonly InformerOptions _followed = new() { Namespaces = options.Value.Namespaces };
 
     /// <summary>Adds the controllers before the HTTP server starts, so that readiness covers all their caches.
@@ -40,10 +42,14 @@ internal sealed class OperatorService(
             "kv_operator_build_info",
             () => new Measurement<double>(1, KeyValuePair.Create<string, object?>("release", Releases.Current)),
             description: "Always 1. The release label is the operator's release.");
+        Informer<V1KvSnapshot> snapshots = runtime.GetInformer<V1KvSnapshot>(_followed);
+        snapshots.Shrink = new CacheShrinker().Shrink;
+        runtime.GetInformer<V1KvCluster>(_followed).Shrink = CacheShrinker.DropLongAnnotations;
+        snapshots.AddIndex(ByCluster, snapshot => [$"{snapshot.Namespace()}/{snapshot.Spec.Cluster}"]);
         _ = new ClusterMetrics(
             services.GetRequiredService<RuntimeMetrics>().Meter,
             runtime.GetInformer<V1KvCluster>(_followed).List,
-            runtime.GetInformer<V1KvSnapshot>(_followed).List);
+            cluster => snapshots.ByIndex(ByCluster, $"{cluster.Namespace()}/{cluster.Name()}"));
         return base.StartAsync(cancellationToken);
     }
 
@@ -75,6 +81,7 @@ internal sealed class OperatorService(
             Informer = cached.Clusters,
         };
         runtime.AddController(controller, how, builder => builder
+            .StartWith(cached.NeedsRepair)
             .AddFinalizer(Names.Finalizer, new UninstallGuard(client, controller))
             .Watches<V1Pod>(cached.Parts, CachedObjects.ClusterOf)
             .Watches<V1PersistentVolumeClaim>(cached.Parts, CachedObjects.ClusterOf)
@@ -106,7 +113,7 @@ internal sealed class OperatorService(
         };
         runtime.AddController(snapshots, how, builder => builder
             .AddFinalizer(SnapshotNames.Finalizer, snapshots)
-            .Owns<V1Job>(_followed with { LabelSelector = SnapshotNames.JobLabel }));
+            .Owns<V1Job>(_followed with { LabelSelector = SnapshotNames.JobLabel, MetadataOnly = true }));
 
         var schedules = services.GetRequiredService<SnapshotScheduleController>();
         how = new ControllerOptions { Name = "snapshotschedule", Informer = _followed };
@@ -117,9 +124,14 @@ internal sealed class OperatorService(
         });
 
         how = new ControllerOptions { Name = "archive", Informer = _followed, Workers = options.Value.Workers };
-        var archives = new ClusterPartController(
-            cluster => cluster.Spec.Archive is not null || cluster.Status?.Archive is not null,
-            services.GetRequiredService<ArchiveReconciler>().ReconcileAsync);
-        runtime.AddController(archives, how, builder => builder.Filter = SnapshotScheduleController.Matters);
+        var archives = new ArchiveController(services.GetRequiredService<ArchiveReconciler>());
+        runtime.AddController(archives, how, builder =>
+        {
+            builder.Filter = SnapshotScheduleController.Matters;
+            builder.Watches<V1Pod>(
+                _followed with { LabelSelector = ArchiverPod.Label, MetadataOnly = true },
+                ArchiveController.ClusterOf,
+                change => change.Type == WatchEventType.Deleted || change.New.DeletionTimestamp() is not null);
+        });
     }
 }

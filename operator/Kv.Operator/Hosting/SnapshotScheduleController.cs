@@ -9,7 +9,7 @@ namespace Kv.Operator.Hosting;
 
 /// <summary>The controller for the snapshot schedules of clusters.</summary>
 public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : ClusterPartController(
-    cluster => cluster.Spec.Snapshots is not null || cluster.Status?.Snapshots is not null, reconciler.ReconcileAsync)
+    cluster => cluster.Spec.Snapshots is not null || cluster.Status?.Snapshots is not null)
 {
     /// <summary>Maps a snapshot to the cluster whose retention policy applies to it.</summary>
     public static IEnumerable<ObjectKey> ClusterOf(V1KvSnapshot snapshot) =>
@@ -25,4 +25,7 @@ public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : 
         change.Old.Status.LastRecovery?.Number != change.New.Status.LastRecovery?.Number ||
         change.Old.Status.Hibernation?.Step != change.New.Status.Hibernation?.Step ||
         SnapshotJob.ReadyMembers(change.Old).Count == 0 != (SnapshotJob.ReadyMembers(change.New).Count == 0);
+
+    protected override Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token) =>
+        reconciler.ReconcileAsync(cached.Namespace() ?? "", cached.Name(), token);
 }

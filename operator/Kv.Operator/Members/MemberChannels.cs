@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
@@ -21,15 +22,24 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     /// </summary>
     internal static readonly TimeSpan IdleMax = GrpcMemberClient.StoreLimit + TimeSpan.FromMinutes(1);
 
+    /// <summary>A TLS connection holds much memory. Few clusters are polled more often, and keep theirs.</summary>
+    private static readonly TimeSpan ConnectionIdleMax = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan BetweenSweeps = TimeSpan.FromSeconds(10);
+
+    /// <summary>All members of a cluster share the parsed certificates.</summary>
+    private static readonly ConditionalWeakTable<TlsCredentials, ParsedCredentials> Parsed = [];
+
     private readonly ConcurrentDictionary<MemberEndpoint, Entry> _entries = new();
     private readonly TimeProvider _clock = clock;
+    private long _sweptAt;
 
     /// <summary>The time limit for a connection and its TLS handshake.</summary>
     internal TimeSpan ConnectLimit { get; init; } = TimeSpan.FromSeconds(2);
 
     public CallInvoker For(MemberEndpoint member) => EntryOf(member).Channel.CreateCallInvoker();
 
-    /// <summary>Reads the cluster version from a member's HTTP endpoint; the gRPC API does not expose it.</summary>
+    /// <summary>Reads the cluster version from a member's HTTP endpoint; etcd's gRPC API does not expose it.</summary>
     /// <returns>Empty if the member does not report it in time.</returns>
     public async Task<string> ClusterVersionAsync(
         MemberEndpoint member, TimeSpan limit, CancellationToken cancellationToken)
@@ -78,6 +88,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
     /// <summary>An idle connection would count as a client that has yet to follow a change of TLS.</summary>
     public void CloseOtherScheme(MemberEndpoint member)
     {
+        if (_entries.ContainsKey(member))
+            return;
         foreach ((MemberEndpoint other, _) in _entries)
         {
             if (other.Host == member.Host && other.Address.Scheme != member.Address.Scheme)
@@ -101,6 +113,9 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
 
     private void CloseIdle()
     {
+        if (_clock.GetElapsedTime(Volatile.Read(ref _sweptAt)) < BetweenSweeps)
+            return;
+        Volatile.Write(ref _sweptAt, _clock.GetTimestamp());
         foreach ((MemberEndpoint member, Entry entry) in _entries)
         {
             if (entry.UsedAt != 0 && _clock.GetElapsedTime(entry.UsedAt) > IdleMax)
@@ -122,6 +137,7 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
             AllowAutoRedirect = false,
             ConnectCallback = (_, cancellationToken) => ConnectAsync(member, cancellationToken),
             ConnectTimeout = connectLimit,
+            PooledConnectionIdleTimeout = ConnectionIdleMax,
             UseCookies = false,
             UseProxy = false,
         };
@@ -172,13 +188,14 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
 
     private static SslClientAuthenticationOptions Tls(TlsCredentials trust, string host, bool mayDownload)
     {
-        var anchors = TrustAnchors.FromPem(trust.Authorities);
+        (TrustAnchors anchors, SslStreamCertificateContext? identity) = Parsed.GetOrAdd(trust, static each => new(
+            TrustAnchors.FromPem(each.Authorities), each.Certificate.Length == 0 ? null : IdentityOf(each)));
         X509ChainPolicy policy = anchors.NewPolicy();
         policy.DisableCertificateDownloads = !mayDownload;
         return new SslClientAuthenticationOptions
         {
             CertificateChainPolicy = policy,
-            ClientCertificateContext = trust.Certificate.Length == 0 ? null : IdentityOf(trust),
+            ClientCertificateContext = identity,
 
             // Throwing, unlike returning false, brings the reason into the error message.
             RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
@@ -207,6 +224,8 @@ public sealed class MemberChannels(TimeProvider clock) : IDisposable
         return SslStreamCertificateContext.Create(
             X509Certificate2.CreateFromPem(trust.Certificate, trust.Key), issuers, offline: true);
     }
+
+    private sealed record ParsedCredentials(TrustAnchors Anchors, SslStreamCertificateContext? Identity);
 
     /// <summary>The channel and the HttpClient share one handler, which the HttpClient disposes.</summary>
     private sealed class Entry(ClientChannel channel, HttpClient http) : IDisposable

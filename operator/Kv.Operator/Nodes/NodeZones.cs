@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Nodes;
 
@@ -18,6 +19,8 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
 
     private readonly ConcurrentDictionary<string, Known> _known = new();
 
+    public FleetPace Pace { get; init; } = FleetPace.Usual;
+
     internal SchedulableNodes Schedulable { get; } = new(client, clock);
 
     /// <summary>Empty if the zone is unknown or the pod is not scheduled yet.</summary>
@@ -27,7 +30,7 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
             return reported;
         if (string.IsNullOrEmpty(pod.Spec.NodeName))
             return "";
-        if (_known.TryGetValue(pod.Spec.NodeName, out Known? known) && clock.GetElapsedTime(known.At) < known.For)
+        if (_known.TryGetValue(pod.Spec.NodeName, out Known? known) && IsRecent(known, pod))
             return known.Zone;
 
         known = await AskAsync(pod.Spec.NodeName, known, cancellationToken);
@@ -37,19 +40,28 @@ public sealed class NodeZones(IKubernetesClient client, TimeProvider clock)
         return known.Zone;
     }
 
+    // A pod that is newer than the entry may be on a Node that was created again.
+    private bool IsRecent(Known known, V1Pod pod)
+    {
+        DateTimeOffset due = pod.CreationTimestamp() > known.At.UtcDateTime
+            ? known.At + known.For
+            : Pace.NextRead(pod.Spec.NodeName, known.At, known.For);
+        return clock.GetUtcNow() < due;
+    }
+
     // A Node that is gone or cannot be read has not moved.
     private async Task<Known> AskAsync(string node, Known? before, CancellationToken cancellationToken)
     {
         try
         {
             V1Node? found = await client.GetAsync<V1Node>(node, cancellationToken: cancellationToken);
-            return new((found is null ? before?.Zone : found.GetLabel(ZoneLabel)) ?? "", clock.GetTimestamp(), KeptFor);
+            return new((found is null ? before?.Zone : found.GetLabel(ZoneLabel)) ?? "", clock.GetUtcNow(), KeptFor);
         }
         catch (KubernetesException failure) when (failure.IsForbidden || before is not null)
         {
-            return new(before?.Zone ?? "", clock.GetTimestamp(), failure.IsForbidden ? RefusalKeptFor : KeptFor);
+            return new(before?.Zone ?? "", clock.GetUtcNow(), failure.IsForbidden ? RefusalKeptFor : KeptFor);
         }
     }
 
-    private sealed record Known(string Zone, long At, TimeSpan For);
+    private sealed record Known(string Zone, DateTimeOffset At, TimeSpan For);
 }

@@ -37,4 +37,6 @@ public sealed record OperatorDefaults
 
     /// <summary>The namespace of the operator's pods, which the members' NetworkPolicies must admit.</summary>
     public string OperatorNamespace { get; init; } = "kv-operator";
+
+    public FleetPace Pace { get; init; } = FleetPace.Usual;
 }

@@ -30,7 +30,8 @@ public sealed class ClusterAccess
 
         var wanted = LoginSecret.OfOperator(layout);
         bool isAwaited = layout.IsAuthManaged && Login is null;
-        if (wanted == _secret && now - _readAt < ReadAgainAfter && !isAwaited)
+        DateTimeOffset due = layout.Defaults.Pace.NextRead(layout.Uid, _readAt, ReadAgainAfter);
+        if (wanted == _secret && now < due && !isAwaited)
             return;
 
         V1Secret? secret = wanted is null

@@ -35,12 +35,12 @@ public sealed class ClusterReconciler(
     private readonly AuthorityKeeper _authority = new(client, cached);
     private readonly ClaimKeeper _claims = new(client);
     private readonly SpecCheck _spec = new(client, defaults);
-    private readonly NodeZones _zones = new(client, clock);
+    private readonly NodeZones _zones = new(client, clock) { Pace = defaults.Pace };
 
     /// <summary>The planner's timeouts. Tests shorten them.</summary>
     public PlanTimeouts Times { get; init; } = new();
 
-    /// <summary>How often the members of a fully reconciled cluster are polled.</summary>
+    /// <summary>How often the members of a fully reconciled cluster are polled, unless there are many.</summary>
     public TimeSpan Heartbeat { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Replaces the finalizer where the operator's permissions allow it. If null, the finalizer is used.
@@ -68,6 +68,7 @@ public sealed class ClusterReconciler(
         ClusterAction action = await PassAsync(cached, cluster, cancellationToken);
         if (!action.IsPassive && cached is not LiveObjects)
         {
+            RoutineWork.IsCurrent = false;
             V1KvCluster? live = await _live.FindAsync(@namespace, name, cancellationToken);
             if (live is null || live.Uid() != cluster.Uid())
                 return null; // The watch has yet to report the deletion.
@@ -76,7 +77,8 @@ public sealed class ClusterReconciler(
 
         return action switch
         {
-            ClusterAction.Nothing or ClusterAction.Blocked => Heartbeat,
+            ClusterAction.Nothing => defaults.Pace.BetweenPolls(Heartbeat),
+            ClusterAction.Blocked => Heartbeat,
             ClusterAction.Wait wait => PauseBeforeNext($"{@namespace}/{name}", wait),
             ClusterAction.RemoveFinalizer => null,
             _ => TimeSpan.FromMilliseconds(50), // observe the result and plan again
@@ -85,6 +87,9 @@ public sealed class ClusterReconciler(
 
     /// <summary>A member that served this reconciler when it last looked; null if there was none.</summary>
     public MemberEndpoint? VoterOf(V1KvCluster cluster) => FindState(cluster)?.Voter;
+
+    /// <summary>Whether this process has asked the cluster's members yet.</summary>
+    public bool HasLookedAt(V1KvCluster cluster) => FindState(cluster)?.HasLooked == true;
 
     /// <summary>What the latest pass has seen; null if it failed before that.</summary>
     public PlanContext? ViewOf(V1KvCluster cluster) => FindState(cluster)?.View;
@@ -144,7 +149,7 @@ public sealed class ClusterReconciler(
         var observer = new ClusterObserver(objects, client, calls, _zones, clock);
         Observation observation = await observer.ObserveAsync(
             layout, desired, state, certificates ?? ClusterCertificates.None, cancellationToken);
-        state.Voter = observation.PreferredEndpoint(isOwn: true);
+        (state.Voter, state.HasLooked) = (observation.PreferredEndpoint(isOwn: true), true);
         state.History.Add(observation.Observed.Now, observation.Observed.Answers);
         if (calls is IMemberCalls anyCalls)
         {

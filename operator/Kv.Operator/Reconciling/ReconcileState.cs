@@ -53,6 +53,8 @@ public sealed class ReconcileState
 
     public AdoptionProgress Adoption { get; } = new();
 
+    public bool HasLooked { get; set; }
+
     /// <summary>One of the operator's members that reached a quorum in the last observation.</summary>
     public MemberEndpoint? Voter { get; set; }
 

@@ -12,20 +12,17 @@ namespace Kv.Operator.Snapshots;
 /// <param name="Misplaced">Pending snapshots with an outdated destination. They are deleted because they would block
 /// later runs.</param>
 /// <param name="Expired">Snapshots to delete, unless a restore is using them.</param>
-/// <param name="Recheck">When the next step may be due.</param>
+/// <param name="Due">When the next run is due, or the last one becomes too old; null if neither will happen.</param>
 internal sealed partial record SchedulePlan(
     KvScheduleStatus Status,
     V1Condition Condition,
     IReadOnlyList<V1KvSnapshot> Misplaced,
     IReadOnlyList<V1KvSnapshot> Expired,
-    TimeSpan Recheck)
+    DateTimeOffset? Due)
 {
     public const string ConditionType = "BackupReady";
 
-    /// <summary>Secrets are not watched, so this is how long a change to one can go unnoticed.</summary>
-    private static readonly TimeSpan RecheckMax = TimeSpan.FromMinutes(1);
-
-    private static readonly TimeSpan RecheckMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan BetweenRunsMin = TimeSpan.FromMinutes(1);
 
     /// <param name="cluster">A cluster with a snapshot schedule.</param>
     public static SchedulePlan Make(
@@ -36,7 +33,7 @@ internal sealed partial record SchedulePlan(
         var condition = new BackupCondition(cluster, target, keys, now);
         (CronSchedule? cron, string? mistake) = ChooseSchedule(spec, status);
         if (cron is null)
-            return new SchedulePlan(status, condition.Refuse(mistake!), [], [], RecheckMax);
+            return new SchedulePlan(status, condition.Refuse(mistake!), [], [], Due: null);
 
         V1KvSnapshot[] snapshots = found.Scheduled;
         status.Since ??= now.UtcDateTime;
@@ -56,9 +53,6 @@ internal sealed partial record SchedulePlan(
         status.OldKeys = found.FindOldKeys(spec, keys, isActive ? RunsAfter(cron, now) : []);
         DateTime? newest = BackupCondition.NewestOf(snapshots, status.RestoredAt);
         DateTimeOffset? staleAt = StaleAt(cron, newest ?? new[] { status.Since, status.RestoredAt }.Max()!.Value);
-        TimeSpan recheck = new[] { next, staleAt }.Where(each => each > now).Min() is { } soonest
-            ? soonest - now
-            : RecheckMax;
         IEnumerable<V1KvSnapshot> expired = Retention.Expired(snapshots, spec.Retention, now)
             .Concat(Retention.Expired(found.Upgrades, spec.Retention, now));
         V1Condition verdict = condition.Judge(snapshots, status, staleAt);
@@ -70,7 +64,7 @@ internal sealed partial record SchedulePlan(
                     each.DeletionTimestamp() is null && SnapshotReport.HasOutdatedDestination(each, spec.Destination)),
             ],
             [.. expired],
-            TimeSpan.FromTicks(Math.Clamp(recheck.Ticks, RecheckMin.Ticks, RecheckMax.Ticks)));
+            new[] { next, staleAt }.Where(each => each > now).Min());
     }
 
     public static bool IsHibernated(V1KvCluster cluster) =>
@@ -127,7 +121,7 @@ internal sealed partial record SchedulePlan(
             return null;
 
         // With the same settings, even a run that has succeeded is never followed by another at once.
-        DateTime due = failed is null ? (status.LastRun ?? DateTime.UnixEpoch) + RecheckMax
+        DateTime due = failed is null ? (status.LastRun ?? DateTime.UnixEpoch) + BetweenRunsMin
             : target.RetryTimeOf(failed, retries);
         if (!hasChanged && Utc(due) > now)
             return Utc(due);

@@ -12,6 +12,11 @@ namespace Kv.Operator.Snapshots;
 public sealed class ScheduleReconciler(
     IKubernetesClient client, ISnapshotEvents events, OperatorDefaults defaults, TimeProvider clock)
 {
+    /// <summary>Secrets are not watched, so this is how long a change to one can go unnoticed.</summary>
+    private static readonly TimeSpan RereadAfter = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
+
     private readonly ForeignBackups _foreign = new(client, clock);
     private readonly DestinationAccess _access = new(client, clock);
     private readonly SnapshotImport _import = new(client, clock);
@@ -31,7 +36,7 @@ public sealed class ScheduleReconciler(
 
         // A status that a backup tool has restored describes the original, until the cluster's controller discards it.
         if (cluster.Status?.ObservedUid is { } writtenFor && writtenFor != cluster.Uid())
-            return TimeSpan.FromSeconds(1);
+            return Soon;
         if (cluster.Spec.Snapshots is null)
         {
             await WriteAsync(cluster, status: null, [], cancellationToken);
@@ -74,7 +79,18 @@ public sealed class ScheduleReconciler(
 
         bool mustCheckAgain = isToBeMade && check.Condition?.Status == "Unknown";
         return steps.Select(step => step.Recheck)
-            .Append(check.Recheck ?? (mustCheckAgain ? TimeSpan.FromSeconds(1) : plan.Recheck)).Min();
+            .Append(check.Recheck ?? (mustCheckAgain ? Soon : PauseAfter(plan, cluster))).Min();
+    }
+
+    private TimeSpan PauseAfter(SchedulePlan plan, V1KvCluster cluster)
+    {
+        DateTimeOffset now = clock.GetUtcNow();
+        DateTimeOffset next = plan.Condition.Status == "True"
+            ? defaults.Pace.NextRead(cluster.Uid(), now, RereadAfter)
+            : now + RereadAfter;
+        if (plan.Due is { } due && due < next)
+            next = due;
+        return next - now > Soon ? next - now : Soon;
     }
 
     private async Task DeleteUnwantedAsync(

@@ -55,26 +55,30 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
         // A new generation or rotation annotation may require new certificates, so it invalidates the cache.
         string asked =
             $"{layout.Cluster.Generation()} {layout.Cluster.GetAnnotation(Names.RotateAuthority)} {layout.TlsState}";
-        bool isResting = layout.Cluster.Status?.Phase == "Running";
-        if (_checked.TryGetValue(layout.Uid, out Checked? known) && known.Asked == asked &&
-            clock.GetElapsedTime(known.At) < (isResting && known.IsSteady ? RecheckAtRestAfter : Recheck))
-        {
+        if (_checked.TryGetValue(layout.Uid, out Checked? known) && known.Asked == asked && IsRecent(known, layout))
             return known.Certificates;
-        }
 
         (ClusterCertificates kept, bool isSteady, string bundle) =
             await KeepAsync(layout, tls, mayChange, cancellationToken);
         foreach ((string uid, Checked old) in _checked)
         {
             // An entry must outlast its next check, which needs the bundle if all Secrets were deleted.
-            if (clock.GetElapsedTime(old.At) > 2 * RecheckAtRestAfter)
+            if (clock.GetUtcNow() - old.At > 2 * (RecheckAtRestAfter + layout.Defaults.Pace.RereadRound))
                 _checked.TryRemove(uid, out _);
         }
 
         // The Service of a new cluster is created right after its first certificates.
         if (mayChange && layout.Cluster.Status?.Phase is not null)
-            _checked[layout.Uid] = new Checked(asked, clock.GetTimestamp(), kept, isSteady, bundle);
+            _checked[layout.Uid] = new Checked(asked, clock.GetUtcNow(), kept, isSteady, bundle);
         return kept;
+    }
+
+    private bool IsRecent(Checked known, ClusterLayout layout)
+    {
+        DateTimeOffset due = known.IsSteady && layout.Cluster.Status?.Phase == "Running"
+            ? layout.Defaults.Pace.NextRead(layout.Uid, known.At, RecheckAtRestAfter)
+            : known.At + Recheck;
+        return clock.GetUtcNow() < due;
     }
 
     /// <returns>The certificates, whether the CA and the addresses are expected to stay unchanged, and the bundle
@@ -466,7 +470,7 @@ public sealed class CertificateManager(IKubernetesClient client, TimeProvider cl
     };
 
     private sealed record Checked(
-        string Asked, long At, ClusterCertificates Certificates, bool IsSteady, string Bundle);
+        string Asked, DateTimeOffset At, ClusterCertificates Certificates, bool IsSteady, string Bundle);
 
     private static string Serial() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(4));
 }

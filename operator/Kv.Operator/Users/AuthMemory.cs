@@ -13,6 +13,9 @@ internal sealed class AuthMemory
     /// <summary>The auth state at which the cached results are valid.</summary>
     public (string? Cluster, ulong Revision, bool IsEnabled) State { get; set; }
 
+    /// <summary>When the last pass ended; null if it has left work.</summary>
+    public DateTimeOffset? CompletedAt { get; set; }
+
     public OwnUsers? Own { get; set; }
 
     /// <summary>The etcd user names that KvUsers asked for at the last complete removal of orphaned users; null if a

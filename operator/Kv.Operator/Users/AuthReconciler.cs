@@ -25,6 +25,7 @@ public sealed class AuthReconciler(
     TimeProvider clock)
 {
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WhileStarting = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WhileWaiting = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WhileWorking = TimeSpan.FromMilliseconds(100);
 
@@ -59,6 +60,13 @@ public sealed class AuthReconciler(
             return WhileWorking;
         }
 
+        // After the operator's start, the cluster's own controller must find a member first.
+        if (RoutineWork.IsCurrent && cluster.IsSettled() && !clusters.HasLookedAt(cluster))
+            return defaults.Pace.BetweenPolls(WhileStarting);
+        if (RoutineWork.IsCurrent && await IsUnchangedAsync(layout, cancellationToken))
+            return defaults.Pace.BetweenPolls(Heartbeat);
+
+        _memories.GetValueOrDefault(layout.Uid)?.CompletedAt = null;
         TimeSpan pause = WhileWaiting;
         try
         {
@@ -78,6 +86,30 @@ public sealed class AuthReconciler(
         return pause;
     }
 
+    /// <summary>Whether the last pass has finished all work, its Secrets need not be read again yet, and no client has
+    /// changed users or roles since. A change of the spec or of a KvUser causes a pass that is not routine.</summary>
+    private async Task<bool> IsUnchangedAsync(ClusterLayout layout, CancellationToken cancellationToken)
+    {
+        if (_memories.GetValueOrDefault(layout.Uid) is not { CompletedAt: { } completedAt } memory)
+            return false;
+        bool isRereadDue = clock.GetUtcNow() >= defaults.Pace.NextRead(layout.Uid, completedAt, Heartbeat);
+        if (isRereadDue || !layout.Cluster.IsSettled() || clusters.VoterOf(layout.Cluster) is not { } member)
+            return false;
+        try
+        {
+            AuthStatusResponse now = await new AuthStoreClient(calls, member, cancellationToken).StatusAsync();
+            return memory.State == StateOf(layout, now);
+        }
+        catch (MemberCallException)
+        {
+            return false; // A full pass reports it.
+        }
+    }
+
+    private static (string? Cluster, ulong Revision, bool IsEnabled) StateOf(
+        ClusterLayout layout, AuthStatusResponse auth) =>
+        ($"{layout.Cluster.Status.ClusterId} {layout.TlsState.Client}", auth.AuthRevision, auth.Enabled);
+
     private async Task<TimeSpan> ApplyAsync(
         ClusterLayout layout, IReadOnlyList<V1KvUser> users, KvAuthStatus status, CancellationToken cancellationToken)
     {
@@ -93,8 +125,7 @@ public sealed class AuthReconciler(
         UserIssuer issuer = await IssuerOfAsync(layout, member, users, cancellationToken);
         var store = new AuthStoreClient(calls, member, cancellationToken);
         AuthStatusResponse before = await store.StatusAsync();
-        (string? Cluster, ulong Revision, bool IsEnabled) state =
-            ($"{layout.Cluster.Status.ClusterId} {layout.TlsState.Client}", before.AuthRevision, before.Enabled);
+        (string? Cluster, ulong Revision, bool IsEnabled) state = StateOf(layout, before);
         AuthMemory memory = _memories.AddOrUpdate(
             layout.Uid, _ => new AuthMemory(), (_, known) => known.State == state ? known : new AuthMemory());
         memory.State = default; // so that a pass that fails is followed by a full one
@@ -116,7 +147,11 @@ public sealed class AuthReconciler(
         (status.Users, status.Enabled) = (users.Count, before.Enabled);
         status.Authority = users.Count > 0 ? issuer.Authority?.Fingerprint() : null;
         if (layout.Spec.Auth?.Enabled is not { } isOn || isOn == before.Enabled)
-            return Heartbeat;
+        {
+            memory.CompletedAt = clock.GetUtcNow();
+            return defaults.Pace.BetweenPolls(Heartbeat);
+        }
+
         await store.SwitchAsync(isOn);
         (status.Enabled, memory.State) = (isOn, (state.Cluster, before.AuthRevision + store.Changes, isOn));
         events.Publish(

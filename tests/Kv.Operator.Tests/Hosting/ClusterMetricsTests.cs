@@ -14,7 +14,7 @@ public sealed class ClusterMetricsTests
     {
         using var metrics = new RuntimeMetrics();
         List<V1KvCluster> clusters = [Demo()];
-        _ = new ClusterMetrics(metrics.Meter, () => clusters, () => []);
+        _ = new ClusterMetrics(metrics.Meter, () => clusters, _ => []);
 
         string text = metrics.Exporter.Write();
 
@@ -51,7 +51,7 @@ public sealed class ClusterMetricsTests
                 new() { Type = "Following", Status = "True", Reason = "SourceIdle" },
             ],
         };
-        _ = new ClusterMetrics(metrics.Meter, () => [cluster], () => []);
+        _ = new ClusterMetrics(metrics.Meter, () => [cluster], _ => []);
 
         string text = metrics.Exporter.Write();
 
@@ -69,7 +69,7 @@ public sealed class ClusterMetricsTests
         static DateTime At(int seconds) => DateTime.UnixEpoch.AddSeconds(seconds);
         cluster.Status.Archive = new() { From = At(1), Until = At(2), GapEndedAt = At(3), VerifiedAt = At(4) };
         cluster.Status.Conditions!.Add(new() { Type = "ArchiveVerified", Status = "False", Reason = "JobFailed" });
-        _ = new ClusterMetrics(metrics.Meter, () => [cluster], () => []);
+        _ = new ClusterMetrics(metrics.Meter, () => [cluster], _ => []);
 
         string[] lines = metrics.Exporter.Write().Split('\n');
 
@@ -90,7 +90,7 @@ public sealed class ClusterMetricsTests
     {
         using var metrics = new RuntimeMetrics();
         List<V1KvCluster> clusters = [Demo()];
-        _ = new ClusterMetrics(metrics.Meter, () => clusters, () => []);
+        _ = new ClusterMetrics(metrics.Meter, () => clusters, _ => []);
         metrics.Exporter.Write();
 
         clusters[0].Status.Conditions!.Single(each => each.Type == "Degraded").Status = "False";
@@ -109,7 +109,7 @@ public sealed class ClusterMetricsTests
     {
         using var metrics = new RuntimeMetrics();
         V1KvCluster demo = Demo();
-        _ = new ClusterMetrics(metrics.Meter, () => [demo], () => []);
+        _ = new ClusterMetrics(metrics.Meter, () => [demo], _ => []);
         string well = metrics.Exporter.Write();
 
         V1Condition available = demo.Status.Conditions!.Single(each => each.Type == "Available");
@@ -135,7 +135,8 @@ public sealed class ClusterMetricsTests
             Snapshot("other", "Failed", At(3)), Snapshot("demo", "Running", null),
         ];
         (snapshots[2].Status.Phase, snapshots[2].Status.Verified) = ("Done", false); // unconfirmed
-        _ = new ClusterMetrics(metrics.Meter, () => [demo], () => snapshots);
+        _ = new ClusterMetrics(metrics.Meter, () => [demo], cluster => snapshots.Where(each =>
+            each.Spec.Cluster == cluster.Name() && each.Namespace() == cluster.Namespace()));
 
         string bad = metrics.Exporter.Write();
         snapshots.Add(Snapshot("demo", "Done", At(4)));

@@ -146,6 +146,26 @@ public sealed class RetryTests : IAsyncLifetime
         await waiting[1];
     }
 
+    [Fact]
+    public async Task An_urgent_request_waits_for_only_one_routine_request()
+    {
+        using var client = Client(
+            new KubernetesClientConfiguration { Host = _server.Url, QueriesPerSecond = 1, Burst = 1 });
+        _server.On($"GET {Pods}/a", Answers.Json(Answers.Pod("a", "1")));
+        await client.GetAsync<V1Pod>("a", "n");
+        using var stop = new CancellationTokenSource();
+
+        RoutineWork.IsCurrent = true;
+        Task routine = Task.WhenAll(Enumerable.Range(0, 20).Select(_ => client.GetAsync<V1Pod>("a", "n", stop.Token)));
+        RoutineWork.IsCurrent = false;
+        Task urgent = client.GetAsync<V1Pod>("a", "n");
+        _time.Advance(TimeSpan.FromSeconds(2.1));
+
+        await urgent.WaitAsync(TimeSpan.FromMinutes(2));
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => routine);
+    }
+
     private KubernetesApiClient Client(KubernetesClientConfiguration? config = null) =>
         new(config ?? new KubernetesClientConfiguration { Host = _server.Url }, _metrics, _time);
 }

@@ -31,6 +31,51 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
+    public async Task Urgent_keys_go_first_and_a_change_makes_a_routine_key_urgent()
+    {
+        _queue.AddRoutine("resting");
+        _queue.AddRoutine("changed");
+        _queue.AddAfter("polled", TimeSpan.FromSeconds(10));
+        _queue.AddAfter("waiting", TimeSpan.FromSeconds(1));
+        _time.Advance(TimeSpan.FromSeconds(11));
+        _queue.Add("changed");
+        _queue.AddRoutine("changed");
+
+        string[] taken = [await TakeAsync(), await TakeAsync(), await TakeAsync(), await TakeAsync()];
+
+        Assert.Equal(["waiting", "changed", "resting", "polled"], taken);
+        Assert.Equal([false, false, true, true], taken.Select(_queue.IsRoutine));
+    }
+
+    [Fact]
+    public async Task Slow_routine_keys_leave_workers_for_urgent_ones()
+    {
+        using var queue = new WorkQueue<string>("few", new WorkQueueOptions { RoutineMax = 1 }, _metrics, _time);
+        queue.AddRoutine("slow");
+        queue.AddRoutine("next");
+        Assert.Equal("slow", await queue.TakeAsync(default));
+
+        Task<string> second = queue.TakeAsync(default);
+        queue.Add("broken");
+        Assert.Equal("broken", await second);
+
+        Task<string> third = queue.TakeAsync(default);
+        queue.Done("slow");
+        Assert.Equal("next", await third.WaitAsync(TimeSpan.FromMinutes(2)));
+    }
+
+    [Fact]
+    public async Task Urgent_keys_cannot_starve_routine_ones()
+    {
+        _queue.AddRoutine("first");
+        _queue.AddRoutine("second");
+        _time.Advance(TimeSpan.FromMinutes(2));
+        _queue.Add("broken");
+
+        Assert.Equal(["first", "broken", "second"], [await TakeAsync(), await TakeAsync(), await TakeAsync()]);
+    }
+
+    [Fact]
     public async Task A_key_added_during_processing_is_requeued_after_Done()
     {
         _queue.Add("a");

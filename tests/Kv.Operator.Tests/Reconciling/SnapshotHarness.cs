@@ -220,8 +220,8 @@ internal sealed class SnapshotHarness : IDisposable
             new ScheduleReconciler(Api, events, new OperatorDefaults(), Clock));
     }
 
-    public ArchiveReconciler CreateArchiveReconciler(IArchiverClient archivers) =>
-        new(Api, archivers, new Listener(Events), new OperatorDefaults(), Clock);
+    public ArchiveReconciler CreateArchiveReconciler(IArchiverClient archivers, FleetPace? pace = null) =>
+        new(Api, archivers, new Listener(Events), new OperatorDefaults { Pace = pace ?? FleetPace.Usual }, Clock);
 
     public void RunJobs()
     {

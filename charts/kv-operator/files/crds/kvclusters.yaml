@@ -2953,7 +2953,7 @@ spec:
                     type: string
                     format: date-time
                   until:
-                    description: The last moment that can be restored. It is updated about twice a minute.
+                    description: The last moment that can be restored. It is updated about twice a minute, or less often in a large fleet.
                     type: string
                     format: date-time
                   untilRevision:

@@ -1,0 +1,28 @@
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Reconciliation;
+using Kv.Operator.Api;
+using Kv.Operator.Archives;
+
+namespace Kv.Operator.Hosting;
+
+/// <summary>The controller for the archives of clusters.</summary>
+public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPartController(
+    cluster => cluster.Spec.Archive is not null || cluster.Status?.Archive is not null)
+{
+    /// <summary>Maps an archiver's pod to its cluster.</summary>
+    public static IEnumerable<ObjectKey> ClusterOf(V1Pod pod) =>
+        pod.GetLabel(ArchiverPod.Label) is { } cluster ? [new ObjectKey(pod.Namespace(), cluster)] : [];
+
+    public override Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
+        V1KvCluster entity, CancellationToken cancellationToken)
+    {
+        reconciler.Forget(entity);
+        return base.DeletedAsync(entity, cancellationToken);
+    }
+
+    protected override Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token) =>
+        RoutineWork.IsCurrent
+            ? reconciler.PollAsync(cached, token)
+            : reconciler.ReconcileAsync(cached.Namespace() ?? "", cached.Name(), token);
+}

@@ -1,0 +1,84 @@
+using System.Text;
+using k8s.Models;
+using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
+using Kv.Operator.Api;
+using Kv.Operator.Snapshots;
+using Kv.Operator.Tests.Programs;
+using Kv.Operator.Tests.Reconciling;
+
+namespace Kv.Operator.Tests.Fleet;
+
+/// <summary>Creates the nodes, and a cluster with the production values and one KvUser.</summary>
+internal sealed class FleetObjects(IKubernetesClient client)
+{
+    /// <summary>The production values keep a daily snapshot for 30 days.</summary>
+    private const int SnapshotsKept = 30;
+
+    private static readonly string Identity = $"AGE-SECRET-KEY-{BackupWorld.Keys[0].Private}";
+
+    private readonly string _values = File.ReadAllText(Path.Combine(ChartFiles.Cluster, "values-production.yaml"));
+
+    public Task CreateNodeAsync(int number) => client.CreateAsync(new V1Node
+    {
+        Metadata = new()
+        {
+            Name = FleetNames.NodeName(number),
+            Labels = new Dictionary<string, string> { ["topology.kubernetes.io/zone"] = $"zone-{number % 3}" },
+        },
+    });
+
+    public async Task CreateClusterAsync(FleetNames names)
+    {
+        (string name, string space) = (names.Cluster, names.Namespace);
+        await client.CreateAsync(new V1Namespace { Metadata = new() { Name = space } });
+        await CreateSecretAsync("s3-access", space, ("accessKeyId", "id"), ("secretAccessKey", "key"));
+
+        KvClusterSpec spec = KubernetesYaml.Deserialize<V1KvCluster>(_values).Spec;
+        spec.Snapshots!.Destination.S3!.Bucket = "backups";
+        spec.Snapshots.Destination.Encryption!.Recipients = BackupKeys.RecipientsOf(Identity);
+        spec.Snapshots.Schedule = "30 3 1 1 *"; // A run must not fall into the measurement by chance.
+
+        // The test's API server enforces no admission policy. With one, this costs a request in ten minutes.
+        spec.DeletionProtection = false;
+        await CreateSecretAsync($"{name}-backup-identity", space, ("identity", Identity));
+        await client.CreateAsync(
+            new V1KvCluster { Metadata = new() { Name = name, NamespaceProperty = space }, Spec = spec });
+        await client.CreateAsync(new V1KvUser
+        {
+            Metadata = new() { Name = $"{name}-app", NamespaceProperty = space },
+            Spec = new() { Cluster = name, Permissions = [new() { Prefix = "/app/", Access = KeyAccess.ReadWrite }] },
+        });
+    }
+
+    /// <summary>Adds the snapshots of a month, as copies of a cluster's first one.</summary>
+    public async Task AgeAsync(V1KvSnapshot first)
+    {
+        for (int day = 1; day < SnapshotsKept; day++)
+        {
+            V1KvSnapshot copy = KubernetesJson.Clone(first);
+            DateTime time = first.Status.StartedAt!.Value.AddDays(-day);
+            string name = $"{first.Spec.Cluster}-{time:yyyyMMdd-HHmm}-{first.Name()[^4..]}";
+            (copy.Metadata.Name, copy.Metadata.ResourceVersion, copy.Metadata.Uid) = (name, null, null);
+            copy.Metadata.ManagedFields = null;
+            V1KvSnapshot created = await client.CreateAsync(copy);
+
+            V1KvSnapshot done = KubernetesJson.Clone(created);
+            done.Status = copy.Status;
+            done.Status.Location = first.Status.Location!.Replace(first.Name(), name, StringComparison.Ordinal);
+            (done.Status.StartedAt, done.Status.CompletedAt, done.Status.Owner) = (time, time, null);
+            V1KvSnapshot stored = await client.PatchStatusAsync(created, done);
+
+            V1KvSnapshot recorded = KubernetesJson.Clone(stored);
+            recorded.SetAnnotation(SnapshotNames.Record, SnapshotRecord.UpdateOf(stored));
+            await client.PatchAsync(stored, recorded);
+        }
+    }
+
+    private Task<V1Secret> CreateSecretAsync(string name, string space, params (string Key, string Value)[] data) =>
+        client.CreateAsync(new V1Secret
+        {
+            Metadata = new() { Name = name, NamespaceProperty = space },
+            Data = data.ToDictionary(each => each.Key, each => Encoding.UTF8.GetBytes(each.Value)),
+        });
+}
