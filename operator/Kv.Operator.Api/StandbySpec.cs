@@ -76,7 +76,7 @@ public sealed class KvStandbyStatus : ApiModel
     [Description("The timeline that the standby follows.")]
     public int? Timeline { get; set; }
 
-    [Description("A revision that the standby has replayed. Like asOf, it advances about every 30 seconds.")]
+    [Description("A revision that the standby has replayed. Like asOf, it advances every 30 to 60 seconds.")]
     public long? Revision { get; set; }
 
     [Description("The standby has all writes up to this time. An idle source moves it every six archive intervals.")]

@@ -18,14 +18,14 @@ public sealed class ControllerBuilder<TEntity>
     /// <summary>Selects which changes to the controller's own objects trigger a reconcile.</summary>
     public Func<EntityChange<TEntity>, bool> Filter { get; set; } = ChangeFilters.ByIntent;
 
-    internal Func<TEntity, bool> IsUrgentAtStart { get; private set; } = _ => false;
+    internal Func<TEntity, bool> NeedsAttention { get; private set; } = _ => false;
 
     internal IReadOnlyList<(string Name, IEntityFinalizer<TEntity> Finalizer)> Finalizers => _finalizers;
 
-    /// <summary>Selects the objects that must not wait behind all others when the workers start.</summary>
-    public ControllerBuilder<TEntity> StartWith(Func<TEntity, bool> isUrgent)
+    /// <summary>Selects the objects that never wait behind routine work, neither at the start nor later.</summary>
+    public ControllerBuilder<TEntity> Prefer(Func<TEntity, bool> needsAttention)
     {
-        IsUrgentAtStart = isUrgent;
+        NeedsAttention = needsAttention;
         return this;
     }
 

@@ -84,7 +84,7 @@ public sealed class OperatorRuntime
         var logger = _loggers.CreateLogger("Kv.Kubernetes.Reconciliation");
         var controller = new Controller<TEntity>(options, reconciler, _metrics, logger, _time)
         {
-            IsUrgentAtStart = builder.IsUrgentAtStart,
+            NeedsAttention = builder.NeedsAttention,
         };
         informer.OnChange(change =>
         {

@@ -73,7 +73,8 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     public void AddRoutine(TKey key) => Add(key, isRoutine: true);
 
     /// <summary>Adds the key after a delay. If it is already scheduled, the earlier time wins.</summary>
-    public void AddAfter(TKey key, TimeSpan delay)
+    /// <param name="isUrgent">If false, a long delay makes the key routine.</param>
+    public void AddAfter(TKey key, TimeSpan delay, bool isUrgent = false)
     {
         if (delay <= TimeSpan.Zero)
         {
@@ -81,7 +82,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
             return;
         }
 
-        if (delay < _options.RoutineDelay)
+        if (isUrgent || delay < _options.RoutineDelay)
         {
             lock (_lock)
                 _urgentWhenDue.Add(key);
@@ -106,7 +107,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         }
 
         _metrics.CountRetry(Name);
-        AddAfter(key, delay);
+        AddAfter(key, delay, isUrgent: true);
         return delay;
     }
 

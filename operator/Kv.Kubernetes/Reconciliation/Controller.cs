@@ -38,8 +38,8 @@ public sealed class Controller<TEntity> : IController, IDisposable
 
     public string Name => _options.Name;
 
-    /// <summary>Selects the objects that must not wait behind all others when the workers start.</summary>
-    internal Func<TEntity, bool> IsUrgentAtStart { get; init; } = _ => false;
+    /// <summary>Selects the objects whose passes are never routine.</summary>
+    internal Func<TEntity, bool> NeedsAttention { get; init; } = _ => false;
 
     /// <summary>Requests a reconcile without a change in Kubernetes.</summary>
     public void Enqueue(ObjectKey key) => _queue.Add(key);
@@ -57,7 +57,7 @@ public sealed class Controller<TEntity> : IController, IDisposable
     {
         _hasBegun = true; // set before listing, so that no change is missed
         foreach (TEntity entity in _reconciler.Begin())
-            Add(ObjectKey.Of(entity), IsUrgentAtStart(entity));
+            Add(ObjectKey.Of(entity), NeedsAttention(entity));
         return WorkAllAsync(cancellationToken);
     }
 
@@ -155,7 +155,7 @@ public sealed class Controller<TEntity> : IController, IDisposable
     {
         _queue.Forget(key);
         if (requeueAfter is { } delay)
-            _queue.AddAfter(key, delay);
+            _queue.AddAfter(key, delay, isUrgent: _reconciler.Find(key) is { } entity && NeedsAttention(entity));
         CountResult(requeueAfter is null ? "success" : "requeue_after");
         Log.Reconciled(_logger, Name, key, took, requeueAfter);
     }
@@ -170,7 +170,7 @@ public sealed class Controller<TEntity> : IController, IDisposable
         }
 
         CountResult("error");
-        _queue.AddAfter(key, delay);
+        _queue.AddAfter(key, delay, isUrgent: true);
         Log.ReconcileFailed(_logger, Name, key, delay, result.ErrorMessage ?? "");
     }
 

@@ -30,6 +30,8 @@ internal sealed class Reconciler<TEntity>(
         return cache.List();
     }
 
+    public TEntity? Find(ObjectKey key) => cache.Get(key);
+
     /// <summary>Saves a deleted object's last state for DeletedAsync. Does nothing on a standby replica, where the
     /// entries would only accumulate.</summary>
     public void Observe(EntityChange<TEntity> change)

@@ -3,6 +3,7 @@ using Kv.Kubernetes;
 using Kv.Kubernetes.Reconciliation;
 using Kv.Operator.Api;
 using Kv.Operator.Archives;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Hosting;
 
@@ -13,6 +14,9 @@ public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPar
     /// <summary>Maps an archiver's pod to its cluster.</summary>
     public static IEnumerable<ObjectKey> ClusterOf(V1Pod pod) =>
         pod.GetLabel(ArchiverPod.Label) is { } cluster ? [new ObjectKey(pod.Namespace(), cluster)] : [];
+
+    public static bool IsFailing(V1KvCluster cluster) =>
+        StatusWriter.ConditionOf(cluster, ArchiveReconciler.ConditionType)?.Status == "False";
 
     public override Task<ReconciliationResult<V1KvCluster>> DeletedAsync(
         V1KvCluster entity, CancellationToken cancellationToken)

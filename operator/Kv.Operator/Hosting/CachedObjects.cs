@@ -77,7 +77,9 @@ public sealed class CachedObjects : IClusterObjects
     {
         int ready = _pods.ByIndex(ByCluster, KeyOf(cluster.Namespace() ?? "", cluster.Name())).Count(pod =>
             pod.Status.Conditions?.Any(each => each is { Type: "Ready", Status: "True" }) == true);
-        return !cluster.IsSettled() || ready < cluster.Status.ReadyReplicas;
+        bool isIdleOnPurpose = cluster.Status is { Phase: "Standby" or "Hibernated" or "Paused", Problems: null } &&
+            cluster.Status.ObservedGeneration == cluster.Generation();
+        return !(cluster.IsSettled() || isIdleOnPurpose) || ready < cluster.Status.ReadyReplicas;
     }
 
     public Task<V1KvCluster?> FindAsync(string @namespace, string name, CancellationToken cancellationToken) =>

@@ -48,8 +48,8 @@ public sealed class KvClusterController(
         try
         {
             TimeSpan? again = await PassAsync(entity.Namespace() ?? "", entity.Name(), cancellationToken);
-            if (again is not null)
-                await StampAsync(entity, cancellationToken);
+            if (again is { } pause)
+                await StampAsync(entity, pause, cancellationToken);
             return ReconciliationResult<V1KvCluster>.Success(entity, again ?? otherwise);
         }
         catch (KubernetesException conflict) when (conflict.IsConflict)
@@ -79,10 +79,11 @@ public sealed class KvClusterController(
     }
 
     /// <summary>Renews status.observedAt, whose age shows that no operator is watching the cluster.</summary>
-    private async Task StampAsync(V1KvCluster cluster, CancellationToken cancellationToken)
+    /// <param name="pause">The time until the next pass, by which the stamp must not have become too old.</param>
+    private async Task StampAsync(V1KvCluster cluster, TimeSpan pause, CancellationToken cancellationToken)
     {
         DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
-        if (cluster.Status.ObservedAt is not { } last || now - last < BetweenStamps)
+        if (cluster.Status.ObservedAt is not { } last || now + pause - last < BetweenStamps)
             return;
         try
         {

@@ -81,7 +81,7 @@ internal sealed class OperatorService(
             Informer = cached.Clusters,
         };
         runtime.AddController(controller, how, builder => builder
-            .StartWith(cached.NeedsRepair)
+            .Prefer(cached.NeedsRepair)
             .AddFinalizer(Names.Finalizer, new UninstallGuard(client, controller))
             .Watches<V1Pod>(cached.Parts, CachedObjects.ClusterOf)
             .Watches<V1PersistentVolumeClaim>(cached.Parts, CachedObjects.ClusterOf)
@@ -112,14 +112,16 @@ internal sealed class OperatorService(
             Informer = _followed,
         };
         runtime.AddController(snapshots, how, builder => builder
+            .Prefer(snapshot => !CacheShrinker.IsSettled(snapshot))
             .AddFinalizer(SnapshotNames.Finalizer, snapshots)
-            .Owns<V1Job>(_followed with { LabelSelector = SnapshotNames.JobLabel, MetadataOnly = true }));
+            .Owns<V1Job>(_followed with { LabelSelector = SnapshotNames.JobLabel }));
 
         var schedules = services.GetRequiredService<SnapshotScheduleController>();
         how = new ControllerOptions { Name = "snapshotschedule", Informer = _followed };
         runtime.AddController(schedules, how, builder =>
         {
             builder.Filter = SnapshotScheduleController.Matters;
+            builder.Prefer(SnapshotScheduleController.IsRunDue);
             builder.Watches<V1KvSnapshot>(_followed, SnapshotScheduleController.ClusterOf);
         });
 
@@ -128,6 +130,7 @@ internal sealed class OperatorService(
         runtime.AddController(archives, how, builder =>
         {
             builder.Filter = SnapshotScheduleController.Matters;
+            builder.Prefer(ArchiveController.IsFailing);
             builder.Watches<V1Pod>(
                 _followed with { LabelSelector = ArchiverPod.Label, MetadataOnly = true },
                 ArchiveController.ClusterOf,

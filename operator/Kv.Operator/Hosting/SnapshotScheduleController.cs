@@ -18,6 +18,9 @@ public sealed class SnapshotScheduleController(ScheduleReconciler reconciler) : 
             ? [new ObjectKey(snapshot.Namespace(), cluster)]
             : [];
 
+    public static bool IsRunDue(V1KvCluster cluster) => cluster.Status.Snapshots is { } status &&
+        (status.Current is not null || status.NextRun <= TimeProvider.System.GetUtcNow().UtcDateTime);
+
     /// <summary>Which snapshots are a cluster's own also depends on its ID and on whether it serves. A
     /// snapshot follows each recovery, also one that keeps the ID.</summary>
     public static bool Matters(EntityChange<V1KvCluster> change) =>

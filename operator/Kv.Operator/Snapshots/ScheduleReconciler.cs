@@ -79,15 +79,14 @@ public sealed class ScheduleReconciler(
 
         bool mustCheckAgain = isToBeMade && check.Condition?.Status == "Unknown";
         return steps.Select(step => step.Recheck)
-            .Append(check.Recheck ?? (mustCheckAgain ? Soon : PauseAfter(plan, cluster))).Min();
+            .Append(check.Recheck ?? (mustCheckAgain ? Soon : PauseAfter(plan, copies, cluster))).Min();
     }
 
-    private TimeSpan PauseAfter(SchedulePlan plan, V1KvCluster cluster)
+    private TimeSpan PauseAfter(SchedulePlan plan, ScheduledCopies copies, V1KvCluster cluster)
     {
         DateTimeOffset now = clock.GetUtcNow();
-        DateTimeOffset next = plan.Condition.Status == "True"
-            ? defaults.Pace.NextRead(cluster.Uid(), now, RereadAfter)
-            : now + RereadAfter;
+        bool isWell = plan.Condition.Status == "True" && copies.Condition is null or { Status: "True" };
+        DateTimeOffset next = isWell ? defaults.Pace.NextRead(cluster.Uid(), now, RereadAfter) : now + RereadAfter;
         if (plan.Due is { } due && due < next)
             next = due;
         return next - now > Soon ? next - now : Soon;

@@ -13,8 +13,8 @@ internal sealed class AuthMemory
     /// <summary>The auth state at which the cached results are valid.</summary>
     public (string? Cluster, ulong Revision, bool IsEnabled) State { get; set; }
 
-    /// <summary>When the last pass ended; null if it has left work.</summary>
-    public DateTimeOffset? CompletedAt { get; set; }
+    /// <summary>Since when all Secrets have been read; null if the last pass has left work.</summary>
+    public DateTimeOffset? CheckedSince { get; set; }
 
     public OwnUsers? Own { get; set; }
 
@@ -25,6 +25,12 @@ internal sealed class AuthMemory
     public CheckedUser? Of(V1KvUser user) => _users.GetValueOrDefault(user.Uid());
 
     public void Note(V1KvUser user, CheckedUser check) => _users[user.Uid()] = check;
+
+    /// <summary>A pass checks only some of the unchanged users.</summary>
+    /// <returns>Null if a user has a problem, which may end without any event.</returns>
+    public DateTimeOffset? OldestCheck(DateTimeOffset now) => _users.Values.All(check => check.Password is not null)
+        ? _users.Values.Select(check => check.At).Append(now).Min()
+        : null;
 
     public void KeepOnly(IEnumerable<string> uids)
     {

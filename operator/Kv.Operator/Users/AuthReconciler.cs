@@ -46,6 +46,7 @@ public sealed class AuthReconciler(
         KvAuthStatus status = KubernetesJson.Clone(cluster.Status.Auth ?? new KvAuthStatus());
         if (cluster.Spec.Paused == true || layout.IsAsleep)
         {
+            Forget(cluster); // KvUsers may change meanwhile.
             string state = layout.IsAsleep ? "hibernated" : "paused";
             await ReportWaitAsync(users, $"The cluster {layout.Name} is {state}.", cancellationToken);
             return Heartbeat;
@@ -66,7 +67,7 @@ public sealed class AuthReconciler(
         if (RoutineWork.IsCurrent && await IsUnchangedAsync(layout, cancellationToken))
             return defaults.Pace.BetweenPolls(Heartbeat);
 
-        _memories.GetValueOrDefault(layout.Uid)?.CompletedAt = null;
+        _memories.GetValueOrDefault(layout.Uid)?.CheckedSince = null;
         TimeSpan pause = WhileWaiting;
         try
         {
@@ -90,10 +91,9 @@ public sealed class AuthReconciler(
     /// changed users or roles since. A change of the spec or of a KvUser causes a pass that is not routine.</summary>
     private async Task<bool> IsUnchangedAsync(ClusterLayout layout, CancellationToken cancellationToken)
     {
-        if (_memories.GetValueOrDefault(layout.Uid) is not { CompletedAt: { } completedAt } memory)
+        if (_memories.GetValueOrDefault(layout.Uid) is not { } memory || IsRereadDue(layout, memory))
             return false;
-        bool isRereadDue = clock.GetUtcNow() >= defaults.Pace.NextRead(layout.Uid, completedAt, Heartbeat);
-        if (isRereadDue || !layout.Cluster.IsSettled() || clusters.VoterOf(layout.Cluster) is not { } member)
+        if (!layout.Cluster.IsSettled() || clusters.VoterOf(layout.Cluster) is not { } member)
             return false;
         try
         {
@@ -105,6 +105,9 @@ public sealed class AuthReconciler(
             return false; // A full pass reports it.
         }
     }
+
+    private bool IsRereadDue(ClusterLayout layout, AuthMemory memory) => memory.CheckedSince is not { } since ||
+        clock.GetUtcNow() >= defaults.Pace.NextRead(layout.Uid, since, Heartbeat);
 
     private static (string? Cluster, ulong Revision, bool IsEnabled) StateOf(
         ClusterLayout layout, AuthStatusResponse auth) =>
@@ -148,8 +151,8 @@ public sealed class AuthReconciler(
         status.Authority = users.Count > 0 ? issuer.Authority?.Fingerprint() : null;
         if (layout.Spec.Auth?.Enabled is not { } isOn || isOn == before.Enabled)
         {
-            memory.CompletedAt = clock.GetUtcNow();
-            return defaults.Pace.BetweenPolls(Heartbeat);
+            memory.CheckedSince = memory.OldestCheck(clock.GetUtcNow());
+            return IsRereadDue(layout, memory) ? Heartbeat : defaults.Pace.BetweenPolls(Heartbeat);
         }
 
         await store.SwitchAsync(isOn);

@@ -48,6 +48,16 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
+    public async Task A_key_with_a_problem_is_urgent_after_any_delay()
+    {
+        _queue.AddRoutine("resting");
+        _queue.AddAfter("blocked", TimeSpan.FromSeconds(10), isUrgent: true);
+        _time.Advance(TimeSpan.FromSeconds(11));
+
+        Assert.Equal("blocked", await TakeAsync());
+    }
+
+    [Fact]
     public async Task Slow_routine_keys_leave_workers_for_urgent_ones()
     {
         using var queue = new WorkQueue<string>("few", new WorkQueueOptions { RoutineMax = 1 }, _metrics, _time);
