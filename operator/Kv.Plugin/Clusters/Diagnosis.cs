@@ -6,7 +6,11 @@ using Kv.Plugin.Screens;
 namespace Kv.Plugin.Clusters;
 
 /// <param name="IsFault">False for a warning, which does not affect the exit code.</param>
-internal sealed record Finding(string Reason, string Message, string Advice, bool IsFault);
+internal sealed record Finding(string Reason, string Message, string Advice, bool IsFault)
+{
+    /// <summary>A line to paste; null if there is none.</summary>
+    public string? Command { get; init; }
+}
 
 /// <summary>Finds what is wrong with a cluster. Most advice comes from the tables of docs/troubleshooting.md.</summary>
 internal static partial class Diagnosis
@@ -125,7 +129,10 @@ internal static partial class Diagnosis
                 if (IsExpected(cluster, type, reason))
                     continue;
                 string title = isFault ? reason : $"{type}={status} ({reason})";
-                yield return new Finding(title, entry.Text("message"), AdviceOn(cluster, reason, advice), isFault);
+                yield return new Finding(title, entry.Text("message"), AdviceOn(cluster, reason, advice), isFault)
+                {
+                    Command = NextCommands.For(reason, cluster.Name, cluster.Namespace),
+                };
             }
         }
     }

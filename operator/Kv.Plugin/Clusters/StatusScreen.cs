@@ -130,6 +130,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
                 screen.Line(finding.Message, indent: 2);
             if (finding.Advice.Length > 0)
                 screen.Line($"What to do: {finding.Advice}", Tone.Strong, indent: 2);
+            if (finding.Command is { } command)
+                screen.Raw($"    {command}"); // A wrapped command could not be pasted.
         }
     }
 
