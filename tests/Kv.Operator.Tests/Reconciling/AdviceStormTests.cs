@@ -6,7 +6,9 @@ using Kv.Testing;
 namespace Kv.Operator.Tests.Reconciling;
 
 /// <summary>Mixes limits that are too low with images, Secrets and ConfigMaps that vanish, two at a time. The
-/// administrator reads only status.problems, and does only what it says. That must end every outage.</summary>
+/// administrator reads only status.problems, and does only what it says. That must end every outage.
+/// <para>The cluster has a twin that no change of the spec reaches. While that twin takes writes, the cluster must soon
+/// take them too, without the administrator.</para></summary>
 [Quick]
 public sealed class AdviceStormTests
 {
@@ -14,6 +16,9 @@ public sealed class AdviceStormTests
 
     /// <summary>Five minutes, in steps of one pass each. The operator replaces a member only after ten.</summary>
     private const int OutageMax = 150;
+
+    /// <summary>Two minutes.</summary>
+    private const int BehindTwinMax = 60;
 
     [Theory]
     [Seeds(40, Few = 6)]
@@ -33,7 +38,10 @@ public sealed class AdviceStormTests
             world.Events.Add($"Storm: {site.Disturb(random)}");
             site.LosePods(random);
             await StepAsync(world, random.Next(2, 40));
+            if (site.TwinTakesWrites)
+                await CatchUpWithTwinAsync(world);
             await FollowAdviceAsync(world, site);
+            site.RenewTwinIfSettled();
         }
 
         // A rollout that the storm has left behind may meet one of its faults later.
@@ -45,6 +53,13 @@ public sealed class AdviceStormTests
         }
 
         Assert.True(world.IsInDesiredState(), Tell(world));
+    }
+
+    private static async Task CatchUpWithTwinAsync(Harness world)
+    {
+        for (int step = 0; step < BehindTwinMax && !world.Members.Limits.TakesWrites; step++)
+            await StepAsync(world, 1);
+        Assert.True(world.Members.Limits.TakesWrites, $"Only the twin takes writes.\n{Tell(world)}");
     }
 
     private static async Task FollowAdviceAsync(Harness world, Site site)
@@ -88,6 +103,8 @@ public sealed class AdviceStormTests
         private readonly Dictionary<string, string> _names = [];
         private long _limitBytes;
         private int _serial;
+        private bool _isTwinHarmed;
+        private bool _hasPruned;
 
         public Site(Harness world)
         {
@@ -97,6 +114,12 @@ public sealed class AdviceStormTests
             Array.ForEach(Kinds, Rename);
         }
 
+        /// <summary>Pruning follows a change of the spec, so it spares the twin. It does not count together with a
+        /// limit that is too low, because then neither the old settings nor the new ones can work.</summary>
+        public bool TwinTakesWrites => !_isTwinHarmed && !(_hasPruned && HasLowLimit);
+
+        private bool HasLowLimit => _limitBytes < NeededBytes || _world.Cluster!.Spec.Storage.Quota is not null;
+
         private static string[] Kinds => ["image", "secret", "configmap"];
 
         private long NeededBytes => _world.Members.Limits.MemoryBytes;
@@ -105,7 +128,10 @@ public sealed class AdviceStormTests
         {
             string kind = random.GetItems(Kinds, 1)[0];
             Action vanish = () => _world.Kubelet.Vanished.Add(_names[kind]);
-            (string what, Action act) = random.Next(10) switch
+            int choice = random.Next(10);
+            _isTwinHarmed |= choice is < 2 or 7;
+            _hasPruned |= choice is >= 2 and < 5;
+            (string what, Action act) = choice switch
             {
                 < 2 => ($"the {kind} vanishes", vanish),
                 < 5 => ($"the {kind} is renamed and pruned", vanish + (() => Rename(kind))),
@@ -117,6 +143,13 @@ public sealed class AdviceStormTests
             };
             act();
             return what;
+        }
+
+        /// <summary>A cluster that runs a sound spec gets a new twin with that spec.</summary>
+        public void RenewTwinIfSettled()
+        {
+            if (_world.IsInDesiredState() && !HasLowLimit && !_names.Values.Any(_world.Kubelet.Vanished.Contains))
+                (_isTwinHarmed, _hasPruned) = (false, false);
         }
 
         public void LosePods(Random random)
