@@ -3565,7 +3565,7 @@ spec:
                     description: UID of the KvRestore after which the source is marked as replaced.
                     type: string
                   revision:
-                    description: A revision that the standby has replayed. Like asOf, it advances about every 30 seconds.
+                    description: A revision that the standby has replayed. Like asOf, it advances every 30 to 60 seconds.
                     type: integer
                     format: int64
                   seal:

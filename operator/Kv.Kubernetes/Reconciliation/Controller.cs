@@ -116,9 +116,9 @@ public sealed class Controller<TEntity> : IController, IDisposable
             else
                 OnSuccess(key, result?.RequeueAfter, _time.GetElapsedTime(start));
         }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        catch (Exception) when (cancellationToken.IsCancellationRequested)
         {
-            // Shutting down. The next process reconciles every key at startup.
+            // Shutting down, which a gRPC call reports in its own way. The next process reconciles every key.
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
