@@ -23,6 +23,8 @@ public sealed class AdviceStormTests
     [Theory]
     [Seeds(40, Few = 6)]
     [InlineData(42)] // a member must go back while the pod of another is terminating
+    [InlineData(910169)] // a change fails seconds after an upgrade has reached the last member
+    [InlineData(910261)]
     public async Task Following_the_status_ends_every_outage(int seed)
     {
         var random = new Random(seed);

@@ -64,12 +64,14 @@ public sealed record ImageRules(string? Named, string? Settled, string Default)
 
     private bool IsChange => HasFormed && Settled is not null && Settled != Requested;
 
-    /// <summary>The next value of <see cref="Settled"/>. It changes only once all members run the new image, so
-    /// reverting the spec is enough to roll back a bad one.</summary>
+    /// <summary>The next value of <see cref="Settled"/>. It changes only once all members have served with the new
+    /// image, so reverting the spec is enough to roll back a bad one, and no member goes back to an earlier one.
+    /// </summary>
     public string? Settle(PlanContext context)
     {
-        bool isDone =
-            context.HasFormed && context.Members.All(member => member is { IsUpdated: true, IsHealthy: true });
+        bool HasServed(MemberContext member) =>
+            member is { IsUpdated: true, IsHealthy: true } && context.Rollout.WayBackOf(member) is null;
+        bool isDone = context.HasFormed && context.Members.All(HasServed);
         return Named is null || isDone ? ForMembers : Settled;
     }
 }
