@@ -60,6 +60,8 @@ internal static partial class Diagnosis
         ["QuorumLost"] = "Bring back the members' nodes and volumes. If you cannot, run kubectl kv recover NAME. " +
             "If their files are damaged, use kubectl kv restore, or without a backup kubectl kv accept.",
         ["DataLost"] = "Run kubectl kv backups NAME, then kubectl kv restore NAME.",
+        ["SecretMissing"] = "Create the Secret that the message names, or correct its name in the spec.",
+        ["ClaimMissing"] = "Create the PVC that the message names, or correct its name in the spec.",
         ["LowSpace"] = "Expand the volumes, or run kubectl kv top NAME and delete keys.",
         ["LowMemory"] = "Raise the memory limit, or run kubectl kv top NAME and delete keys.",
         ["StoreFull"] = "Raise the limit that the message names. Or run kubectl kv top NAME, and delete keys.",
@@ -69,7 +71,8 @@ internal static partial class Diagnosis
 
     public static IReadOnlyList<Finding> Of(ClusterView cluster, MemberPods pods, DateTimeOffset now) =>
     [
-        .. OfMembers(cluster, pods, now).Concat(Find(cluster, now)).Concat(OldKeys.Find(cluster))
+        .. OfMembers(cluster, pods, now).Concat(Find(cluster, now)).Concat(OfAuthentication(cluster))
+            .Concat(OldKeys.Find(cluster)).OrderByDescending(each => each.IsFault)
             .DistinctBy(each => (each.Reason, each.Message)),
     ];
 
@@ -129,11 +132,35 @@ internal static partial class Diagnosis
                 if (IsExpected(cluster, type, reason))
                     continue;
                 string title = isFault ? reason : $"{type}={status} ({reason})";
-                yield return new Finding(title, entry.Text("message"), AdviceOn(cluster, reason, advice), isFault)
+                var finding = new Finding(title, entry.Text("message"), AdviceOn(cluster, reason, advice), isFault)
                 {
                     Command = NextCommands.For(reason, cluster.Name, cluster.Namespace),
                 };
+                yield return AwaitsResume(cluster, reason) ? WithResume(finding, cluster) : finding;
             }
+        }
+    }
+
+    private static bool AwaitsResume(ClusterView cluster, string reason) =>
+        cluster.Says("Paused") && reason is "MemberDown" or "MemberReplacing";
+
+    private static Finding WithResume(Finding finding, ClusterView cluster) => finding with
+    {
+        Advice = "The operator repairs nothing while the cluster is paused. Let it go on:",
+        Command = $$$"""kubectl patch kvcluster {{{cluster.Arguments}}} --type merge -p '{"spec":{"paused":false}}'""",
+    };
+
+    // The operator only waits for this, but the cluster is open to all clients meanwhile.
+    private static IEnumerable<Finding> OfAuthentication(ClusterView cluster)
+    {
+        bool isAwaited = cluster.Spec.IsTrue("auth.enabled") && !cluster.Status.IsTrue("auth.enabled");
+        if (isAwaited && cluster.Says("Available") && cluster.Status.Text("auth.message") is { Length: > 0 } cause)
+        {
+            string message = $"The spec asks for authentication, but it is still off. {cause}";
+            yield return new Finding("AuthenticationOff", message, "Follow the message, or correct spec.auth.", true)
+            {
+                Command = $"kubectl edit kvcluster {cluster.Arguments}",
+            };
         }
     }
 
@@ -152,11 +179,15 @@ internal static partial class Diagnosis
     {
         "QuorumLost" when cluster.Status.At("recovery") is not null =>
             "A restore has stopped the members. Follow it with kubectl get kvr.",
+        "QuorumLost" when cluster.Problems.Any(each => IsCuredWithoutRecovery(each.Text("reason"))) =>
+            "First cure the faults of the pods below, which needs no recovery. Then look at the status again.",
         "TooFewMembers" when cluster.Spec.Number("replicas") >= 3 =>
             "Wait for the missing members to join. If a pod is Pending, give it a node.",
         "TooFewMembers" => "Run at least three members.",
         _ => (AdviceFor(reason) ?? general).Replace("NAME", cluster.Arguments, StringComparison.Ordinal),
     };
+
+    private static bool IsCuredWithoutRecovery(string reason) => reason is "PodImageMissing" or "PodOutOfMemory";
 
     private static Dictionary<string, string> ReadManual()
     {

@@ -32,6 +32,6 @@ internal static class NextCommands
         is "InvalidSpec" or "ResumeUncertain" or "CertManagerMissing" or "TlsChangeRefused" or "HibernationBlocked"
         or "PodImageMissing" or "PodOutOfMemory" or "RolloutStalled" or "UnsupportedVersion" or "UnexpectedVersion"
         or "StoreFull" or "LowSpace" or "LowMemory" or "CannotGrow" or "CannotShrink"
-        or "RestoreFailed" or "RecoveryFailed"
+        or "RestoreFailed" or "RecoveryFailed" or "SecretMissing" or "ClaimMissing"
         or "EtcdUnreachable" or "EtcdUntrusted" or "EtcdUnsupported" or "EtcdIsAnother" or "EtcdMismatch";
 }

@@ -131,7 +131,7 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
             if (finding.Advice.Length > 0)
                 screen.Line($"What to do: {finding.Advice}", Tone.Strong, indent: 2);
             if (finding.Command is { } command)
-                screen.Raw($"    {command}"); // A wrapped command could not be pasted.
+                screen.Command(command);
         }
     }
 

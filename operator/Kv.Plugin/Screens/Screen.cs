@@ -38,6 +38,26 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
             output.WriteLine(new string(' ', indent) + Paint(line, tone));
     }
 
+    /// <summary>Writes a command so that a shell can run it. Long ones continue after a backslash.</summary>
+    public void Command(string command)
+    {
+        const string Indent = "   ";
+        const string GoesOn = " \\";
+        string line = Indent;
+        foreach (string word in Clean(command).Split(' '))
+        {
+            if (line != Indent && line.Length + 1 + word.Length + GoesOn.Length > width)
+            {
+                output.WriteLine(line + GoesOn);
+                line = Indent;
+            }
+
+            line += $" {word}";
+        }
+
+        output.WriteLine(line);
+    }
+
     /// <summary>Writes text that is meant for a file or another program.</summary>
     public void Raw(string text) => output.WriteLine(text);
 

@@ -78,6 +78,42 @@ public sealed class PluginTests
         Assert.Contains("A restore has stopped the members", StatusOf(cluster, DateTimeOffset.UtcNow), Ordinal);
     }
 
+    [Theory]
+    [InlineData("QuorumLost PodImageMissing", "(?s)needs no recovery.*kubectl edit kvcluster demo")]
+    [InlineData("QuorumLost PodUnschedulable", "(?s)kubectl kv recover.*kubectl describe pods")]
+    public void A_recovery_is_not_advised_for_a_mistake_in_the_spec(string reasons, string screen)
+    {
+        V1KvCluster cluster = PageSamples.WithoutQuorum(PageSamples.Healthy("demo"));
+        cluster.Status.Problems = [.. reasons.Split(' ').Select(reason => new KvProblem { Reason = reason })];
+        cluster.Status.Conditions = [new() { Type = "Degraded", Status = "True", Reason = "QuorumLost" }];
+
+        Assert.Matches(screen, StatusOf(cluster, DateTimeOffset.UtcNow));
+    }
+
+    [Fact]
+    public void A_member_of_a_paused_cluster_is_not_said_to_be_repaired()
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Status.Problems = [new() { Reason = "MemberDown" }];
+        cluster.Status.Conditions =
+        [
+            new() { Type = "Degraded", Status = "True", Reason = "MemberDown" },
+            new() { Type = "Paused", Status = "True" },
+        ];
+
+        Assert.Matches("(?s)MemberDown.*repairs nothing.*kubectl patch", StatusOf(cluster, DateTimeOffset.UtcNow));
+    }
+
+    [Fact]
+    public void Authentication_that_cannot_be_turned_on_is_a_fault()
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Spec.Auth = new() { Enabled = true };
+        cluster.Status.Auth = new() { Message = "The Secret nope does not exist." };
+
+        Assert.Matches("(?s)Fault: AuthenticationOff.*Secret nope", StatusOf(cluster, DateTimeOffset.UtcNow));
+    }
+
     [Fact]
     public void The_status_fits_a_narrow_terminal_and_passes_on_no_control_code()
     {
