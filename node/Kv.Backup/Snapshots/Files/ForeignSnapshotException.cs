@@ -2,10 +2,7 @@ namespace Kv.Backup;
 
 /// <summary>The snapshot location holds a file or object that does not belong to this owner. Operators before
 /// 10.5.0 read the owner from the message, so keep its wording.</summary>
-public sealed class ForeignSnapshotException(string location, string? ownerUid) : IOException(
-    $"{location} already exists and " +
-    (ownerUid is null ? "has no owner label" : $"belongs to {ownerUid}") +
-    ", so it was not overwritten or deleted. Choose another location.")
+public sealed class ForeignSnapshotException(string message, string? ownerUid) : IOException(message)
 {
     /// <summary>Null if the file has no owner.</summary>
     public string? Owner => ownerUid;
@@ -13,7 +10,11 @@ public sealed class ForeignSnapshotException(string location, string? ownerUid) 
     /// <summary>Throws unless the location is empty or holds this owner's snapshot.</summary>
     public static void ThrowIfForeign(string location, StoredSnapshotInfo? info, string ownerUid)
     {
-        if (info is not null && info.OwnerUid != ownerUid)
-            throw new ForeignSnapshotException(location, info.OwnerUid);
+        if (info is null || info.OwnerUid == ownerUid)
+            return;
+        string finding = info.OwnerUid is null ? "has no owner label" : $"belongs to {info.OwnerUid}";
+        throw new ForeignSnapshotException(
+            $"{location} already exists and {finding}, so it was not overwritten or deleted. Choose another location.",
+            info.OwnerUid);
     }
 }

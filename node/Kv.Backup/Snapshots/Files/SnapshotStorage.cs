@@ -111,10 +111,16 @@ public sealed class SnapshotStorage(IObjectStore store, string key)
     public async Task<TakenSnapshot> VerifyAsync(string? ownerUid, CancellationToken cancellationToken)
     {
         StoredSnapshotInfo info = await GetAsync(cancellationToken);
-        if (ownerUid is not null)
-            ForeignSnapshotException.ThrowIfForeign(Location, info, ownerUid);
+        string unlabelled = $"{Location} has {info.File.Size} bytes, and no label for a file of that size. It was cut "
+            + "short, changed, or copied without its label";
+        if (ownerUid is not null && info.OwnerUid != ownerUid)
+        {
+            string finding = info.OwnerUid is { } other ? $"{Location} belongs to {other}, not {ownerUid}" : unlabelled;
+            throw new ForeignSnapshotException(finding, info.OwnerUid);
+        }
+
         if (info.Label is null)
-            throw new IOException($"{Location} has no label that fits it, so there is no checksum to compare");
+            throw new IOException(unlabelled);
         await ReadBackAsync(info, cancellationToken);
         return TakenSnapshot.Of(Location, info);
     }
