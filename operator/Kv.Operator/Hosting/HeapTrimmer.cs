@@ -9,8 +9,8 @@ internal sealed class HeapTrimmer(TimeProvider time) : BackgroundService
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     /// <summary>A collection stops all work, and takes long with many clusters. It gets this part of the time.
-    /// </summary>
-    private const int PausePart = 200;
+    /// A longer wait would cost memory: closed connections keep their native part until they are collected.</summary>
+    private const int PausePart = 50;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {

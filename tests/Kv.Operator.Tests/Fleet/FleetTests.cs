@@ -45,7 +45,7 @@ public sealed class FleetTests(ITestOutputHelper output) : IAsyncLifetime
     public async Task A_fleet_at_rest_takes_few_requests_and_its_repairs_do_not_wait()
     {
         await FormAsync();
-        await using var running = new OperatorProcess(ConfigFile, MemoryLimit);
+        await using var running = new OperatorProcess(ConfigFile, MemoryLimit, "--qps=200");
         await UntilAsync(running, "it leads", async () => await running.SumAsync("workqueue_adds_total") > 0);
         long start = Stopwatch.GetTimestamp();
         Report("Pod created again while it reads all clusters, s", await RepairAsync(Clusters - 1));
