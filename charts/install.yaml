@@ -4823,6 +4823,7 @@ rules:
     - ""
     resources:
     - events
+    - resourcequotas
     verbs:
     - list
   - apiGroups:

@@ -19,7 +19,7 @@
 - { apiGroups: [""], resources: [services], verbs: [get, list, watch, create, patch, delete] }
 - { apiGroups: [""], resources: [nodes], verbs: [get, list] }
 - { apiGroups: [""], resources: [persistentvolumes], verbs: [get] }
-- { apiGroups: [""], resources: [events], verbs: [list] }
+- { apiGroups: [""], resources: [events, resourcequotas], verbs: [list] }
 - { apiGroups: [events.k8s.io], resources: [events], verbs: [create, patch] }
 - { apiGroups: [cert-manager.io], resources: [certificates], verbs: [get, create, patch, delete] }
 - { apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, list, watch, create, patch, delete] }

@@ -1,68 +1,61 @@
-using System.Text.RegularExpressions;
 using k8s.Models;
 using Kv.Kubernetes;
-using Kv.Kubernetes.Entities;
 
 namespace Kv.Operator.Objects;
 
 /// <summary>Computes how much of a ResourceQuota a pod uses.</summary>
-internal static partial class PodQuotaUsage
+internal static class PodQuotaUsage
 {
-    /// <summary>Whether a quota has refused a pod only because the pod that it replaces still counts.</summary>
-    public static bool FitsInPlaceOf(V1Pod pod, V1Pod old, KubernetesException refusal)
+    /// <summary>Whether each quota of the namespace has room for a pod once the pod that it replaces is gone. A refusal
+    /// does not tell that, because it names only the first full quota.</summary>
+    public static async Task<bool> FitsInPlaceOfAsync(
+        IKubernetesClient client, V1Pod pod, V1Pod old, CancellationToken token)
     {
-        if (!refusal.IsOverQuota)
-            return false;
         Dictionary<string, decimal> freed = SumOf(old);
-
-        string[] growing =
-            [.. SumOf(pod).Where(need => need.Value > freed.GetValueOrDefault(need.Key)).Select(need => need.Key)];
-        if (growing.Length == 0)
+        var growth = SumOf(pod)
+            .Where(need => need.Value > freed.GetValueOrDefault(need.Key))
+            .ToDictionary(need => need.Key, need => need.Value - freed.GetValueOrDefault(need.Key));
+        if (growth.Count == 0)
             return true;
 
-        // The operator may not read quotas, but the refusal lists the figures of each exceeded resource. It names only
-        // one quota, so one that is about something else may hide the one that matters.
-        Match figures = Figures().Match(refusal.Status.Message ?? "");
-        Dictionary<string, decimal> requested = Parse(figures.Groups["requested"].Value);
-        if (!growing.Any(requested.ContainsKey))
-            return false;
-
-        Dictionary<string, decimal> used = Parse(figures.Groups["used"].Value);
-        Dictionary<string, decimal> limited = Parse(figures.Groups["limited"].Value);
-        return requested.All(need =>
-            used.GetValueOrDefault(need.Key) - freed.GetValueOrDefault(need.Key) + need.Value <=
-            limited.GetValueOrDefault(need.Key));
+        try
+        {
+            IList<V1ResourceQuota> quotas = await client.ListAsync<V1ResourceQuota>(old.Namespace(), null, token);
+            return quotas.Count > 0 && quotas.All(quota => HasRoom(quota.Status, growth));
+        }
+        catch (KubernetesException denied) when (denied.IsForbidden)
+        {
+            return false; // A role that was written for an earlier release lacks this right.
+        }
     }
 
-    private static Dictionary<string, decimal> Parse(string list)
+    // Scopes are ignored. A quota for other pods can then hold up a change, but it never costs a running pod.
+    private static bool HasRoom(V1ResourceQuotaStatus? quota, Dictionary<string, decimal> growth)
     {
-        var amounts = new Dictionary<string, decimal>();
-        foreach (string entry in list.Split(','))
+        if (quota is not { Hard: { } limits, Used: { } used })
+            return false;
+        foreach ((string resource, ResourceQuantity limit) in limits)
         {
-            if (entry.Split('=') is [var name, var text] && ExactQuantity.TryParse(text, out decimal amount))
-                amounts[FullNameOf(name)] = amount;
+            if (!growth.TryGetValue(FullNameOf(resource), out decimal more))
+                continue;
+            if (!used.TryGetValue(resource, out ResourceQuantity? now) || now.ToDecimal() + more > limit.ToDecimal())
+                return false;
         }
 
-        return amounts;
+        return true;
     }
 
-    private static string FullNameOf(string resource) => resource switch
-    {
-        "pods" or "count/pods" => "pods",
-        _ when !resource.Contains('.', StringComparison.Ordinal) => $"requests.{resource}",
-        _ => resource,
-    };
+    private static string FullNameOf(string resource) =>
+        resource.Contains('.', StringComparison.Ordinal) ? resource : $"requests.{resource}";
 
     private static Dictionary<string, decimal> SumOf(V1Pod pod)
     {
         IEnumerable<V1Container> sidecars =
             (pod.Spec.InitContainers ?? []).Where(each => each.RestartPolicy == "Always");
-        var sums = (pod.Spec.Containers ?? []).Concat(sidecars)
+        return (pod.Spec.Containers ?? []).Concat(sidecars)
             .SelectMany(container => NeedsOf(container.Resources))
             .GroupBy(need => need.Name)
             .ToDictionary(needs => needs.Key, needs => needs.Sum(need => need.Amount.ToDecimal()));
-        sums["pods"] = 1;
-        return sums;
     }
 
     private static IEnumerable<(string Name, ResourceQuantity Amount)> NeedsOf(V1ResourceRequirements? needs)
@@ -77,8 +70,4 @@ internal static partial class PodQuotaUsage
                 yield return ($"requests.{name}", amount); // the request defaults to the limit
         }
     }
-
-    [GeneratedRegex(
-        @"requested: (?<requested>\S+), used: (?<used>\S+), limited: (?<limited>\S+)", RegexOptions.CultureInvariant)]
-    private static partial Regex Figures();
 }

@@ -244,8 +244,10 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
             var dryRun = new WriteOptions { DryRun = true, FieldManager = Names.FieldManager };
             await client.CreateAsync(trial, dryRun, cancellationToken);
         }
-        catch (KubernetesException full) when (old is not null && PodQuotaUsage.FitsInPlaceOf(trial, old, full))
+        catch (KubernetesException full) when (old is not null && full.IsOverQuota)
         {
+            if (!await PodQuotaUsage.FitsInPlaceOfAsync(client, trial, old, cancellationToken))
+                throw;
         }
 
         await client.DeleteAsync<V1Pod>(

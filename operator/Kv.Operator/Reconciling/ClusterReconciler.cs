@@ -270,8 +270,8 @@ public sealed class ClusterReconciler(
         catch (Exception refused) when (refused is KubernetesException { IsRefusal: true } or ObstacleException)
         {
             state.Refused = step.Action;
-            if (step.Action is ClusterAction.CreatePod create && refused is KubernetesException { Status: var status })
-                record = TemplateRules.OnRefusal(state.View!, create.Member, status.Message ?? "");
+            if (step.Action is ClusterAction.CreatePod create && refused is KubernetesException api)
+                record = TemplateRules.OnRefusal(state.View!, create.Member, api.Status.Message ?? "", api.IsOverQuota);
             step = BlockedBy(step.Desired, BlockOf(refused)) with { IsProtected = step.IsProtected };
             layout = await ReportAsync(layout, observation, record, step, cancellationToken);
             PublishEvent(layout.Cluster, state, step);

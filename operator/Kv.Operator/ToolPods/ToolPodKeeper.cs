@@ -110,14 +110,17 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
                 await client.CreateAsync(trial, dryRun, token);
                 return true;
             }
-            catch (KubernetesException full) when (
-                predecessor is not null && PodQuotaUsage.FitsInPlaceOf(trial, predecessor, full))
+            catch (KubernetesException refused) when (!refused.IsServerFault)
             {
-                return false;
-            }
-            catch (KubernetesException refused) when (!refused.IsServerFault && choices.Count > 0)
-            {
-                // Try the next choice.
+                if (refused.IsOverQuota && predecessor is not null)
+                {
+                    bool fitsAlone = await PodQuotaUsage.FitsInPlaceOfAsync(client, trial, predecessor, token);
+                    if (fitsAlone)
+                        return false;
+                }
+
+                if (choices.Count == 0)
+                    throw;
             }
         }
     }

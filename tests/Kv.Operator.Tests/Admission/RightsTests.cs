@@ -23,13 +23,14 @@ public sealed class RightsTests : IAsyncLifetime
 
     /// <summary>Permissions that this test cannot exercise. The finalizers and delete rules are for an admission plugin
     /// that the sandbox lacks. Nodes are listed if a member is stranded or must move. Storage classes
-    /// are listed if an unbound claim names none. A KvRestore is patched if an annotation confirms it.</summary>
+    /// are listed if an unbound claim names none. A KvRestore is patched if an annotation confirms it. The sandbox
+    /// has no quotas.</summary>
     private static readonly (string Verb, string Group, string Resource)[] OfOtherPlaces =
     [
         ("update", "kvoperator.io", "kvclusters/finalizers"), ("update", "kvoperator.io", "kvsnapshots/finalizers"),
         ("update", "kvoperator.io", "kvusers/finalizers"), ("delete", "", "services"),
         ("update", "kvoperator.io", "kvrestores/finalizers"), ("patch", "kvoperator.io", "kvrestores"),
-        ("list", "", "nodes"), ("list", "storage.k8s.io", "storageclasses"),
+        ("list", "", "nodes"), ("list", "storage.k8s.io", "storageclasses"), ("list", "", "resourcequotas"),
     ];
 
     /// <summary>Earlier operators update these instead of patching them, and still run during an upgrade.</summary>

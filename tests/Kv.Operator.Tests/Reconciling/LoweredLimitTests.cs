@@ -97,6 +97,7 @@ public sealed class LoweredLimitTests
         world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("250Mi", "1Gi"));
         await world.SettleAsync();
         world.Api.Forbids = made => made is V1Pod pod ? ExceededQuota(world, pod, limit: 900) : null;
+        AddQuota(world, "requests.memory", used: "750Mi", hard: "900Mi");
 
         world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory($"{mebi}Mi", "1Gi"));
         world.Change(cluster => cluster.Spec.Storage.Size = "40Gi");
@@ -109,19 +110,35 @@ public sealed class LoweredLimitTests
         Assert.Equal(version, world.Cluster.ResourceVersion());
     }
 
-    [Fact]
-    public async Task A_quota_of_pods_may_hide_one_that_has_no_room_for_the_result()
+    [Theory]
+    [InlineData("280Mi", 0)]
+    [InlineData("450Mi", 3)]
+    public async Task Behind_a_full_quota_of_pods_the_other_quotas_decide(string request, int untouched)
     {
-        using Harness world = await StartAsync(replicas: 3);
+        using var world = new Harness();
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("250Mi", "1Gi"));
+        await world.SettleAsync();
         string[] before = UidsOf(world);
-        world.Api.Forbids = made =>
-            made is V1Pod ? "exceeded quota: few, requested: pods=1, used: pods=3, limited: pods=3" : null;
+        AddQuota(world, "pods", used: "3", hard: "3");
+        AddQuota(world, "memory", used: "750Mi", hard: "900Mi");
+        world.Api.Forbids = made => made is V1Pod && UidsOf(world).Length == 3 ? "exceeded quota: pods" : null;
 
-        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("900Mi", "1Gi"));
-        await world.RunAsync(minutes: 1);
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory(request, "1Gi"));
+        await world.RunAsync(minutes: 4);
 
-        Assert.Equal(before, UidsOf(world));
+        Assert.Equal((untouched, 3), (before.Intersect(UidsOf(world)).Count(), world.Cluster!.Status.ReadyReplicas));
     }
+
+    private static void AddQuota(Harness world, string resource, string used, string hard) =>
+        world.Api.Add(new V1ResourceQuota
+        {
+            Metadata = new() { Name = resource, NamespaceProperty = "default" },
+            Status = new()
+            {
+                Used = new Dictionary<string, ResourceQuantity> { [resource] = used },
+                Hard = new Dictionary<string, ResourceQuantity> { [resource] = hard },
+            },
+        });
 
     /// <summary>In the words of the API server.</summary>
     private static string? ExceededQuota(Harness world, V1Pod pod, long limit)

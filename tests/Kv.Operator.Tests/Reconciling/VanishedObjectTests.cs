@@ -44,6 +44,25 @@ public sealed class VanishedObjectTests
     }
 
     [Theory]
+    [InlineData("a policy forbids this registry", true)]
+    [InlineData("exceeded quota: pods", false)]
+    public async Task Refused_old_settings_give_way_at_once_unless_the_refusal_may_pass(string refusal, bool givesWay)
+    {
+        using var world = new Harness();
+        world.Change(cluster => cluster.Spec.Image = OldImage);
+        await world.SettleAsync();
+        world.Change(cluster => cluster.Spec.RolloutWindows = Mistakes.Window());
+        world.Change(cluster => cluster.Spec.Image = $"mirror/{OldImage}");
+        world.Api.Forbids = made => made is V1Pod { Spec.Containers: [{ Image: OldImage }] } ? refusal : null;
+
+        await LoseAsync(world, "demo-1");
+        for (int step = 0; step < 5; step++)
+            await world.StepAsync();
+
+        Assert.Equal(givesWay, world.Api.All<V1Pod>().Any(pod => pod.Name() == "demo-1"));
+    }
+
+    [Theory]
     [InlineData("demo-1", "", "Verified")]
     [InlineData("demo-1", "Its pod cannot start (ErrImagePull).", "Skipped")]
     [InlineData("demo-1 demo-2", "", "Skipped")]

@@ -22,18 +22,28 @@ public static class TemplateRules
             $"the settings with which it last served. Fix or revert the change. {retry}");
     }
 
-    /// <summary>The record after the API server has refused a member's pod. If that lasts, the other template is
-    /// tried. A quota refuses briefly after each deletion.</summary>
-    public static ClusterRecord OnRefusal(PlanContext context, string name, string error)
+    /// <summary>The record after the API server has refused a member's pod. Refused old settings give way to the spec
+    /// at once. New ones are taken back if the refusal lasts.</summary>
+    /// <param name="isOverQuota">A quota refuses briefly after each deletion, so its refusal must last too.</param>
+    public static ClusterRecord OnRefusal(PlanContext context, string name, string error, bool isOverQuota)
     {
         ClusterRecord record = context.Observed.Record;
         MemberContext? member = context.Members.FirstOrDefault(each => each.Name == name);
-        TimeSpan? down = context.Now - (member?.Record.SilentSince ?? member?.Record.Since);
-        if (!(down >= context.Desired.Times.FailingBeforeChange) || context.Rollout.WayBackOf(member!) is null)
+        if (member is null || context.Rollout.WayBackOf(member) is null)
             return record;
-        if (context.Rollout.NextFor(name) is null)
-            return record.Failing(name, context.Rollout.Fail(member!, $"the API server refuses its pod: {error}"));
-        return context.Rollout.MayTry ? record.Rolling(name, context.Desired.Template) : record;
+
+        TimeSpan? down = context.Now - (member.Record.SilentSince ?? member.Record.Since);
+        bool hasLasted = down >= context.Desired.Times.FailingBeforeChange;
+        bool hadNewSettings = context.Rollout.NextFor(name) is null;
+        if (hadNewSettings)
+        {
+            return hasLasted
+                ? record.Failing(name, context.Rollout.Fail(member, $"the API server refuses its pod: {error}"))
+                : record;
+        }
+
+        bool mayPass = isOverQuota && !hasLasted;
+        return context.Rollout.MayTry && !mayPass ? record.Rolling(name, context.Desired.Template) : record;
     }
 
     internal static ClusterAction? Change(PlanContext context, MemberContext member, ObservedPod pod)
