@@ -88,6 +88,8 @@ public sealed class ArchiveReconciler(
         ArchiverReport? report =
             string.IsNullOrEmpty(address) ? null : await archivers.AskAsync(address, cancellationToken);
         await _pods.RetirePredecessorAsync(kept, report, cancellationToken);
+        if (kept is { Predecessor: not null, Problem: null } && report is { Problem: { } cause, HasWritten: not true })
+            kept = kept with { Problem = new Problem("Behind", $"The archiver reports: {cause}.") };
         var keys = new ArchiveKeys(
             await DestinationState.ReadAsync(client, ArchiverPod.FolderOf(layout), cancellationToken),
             await BackupKeys.ReadAsync(client, @namespace, layout.ArchiveIdentitySecret, cancellationToken));
@@ -123,7 +125,8 @@ public sealed class ArchiveReconciler(
         CancellationToken cancellationToken)
     {
         V1KvCluster cluster = layout.Cluster;
-        KvArchiveStatus status = Merge(Rebind(cluster, report, keys), keys.Narrow(report));
+        ArchiverReport? ofPredecessor = await AskPredecessorAsync(layout, kept, cancellationToken);
+        KvArchiveStatus status = Merge(Rebind(cluster, report, keys), keys.Narrow(ofPredecessor ?? report));
         Verdict verdict = Assess(cluster, report, kept.Problem, status.Until);
         if (verdict.IsTrue)
             verdict = Qualify(verdict.Message, status, keys);
@@ -147,6 +150,15 @@ public sealed class ArchiveReconciler(
         TimeSpan usual = verdict.IsTrue ? defaults.Pace.BetweenPolls(Heartbeat) : Heartbeat;
         TimeSpan pause = isStarting || isHandingOver ? WhileStarting : usual;
         return trial.Recheck < pause ? trial.Recheck : pause;
+    }
+
+    /// <summary>While its successor fails, only the earlier archiver knows where the archive ends.</summary>
+    private async Task<ArchiverReport?> AskPredecessorAsync(ClusterLayout layout, KeptPod kept, CancellationToken token)
+    {
+        if (kept is not { Predecessor: { } earlier, Problem: not null })
+            return null;
+        bool isSameArchive = ArchiverPod.HasDestinationOf(earlier, layout);
+        return isSameArchive ? await archivers.AskAsync(earlier.Status.PodIP, token) : null;
     }
 
     /// <summary>Copies the stored status, without what it says about another destination.</summary>

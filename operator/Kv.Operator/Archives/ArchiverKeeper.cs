@@ -33,8 +33,8 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         return await _pods.KeepAsync(layout, await DescribeAsync(layout, pods, token), pods, token);
     }
 
-    /// <summary>Stops the earlier archiver as soon as the current one has opened the archive. That is an interval
-    /// before its first write, so the two do not race in a bucket that ignores conditional writes.</summary>
+    /// <summary>Stops the earlier archiver as soon as the current one has written. An image that does not report that
+    /// need only have opened the archive.</summary>
     public async Task RetirePredecessorAsync(KeptPod kept, ArchiverReport? report, CancellationToken token)
     {
         if (kept is not { Current: { } current, Predecessor: { } predecessor })
@@ -43,7 +43,7 @@ internal sealed class ArchiverKeeper(IKubernetesClient client, TimeProvider cloc
         // A successor that the operator cannot reach probably writes too.
         DateTime? runningSince = ToolPodHealth.RunningSince(current, ArchiverPod.Container);
         bool isSilent = report is null && clock.GetUtcNow().UtcDateTime - runningSince > FirstAnswerMax;
-        if (report?.Until is not null || isSilent)
+        if (report is { Until: not null, HasWritten: not false } || isSilent)
             await client.DeleteAsync(predecessor, token);
     }
 

@@ -20,6 +20,8 @@ public static class ArchiverPod
     /// <summary>95 years.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(50_000_000);
 
+    private static readonly string[] PaceFlags = ["--interval", "--keep-for", "--base-interval", "--held-log-bytes"];
+
     /// <summary>The cluster must have an ID and an archive.</summary>
     public static V1Pod Build(ClusterLayout layout)
     {
@@ -37,8 +39,15 @@ public static class ArchiverPod
     internal static ToolLabel LabelOf(ClusterLayout layout) => new(Label, layout.Name);
 
     /// <summary>The flag that names the keys for which the pod encrypts; null if it writes plain files.</summary>
-    internal static string? RecipientsOf(V1Pod pod) => pod.Spec.Containers.First(each => each.Name == Container).Args
-        .FirstOrDefault(flag => flag.StartsWith("--recipient=", StringComparison.Ordinal));
+    internal static string? RecipientsOf(V1Pod pod) =>
+        FlagsOf(pod).FirstOrDefault(flag => flag.StartsWith("--recipient=", StringComparison.Ordinal));
+
+    /// <summary>Whether the pod is known to write the archive that the spec names.</summary>
+    internal static bool HasDestinationOf(V1Pod pod, ClusterLayout layout)
+    {
+        static bool Matters(string flag) => !PaceFlags.Contains(flag.Split('=')[0]);
+        return FlagsOf(pod).Where(Matters).SequenceEqual(FlagsOf(Build(layout)).Where(Matters));
+    }
 
     internal static BackupFolder FolderOf(ClusterLayout layout) =>
         new(layout, layout.ArchiveDestination!) { ServiceAccountName = layout.Spec.Archive!.ServiceAccountName };
@@ -50,6 +59,8 @@ public static class ArchiverPod
             $"{layout.Defaults.ClusterDomain}:{ClusterLayout.ClientPort}",
         $"--cluster-id={layout.Cluster.Status?.ClusterId}",
     ];
+
+    private static IList<string> FlagsOf(V1Pod pod) => pod.Spec.Containers.First(each => each.Name == Container).Args;
 
     private static string[] Arguments(ClusterLayout layout)
     {

@@ -40,6 +40,9 @@ public sealed record ArchiverReport
 
     public DateTime? GapEnded { get; init; }
 
+    /// <summary>Whether this archiver has shown that it can write; null if the image does not report that.</summary>
+    public bool? HasWritten { get; init; }
+
     public string? Problem { get; init; }
 
     public string? UpkeepProblem { get; init; }

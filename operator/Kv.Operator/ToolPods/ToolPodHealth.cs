@@ -1,4 +1,3 @@
-using System.Text.Json;
 using k8s.Models;
 using Kv.Operator.Objects;
 
@@ -44,7 +43,7 @@ internal static class ToolPodHealth
         if (ended?.Reason == "OOMKilled")
             return $"ran out of memory. Raise the limit in {resourcesField}";
         if (ended is not null)
-            return $"exited with code {ended.ExitCode}: {ErrorIn(ended.Message) ?? ContainerError.Of(ended.Message)}";
+            return $"exited with code {ended.ExitCode}: {ContainerError.Of(ended.Message)}";
         if (container?.State?.Waiting is { Reason: not ("ContainerCreating" or "PodInitializing") } waiting)
             return $"cannot start ({waiting.Reason}): {PullError.Of(pod) ?? waiting.Message}";
 
@@ -54,18 +53,4 @@ internal static class ToolPodHealth
 
     private static V1ContainerStatus? StatusOf(V1Pod pod, string container) =>
         pod.Status?.ContainerStatuses?.FirstOrDefault(each => each.Name == container);
-
-    private static string? ErrorIn(string? terminationMessage)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize<Failure>(terminationMessage ?? "", JsonSerializerOptions.Web)?.Error;
-        }
-        catch (JsonException)
-        {
-            return null; // It is the end of the log.
-        }
-    }
-
-    private sealed record Failure(string? Error);
 }

@@ -55,6 +55,8 @@ internal sealed class ArchiveWorld : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
+    public bool HasWritten(int archiver) => Archiver(archiver).Log.HasWritten;
+
     /// <summary>Lets an archiver take some steps. Failures are logged, as the real runner does.</summary>
     public async Task StepAsync(int archiver = 0, int steps = 4)
     {

@@ -61,6 +61,31 @@ public sealed class ArchiverTests
     }
 
     [Fact]
+    public async Task A_second_archiver_has_written_only_once_a_segment_is_its_own()
+    {
+        await using var world = new ArchiveWorld();
+        await world.CatchUpAsync();
+        world.Cluster.Stepped.Put(world.Cluster.Leader!, "first", "v");
+        world.Store.Asked = (verb, _) =>
+        {
+            if (verb == "create")
+                throw new IOException("access denied");
+        };
+        await world.StepAsync(archiver: 1);
+        Assert.False(world.HasWritten(archiver: 1));
+
+        world.Store.Asked = null;
+        await world.CatchUpAsync();
+        await world.StepAsync(archiver: 1, steps: 1);
+        Assert.False(world.HasWritten(archiver: 1));
+
+        // No interval passes.
+        world.Cluster.Stepped.Put(world.Cluster.Leader!, "second", "v");
+        await world.StepAsync(archiver: 1);
+        Assert.True(world.HasWritten(archiver: 1), world.Story);
+    }
+
+    [Fact]
     public async Task The_last_write_has_all_that_was_read_even_if_another_archiver_has_taken_its_name()
     {
         await using var world = new ArchiveWorld();

@@ -84,7 +84,7 @@ public sealed class ToolPodKeeperTests : IDisposable
     }
 
     [Fact]
-    public async Task The_last_archiver_that_worked_stays_until_a_successor_has_opened_the_archive()
+    public async Task The_last_archiver_that_worked_stays_until_a_successor_has_written()
     {
         V1Pod proven = await StartAsync(Archiver);
         Relabel("second");
@@ -96,9 +96,10 @@ public sealed class ToolPodKeeperTests : IDisposable
         await ReportAsync(report: null);
         _world.Clock.Advance(TimeSpan.FromHours(1));
         await ReportAsync(new() { Problem = "access denied" });
+        await ReportAsync(new() { Until = Now, HasWritten = false });
         Assert.Contains(Live(), pod => pod.Uid() == proven.Uid());
 
-        await ReportAsync(new() { Until = Now });
+        await ReportAsync(new() { Until = Now, HasWritten = true });
         Assert.Equal(third.Uid(), Assert.Single(Live()).Uid());
     }
 

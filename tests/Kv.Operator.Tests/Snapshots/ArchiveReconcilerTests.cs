@@ -218,6 +218,30 @@ public sealed class ArchiveReconcilerTests
             harness.Api.All<V1Pod>()[0].Spec.InitContainers![0].Args!.Take(4).Select(WithBucketB));
     }
 
+    [Theory]
+    [InlineData("same")]
+    [InlineData("bucket")]
+    [InlineData("endpoint")]
+    public async Task An_earlier_archiver_advances_the_status_only_of_its_own_archive(string change)
+    {
+        using var site = new Site(new SnapshotHarness());
+        await site.StepAsync();
+        site.World.Api.Forbids = made => made is V1Pod ? "a policy forbids it" : null;
+        site.Change(cluster =>
+        {
+            cluster.Spec.Archive!.IntervalSeconds = 5;
+            if (change == "bucket")
+                cluster.Spec.Archive.Destination!.S3!.Bucket = "other";
+            if (change == "endpoint")
+                cluster.Spec.Archive.Destination!.S3!.Endpoint = "https://other.example";
+        });
+
+        await site.StepAsync(TimeSpan.FromHours(1));
+
+        Assert.Equal(("False", "NotAllowed"), (site.Ready.Status, site.Ready.Reason));
+        Assert.Equal(change == "same" ? site.Now : null, site.Status.Until);
+    }
+
     private static string WithBucketB(string flag) =>
         System.Text.RegularExpressions.Regex.Replace(flag, "s3://.*/default/", "s3://b/default/");
 

@@ -47,6 +47,7 @@ public sealed class ArchiveRunner : IAsyncDisposable
                 Problem = _problem ?? _archiver.Delay,
                 UpkeepProblem = _upkeepProblem ?? stored.UpkeepProblem ?? _upkeep.RetentionProblem,
                 ClockProblem = _archiver.ClockProblem,
+                HasWritten = progress is null ? null : _archiver.HasWritten,
                 Replaced = _upkeep.IsReplaced,
                 Timelines = _timelines.With(progress),
                 Keys = _timelines.KeysWith(progress),

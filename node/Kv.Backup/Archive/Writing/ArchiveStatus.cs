@@ -23,6 +23,9 @@ public sealed record ArchiveStatus
     /// <summary>When the timeline began, if log or data was lost before it.</summary>
     public DateTime? GapEnded { get; init; }
 
+    /// <inheritdoc cref="LogArchiver.HasWritten"/>
+    public bool? HasWritten { get; init; }
+
     /// <summary>Why entries do not reach the destination.</summary>
     public string? Problem { get; init; }
 

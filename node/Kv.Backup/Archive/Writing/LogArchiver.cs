@@ -37,6 +37,7 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
     private volatile Tuple<string, long>? _doing;
     private volatile string? _clockProblem;
     private volatile bool _mustReopen;
+    private volatile bool _hasWritten;
     private TimelineRecord? _timeline;
     private LogFollower? _follower;
     private DeadEnd? _deadEnd;
@@ -61,6 +62,9 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
 
     /// <summary>Null if all clocks agree. Thread-safe.</summary>
     public string? ClockProblem => _clockProblem;
+
+    /// <summary>Whether the destination has accepted a segment from this process. Thread-safe.</summary>
+    public bool HasWritten => _hasWritten;
 
     /// <summary>Whether it has read changes that are not stored yet.</summary>
     public bool HasNews => _progress is not null && (_segment.HasNews || _segment.HasNewSeal);
@@ -288,7 +292,8 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
         long began = _clock.GetTimestamp();
         LogEnd end = await _segment.WriteAsync(_file, id, options, _clock.GetElapsedTime(_watchedAt, began));
         long watchedAt = began;
-        if (!await CreateAsync(folder.SegmentKey(id, end.Segment), cancellationToken))
+        bool isCreated = await CreateAsync(folder.SegmentKey(id, end.Segment), cancellationToken);
+        if (!isCreated)
         {
             // The file is another archiver's, or that of an earlier attempt whose answer was lost.
             await DisconnectAsync();
@@ -301,7 +306,9 @@ public sealed class LogArchiver(ArchiveFolder folder, IArchiveSource source, Arc
             end = end with { Watched = Math.Max(end.Watched, _segment.Stored.Watched) };
         }
 
-        (_storedAt, _watchedAt) = (began, watchedAt);
+        // A new archiver tries again at once. A whole interval later, it would lose to its predecessor again.
+        _hasWritten |= isCreated;
+        (_storedAt, _watchedAt) = (_hasWritten ? began : null, watchedAt);
         _heardAt = _resumedAt = _clock.GetTimestamp();
         StartAfter(end);
         lock (_lock)
