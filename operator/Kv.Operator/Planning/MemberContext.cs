@@ -61,7 +61,7 @@ public sealed class MemberContext(
     public bool IsUpdated => pod is { IsTerminating: false } && pod.Template == context.Desired.Template;
 
     /// <summary>Whether the member is down: it does not respond and its pod is not ready.</summary>
-    public bool IsIdle => answer is null && pod?.ReadySince is null;
+    public bool IsDown => answer is null && pod?.ReadySince is null;
 
     /// <summary>Whether the member's volume exists and can be mounted.</summary>
     public bool HasVolume => volume is { IsOurs: true, IsTerminating: false, IsLost: false };

@@ -69,7 +69,7 @@ public sealed class PlanContext
 
     /// <summary>A running member whose volume is deleted, and would go with its pod.</summary>
     public MemberContext? OnDeletedVolume => Members.FirstOrDefault(member =>
-        member is { HadData: true, HasData: false, Pod.IsTerminating: false, IsIdle: false });
+        member is { HadData: true, HasData: false, Pod.IsTerminating: false, IsDown: false });
 
     /// <summary>Fenced volumes keep their number when the status is lost.</summary>
     public int NextRecoveryNumber => 1 + Math.Max(

@@ -254,11 +254,8 @@ public sealed class RestoreReconciler(
             (status.ObservedUid, status.StartedAt) = (restore.Uid(), status.StartedAt ?? now);
             status.EndedAt = RestoreReader.IsOver(changed) ? now : null;
             status.OldVolumes = old.Length > 0 ? old : null;
-            if (restore.Status is { Phase: RestorePhase.AwaitingConfirmation, Plan.SealRequest: not null } &&
-                step.Phase > RestorePhase.Done && restore.Status.ObservedUid == restore.Uid())
-            {
+            if (CallsOffSwitchover(restore, step.Phase))
                 status.UnsealKey = SealRequest.KeyOf(restore);
-            }
         }
 
         status.Conditions = RestoreConditions.Of(changed, now);
@@ -270,5 +267,15 @@ public sealed class RestoreReconciler(
         events.Publish(restore, isWarning, step.Phase.ToString(), step.Message);
         if (step.Phase > RestorePhase.Preparing)
             await _jobs.DeleteAsync(restore.Namespace(), restore.Uid(), token);
+    }
+
+    /// <summary>Whether a switchover ends before it has committed. Only then may it show the key that lets the source
+    /// write again. A status that a backup tool has copied from another object proves nothing.</summary>
+    private static bool CallsOffSwitchover(V1KvRestore restore, RestorePhase next)
+    {
+        bool isUndecided = restore.Status is { Phase: RestorePhase.AwaitingConfirmation, Plan.SealRequest: not null };
+        bool ends =
+            next is RestorePhase.Refused or RestorePhase.Failed or RestorePhase.Expired or RestorePhase.Withdrawn;
+        return isUndecided && ends && restore.Status.ObservedUid == restore.Uid();
     }
 }

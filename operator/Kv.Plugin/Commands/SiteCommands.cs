@@ -6,8 +6,9 @@ using Kv.Plugin.Screens;
 
 namespace Kv.Plugin.Commands;
 
-/// <summary>Moves a cluster to its standby. The two operators make all decisions. This command only carries two values
-/// from the standby's KvRestore to the source, so it can be interrupted and run again at any point.</summary>
+/// <summary>Moves a cluster to its standby. The two operators decide which site may write. This command carries two
+/// values from the standby's KvRestore to the source, calls off a switchover that takes too long, and hibernates the
+/// replaced source. It can be interrupted and run again at any point.</summary>
 internal sealed class SiteCommands(ClusterChange source, ClusterChange standby)
 {
     private static readonly Option<string?> ToContext = Invocation.Text("--to-context", "the standby's context");

@@ -69,7 +69,7 @@ public static class ClusterPlan
         new("switch TLS", ProgressReason.SwitchingTls, TlsRules.Advance),
 
         // A failed template must be taken back, and a corrected one take effect, even without a quorum.
-        new("delete dead pod", ProgressReason.Repairing, ReattachRules.DeleteDeadPod),
+        new("delete failed pod", ProgressReason.Repairing, ReattachRules.DeleteFailedPod),
 
         // It does not change the membership, so it is always safe.
         new("recreate pod", ProgressReason.Repairing, ReattachRules.Reattach),

@@ -122,7 +122,7 @@ public static class FormationRules
                 seed.Name, PodStart.FormCluster, "", "The first member forms the cluster.");
         }
 
-        if ((VolumeRules.GrowFirst(context, seed) ?? ReattachRules.DeleteDeadPod(context)) is { } mending)
+        if ((VolumeRules.GrowFirst(context, seed) ?? ReattachRules.DeleteFailedPod(context)) is { } mending)
             return mending;
 
         if (seed.Pod.Trouble == PodProblem.InitFailing)

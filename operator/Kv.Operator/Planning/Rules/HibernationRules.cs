@@ -36,7 +36,7 @@ public static class HibernationRules
             return Enter(Waking, record.Snapshot, "Waking the cluster.");
         return record.Step == TakingSnapshot
             ? null
-            : ReattachRules.DeleteDeadPod(context) ?? ReattachRules.Reattach(context) ??
+            : ReattachRules.DeleteFailedPod(context) ?? ReattachRules.Reattach(context) ??
                 context.Wait("a quorum of members to start" +
                     context.Members.Select(member => member.ProblemSuffix).FirstOrDefault(text => text.Length > 0));
     }

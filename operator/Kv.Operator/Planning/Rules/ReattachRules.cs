@@ -6,10 +6,10 @@ public static class ReattachRules
 {
     /// <summary>Deletes pods that cannot recover: those that need another template, and those in a terminal phase.
     /// </summary>
-    public static ClusterAction? DeleteDeadPod(PlanContext context) =>
-        context.Members.Select(member => DeleteDeadPod(context, member)).FirstOrDefault(action => action is not null);
+    public static ClusterAction? DeleteFailedPod(PlanContext context) =>
+        context.Members.Select(member => DeleteFailedPod(context, member)).FirstOrDefault(action => action is not null);
 
-    internal static ClusterAction? DeleteDeadPod(PlanContext context, MemberContext member)
+    internal static ClusterAction? DeleteFailedPod(PlanContext context, MemberContext member)
     {
         if (member.Pod is not { IsTerminating: false } pod)
             return null;

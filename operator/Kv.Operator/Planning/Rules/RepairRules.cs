@@ -96,7 +96,7 @@ public static class RepairRules
     /// memory never is.</summary>
     private static bool CrashesAlone(PlanContext context, MemberContext member) =>
         member.Pod is { Trouble: PodProblem.Crashing, HasExternalFault: false } pod &&
-        member.IsIdle && pod.Crashes >= context.Desired.Times.CrashesMax &&
+        member.IsDown && pod.Crashes >= context.Desired.Times.CrashesMax &&
         context.Ready.Any(other => other.IsHealthy && other.Pod?.Template == pod.Template);
 
     /// <summary>Whether an unfinished rollout has given the member a template with which it has yet to serve, which

@@ -72,7 +72,7 @@ internal static class SurvivorRules
     /// <summary>Applies spec changes that may let the survivor start (a larger volume or a new template). This happens
     /// here because no later rule runs until the survivor serves.</summary>
     private static ClusterAction? UnblockSurvivor(PlanContext context, MemberContext survivor) =>
-        VolumeRules.GrowFirst(context, survivor) ?? ReattachRules.DeleteDeadPod(context, survivor);
+        VolumeRules.GrowFirst(context, survivor) ?? ReattachRules.DeleteFailedPod(context, survivor);
 
     private static bool IsAlone(PlanContext context, MemberContext survivor) =>
         context.Observed.Members is [{ } only] && only.Member == survivor.Name && survivor.IsHealthy;

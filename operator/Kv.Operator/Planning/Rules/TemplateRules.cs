@@ -59,7 +59,7 @@ public static class TemplateRules
     {
         bool isFailing =
             member.Pod is { IsTerminating: false, NodeDownSince: null, Trouble: not PodProblem.Unschedulable } &&
-            (member.IsIdle || (member is { IsVoter: true, IsHealthy: false } && context.Quorum.Holds));
+            (member.IsDown || (member is { IsVoter: true, IsHealthy: false } && context.Quorum.Holds));
         record = record with { FailingSince = isFailing ? record.FailingSince ?? context.Now : null };
         if (member is not { IsHealthy: true, Pod: { IsTerminating: false, ReadySince: { } since } pod })
             return record;
@@ -107,7 +107,7 @@ public static class TemplateRules
 
     private static ClusterAction.DeletePod? Advance(PlanContext context, MemberContext member, ObservedPod pod)
     {
-        if (!member.IsIdle || pod.IsAdvancing)
+        if (!member.IsDown || pod.IsAdvancing)
             return null;
         PodTemplate? own = context.Rollout.NextFor(member.Name);
         if (own is null || (pod.Template != own.Hash && pod.Template != own.BuildsAs))

@@ -129,7 +129,7 @@ public static class TlsRules
         // If a member still runs in the target mode, nothing can depend yet on the protocol that this mode refuses.
         // Skipping the waits lets the user revert a stalled change.
         bool isUndone = context.Members.Any(member => member.Pod?.ModeOf(desired.Port) == next) ||
-            (next == Plain && context.Members is [{ IsIdle: true, Pod.Trouble: not PodProblem.None }]);
+            (next == Plain && context.Members is [{ IsDown: true, Pod.Trouble: not PodProblem.None }]);
         if (isUndone)
             return null;
         if (UnlessRefused(context, desired, AwaitRoll(context)) is { } obstacle)

@@ -72,7 +72,7 @@ public static class VolumeRules
     internal static ClusterAction? GrowFirst(PlanContext context, MemberContext member)
     {
         bool isStuck = member is { Pod.LacksRoomToCatchUp: true }
-            or { IsIdle: true, Pod.Trouble: PodProblem.InitFailing or PodProblem.Crashing };
+            or { IsDown: true, Pod.Trouble: PodProblem.InitFailing or PodProblem.Crashing };
         if (!isStuck || member is not { HasVolume: true, Volume.CapacityBytes: not 0, Pod.IsTerminating: false })
             return null;
         if (member.Volume.RequestedBytes < context.Desired.VolumeBytes)
@@ -114,7 +114,7 @@ public static class VolumeRules
     internal static ClusterAction? CorrectClass(PlanContext context, MemberContext seed)
     {
         ObservedVolume volume = seed.Volume!;
-        return HasWrongClass(context, volume) && volume.MarkedFor == 0 && seed.IsIdle
+        return HasWrongClass(context, volume) && volume.MarkedFor == 0 && seed.IsDown
             ? new ClusterAction.DeleteVolume(
                 seed.Name, volume.Uid, volume.Version, "The storage class was changed before the cluster formed.")
             : null;
