@@ -2,6 +2,7 @@ using k8s.Models;
 using Kv.Operator.Api;
 using Kv.Operator.Objects;
 using Kv.Operator.Planning;
+using Kv.Operator.ToolPods;
 
 namespace Kv.Operator.Observing;
 

@@ -8,6 +8,7 @@ using Kv.Operator.Objects;
 using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Snapshots;
+using Kv.Operator.ToolPods;
 using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Reconciling;

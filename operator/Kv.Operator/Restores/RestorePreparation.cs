@@ -6,6 +6,7 @@ using Kv.Operator.Observing;
 using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Snapshots;
+using Kv.Operator.ToolPods;
 using Kv.Operator.Volumes;
 
 namespace Kv.Operator.Restores;

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using k8s.Models;
 using Kv.Kubernetes.Entities;
 using Kv.Kubernetes.Json;
@@ -7,7 +9,8 @@ using Kv.Operator.Objects;
 namespace Kv.Operator.ToolPods;
 
 /// <summary>Builds the pods that run beside the members: those of all Jobs, the archiver, the standby and the
-/// trials. The plugin's Jobs copy the archiver's pod. So a rule that is added here holds for all of them.</summary>
+/// trials. The plugin's Jobs copy the archiver's pod, and a tool on a member's volume copies that member's. Each of
+/// them ends with <see cref="ToolPodRules"/>.</summary>
 /// <remarks>Such a pod runs the kv-node image on a node that could run a member, and meets the restricted Pod Security
 /// Standard.</remarks>
 internal static class ToolPod
@@ -26,15 +29,23 @@ internal static class ToolPod
     public static V1PodTemplateSpec Template(ClusterLayout layout, ToolLabel label, string? serviceAccount)
     {
         layout = layout.Working;
-        return new V1PodTemplateSpec
+        var template = new V1PodTemplateSpec
         {
             Metadata = new V1ObjectMeta
             {
                 Labels = OwnLabels(label).UnionBy(UserLabels(layout), each => each.Key).ToDictionary(),
-                Annotations = layout.Spec.PodMetadata?.Annotations?.ToDictionary(),
             },
             Spec = Pod(layout, serviceAccount),
         };
+        return WithRules(template, layout);
+    }
+
+    /// <summary>A copy of a pod or a template that follows <see cref="ToolPodRules"/>.</summary>
+    public static TPod WithRules<TPod>(TPod pod, ClusterLayout layout)
+    {
+        JsonNode json = KubernetesJson.SerializeToNode(pod);
+        ToolPodRules.Apply(json, JsonSerializer.SerializeToNode(layout.Spec.PodMetadata?.Annotations)?.AsObject());
+        return KubernetesJson.Deserialize<TPod>(json.ToJsonString());
     }
 
     /// <summary>Makes the pod run until it is deleted, with a port on which the operator asks for its status.
@@ -61,15 +72,18 @@ internal static class ToolPod
     }
 
     /// <summary>Covers all that a tool's pod takes from the members' settings.</summary>
-    public static string SettingsOf(ClusterLayout layout) =>
-        ShortHash.Of(KubernetesJson.Serialize(Pod(layout.Working, serviceAccount: null)));
+    public static string SettingsOf(ClusterLayout layout)
+    {
+        var template = new V1PodTemplateSpec { Spec = Pod(layout.Working, serviceAccount: null) };
+        return ShortHash.Of(KubernetesJson.Serialize(WithRules(template, layout).Spec));
+    }
 
     public static Dictionary<string, string> OwnLabels(ToolLabel label) => new()
     {
         [Names.AppName] = IngressRules.SnapshotAppName, // The charts' network policies select this.
         [Names.ManagedBy] = Names.FieldManager,
         [label.Key] = label.Value,
-        ["velero.io/exclude-from-backup"] = "true", // A restored tool would run again.
+        [ToolPodRules.NoBackup] = "true", // A Job needs it as well as its pod.
     };
 
     // The labels that identify members are left out, so that a tool's pod is never taken for one.
@@ -79,8 +93,6 @@ internal static class ToolPod
     private static V1PodSpec Pod(ClusterLayout layout, string? serviceAccount) => new()
     {
         RestartPolicy = "Never",
-        AutomountServiceAccountToken = false,
-        EnableServiceLinks = false,
         ImagePullSecrets = layout.PullSecrets(),
         NodeSelector = layout.Spec.Scheduling?.NodeSelector,
         Tolerations = layout.Spec.Scheduling?.Tolerations,

@@ -75,9 +75,7 @@ internal sealed class ClusterView(JsonNode json)
         }
     }
 
-    /// <summary>What the spec asks for. A running pod also has the annotations of sidecar injectors, which would then
-    /// skip the new pod.</summary>
-    public JsonObject PodAnnotations() => Spec.At("podMetadata.annotations")?.DeepClone().AsObject() ?? [];
+    public JsonObject? PodAnnotations() => Spec.At("podMetadata.annotations")?.AsObject();
 
     public bool Says(string type, string status = "True") => Condition(type).Text("status") == status;
 

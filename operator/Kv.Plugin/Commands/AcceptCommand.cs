@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Kv.Operator.ToolPods;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 using Kv.Plugin.Screens;
@@ -111,7 +112,7 @@ internal static class AcceptCommand
     private static long? ExitCodeOf(JsonNode pod) => pod.Items("status.containerStatuses")
         .FirstOrDefault(each => each.Text("name") == Container).Number("state.terminated.exitCode");
 
-    private static JsonObject PodLike(JsonNode member, ClusterView cluster, bool isLogOnly)
+    internal static JsonObject PodLike(JsonNode member, ClusterView cluster, bool isLogOnly)
     {
         JsonObject spec = member["spec"]!.DeepClone().AsObject();
         JsonObject node = spec.Items("containers").First(each => each.Text("name") == Container).DeepClone().AsObject();
@@ -135,7 +136,7 @@ internal static class AcceptCommand
         labels["app.kubernetes.io/name"] = "kv-accept";
         foreach (string name in (string[])["cluster", "member", "serving"])
             labels.Remove($"kvoperator.io/{name}");
-        return new JsonObject
+        var pod = new JsonObject
         {
             ["apiVersion"] = "v1",
             ["kind"] = "Pod",
@@ -143,10 +144,11 @@ internal static class AcceptCommand
             {
                 ["generateName"] = $"{member.Name()}-accept-",
                 ["labels"] = labels,
-                ["annotations"] = cluster.PodAnnotations(),
             },
             ["spec"] = spec,
         };
+        ToolPodRules.Apply(pod, cluster.PodAnnotations());
+        return pod;
 
         string ValueOf(string flag) =>
             Array.Find(flags, each => each.StartsWith(flag, StringComparison.Ordinal))?[flag.Length..] ?? "";

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Kv.Operator.ToolPods;
 using Kv.Plugin.Clusters;
 using Kv.Plugin.Kube;
 
@@ -86,10 +87,13 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
         JsonObject labels = archiver.At("metadata.labels")!.DeepClone().AsObject();
         labels.Remove("kvoperator.io/archiver");
         JsonObject metadata = JsonPaths.Nest("labels", labels);
-        JsonObject annotations = cluster.PodAnnotations();
-        annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false";
-        annotations["karpenter.sh/do-not-disrupt"] = "true";
-        metadata["annotations"] = annotations;
+        metadata["annotations"] = new JsonObject
+        {
+            ["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false",
+            ["karpenter.sh/do-not-disrupt"] = "true",
+        };
+        var template = new JsonObject { ["metadata"] = metadata, ["spec"] = pod };
+        ToolPodRules.Apply(template, cluster.PodAnnotations());
         return new JsonObject
         {
             ["apiVersion"] = "batch/v1",
@@ -100,7 +104,7 @@ internal sealed partial class ArchiveJob(Invocation run, ClusterView cluster, Js
             {
                 ["backoffLimit"] = 0,
                 ["ttlSecondsAfterFinished"] = 3600,
-                ["template"] = new JsonObject { ["metadata"] = metadata, ["spec"] = pod },
+                ["template"] = template,
             },
         };
     }

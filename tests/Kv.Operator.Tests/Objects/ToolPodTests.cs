@@ -1,11 +1,17 @@
+using System.Text.Json.Nodes;
 using k8s.Models;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.Archives;
 using Kv.Operator.Objects;
+using Kv.Operator.Planning;
 using Kv.Operator.Reconciling;
 using Kv.Operator.Sites;
 using Kv.Operator.Snapshots;
 using Kv.Operator.Tests.Reconciling;
+using Kv.Operator.ToolPods;
+using Kv.Plugin.Clusters;
+using Kv.Plugin.Commands;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Objects;
@@ -26,12 +32,23 @@ public sealed class ToolPodTests
         ["archiver"] = ArchiverPod.Build,
         ["standby"] = layout => StandbyPod.Build(layout, "demo-0", secrets: ""),
         ["standby trial"] = layout => MemberTrial.Build(layout, "demo-0", hash: ""),
+        ["undo"] = UndoPod,
+    };
+
+    /// <summary>These work on the volume of a stopped member, and need no network.</summary>
+    private static readonly Dictionary<string, Func<ClusterLayout, V1Pod>> OfflineBuilders = new()
+    {
+        ["inspection"] = layout => InspectionPod.Build(layout, "demo-0", claimUid: "u1"),
+        ["accept"] = AcceptPod,
     };
 
     public static TheoryData<string> Tools { get; } = [.. Builders.Keys];
 
+    public static TheoryData<string> OfflineTools { get; } = [.. OfflineBuilders.Keys];
+
     [Theory]
     [MemberData(nameof(Tools))]
+    [MemberData(nameof(OfflineTools))]
     public void It_has_what_the_spec_gives_to_all_pods(string tool)
     {
         V1Pod pod = Build(tool);
@@ -45,15 +62,20 @@ public sealed class ToolPodTests
 
     [Theory]
     [MemberData(nameof(Tools))]
-    public void It_is_restricted_and_is_never_taken_for_a_member(string tool)
+    [MemberData(nameof(OfflineTools))]
+    public void It_is_restricted_and_left_out_of_backups(string tool)
     {
         V1Pod pod = Build(tool);
 
         Assert.False(pod.Spec.AutomountServiceAccountToken);
         Assert.True(pod.Spec.SecurityContext.RunAsNonRoot);
-        Assert.False(Selects(Layout().Selector(), pod));
+        Assert.False(pod.Spec.EnableServiceLinks);
         Assert.Equal("true", pod.GetLabel("velero.io/exclude-from-backup"));
     }
+
+    [Theory]
+    [MemberData(nameof(Tools))]
+    public void It_is_never_taken_for_a_member(string tool) => Assert.False(Selects(Layout().Selector(), Build(tool)));
 
     [Theory]
     [MemberData(nameof(Tools))]
@@ -66,7 +88,23 @@ public sealed class ToolPodTests
         Assert.False(Admits(ClusterLayout.PeerPort));
     }
 
-    internal static V1Pod Build(string tool) => Builders[tool](Layout());
+    internal static V1Pod Build(string tool) => (Builders.GetValueOrDefault(tool) ?? OfflineBuilders[tool])(Layout());
+
+    private static V1Pod UndoPod(ClusterLayout layout)
+    {
+        JsonNode archiver = KubernetesJson.SerializeToNode(ArchiverPod.Build(layout));
+        JsonObject job = new ArchiveJob(run: null!, ViewOf(layout), archiver, "undo").Build([]);
+        return PodOf(KubernetesJson.Deserialize<V1Job>(job.ToJsonString()));
+    }
+
+    private static V1Pod AcceptPod(ClusterLayout layout)
+    {
+        V1Pod member = MemberPod.Build(layout, "demo-0", PodStart.Resume, "", isServing: true);
+        JsonObject pod = AcceptCommand.PodLike(KubernetesJson.SerializeToNode(member), ViewOf(layout), false);
+        return KubernetesJson.Deserialize<V1Pod>(pod.ToJsonString());
+    }
+
+    private static ClusterView ViewOf(ClusterLayout layout) => new(KubernetesJson.SerializeToNode(layout.Cluster));
 
     private static bool Selects(IEnumerable<KeyValuePair<string, string>> selector, V1Pod pod) =>
         selector.All(label => pod.GetLabel(label.Key) == label.Value);

@@ -2,9 +2,10 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 using Kv.Operator.Planning;
 
-namespace Kv.Operator.Objects;
+namespace Kv.Operator.ToolPods;
 
 /// <summary>The pod that reads a restored volume without starting a member on it. It has the member's name and
 /// placement, and returns its result in its termination message. See <see cref="Kv.Operator.Planning.Rules.CopyRules"/>
@@ -27,7 +28,7 @@ public static class InspectionPod
             ["data", "inspect", .. VolumePreparation.DirectoryFlags(pod), $"--result-file={ResultFile}"]);
         container.TerminationMessagePath = ResultFile;
         pod.Spec.Containers = [container];
-        return pod;
+        return ToolPod.WithRules(pod, layout);
     }
 
     /// <returns>Null if this is not an inspection pod.</returns>
