@@ -153,6 +153,10 @@ internal static partial class Diagnosis
     // The operator only waits for this, but the cluster is open to all clients meanwhile.
     private static IEnumerable<Finding> OfAuthentication(ClusterView cluster)
     {
+        // Restored data can have authentication on before the operator has a user there.
+        if (cluster.Problems.Any(each => each.Text("reason") == "AccessDenied"))
+            yield break;
+
         bool isAwaited = cluster.Spec.IsTrue("auth.enabled") && !cluster.Status.IsTrue("auth.enabled");
         if (isAwaited && cluster.Says("Available") && cluster.Status.Text("auth.message") is { Length: > 0 } cause)
         {

@@ -115,6 +115,21 @@ public sealed class PluginTests
     }
 
     [Fact]
+    public void Authentication_is_not_called_off_if_it_denies_the_operator()
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Spec.Auth = new() { Enabled = true };
+        cluster.Status.Auth = new() { Message = "No member of the cluster demo serves the operator yet." };
+        cluster.Status.Conditions =
+        [
+            new() { Type = "Available", Status = "True" },
+            new() { Type = "Degraded", Status = "True", Reason = "AccessDenied" },
+        ];
+
+        Assert.DoesNotContain("AuthenticationOff", StatusOf(cluster, DateTimeOffset.UtcNow), Ordinal);
+    }
+
+    [Fact]
     public void The_status_fits_a_narrow_terminal_and_passes_on_no_control_code()
     {
         V1KvCluster cluster = PageSamples.WithoutQuorum(PageSamples.Healthy("demo"));
