@@ -35,9 +35,9 @@ internal sealed record ClusterChange(Kubectl Kubectl, Screen Screen, string Name
         (value is null ? this with { Kubectl = Kubectl with { Interrupted = default } } : this).PatchAsync(
             JsonPaths.Nest("metadata.annotations", new JsonObject { [$"kvoperator.io/{name}"] = value }));
 
-    public async Task<ClusterView> FollowAsync(Func<ClusterView, bool> isDone) =>
-        new(await FollowAsync(
-            $"{ClusterView.Resource}/{Name}", json => isDone(new ClusterView(json)), "status.message"));
+    public async Task<ClusterView> FollowAsync(Func<ClusterView, bool> isDone) => new(
+        await FollowAsync($"{ClusterView.Resource}/{Name}", json => isDone(new ClusterView(json)), "status.message"),
+        Kubectl);
 
     /// <summary>Waits for an object, and prints the text at a path whenever it changes.</summary>
     public Task<JsonNode> FollowAsync(string entity, Func<JsonNode, bool> isDone, string path) =>

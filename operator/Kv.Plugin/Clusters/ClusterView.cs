@@ -4,7 +4,8 @@ using Kv.Plugin.Kube;
 namespace Kv.Plugin.Clusters;
 
 /// <summary>One version of a KvCluster.</summary>
-internal sealed class ClusterView(JsonNode json)
+/// <param name="source">Has read the object. Suggested commands repeat its flags.</param>
+internal sealed class ClusterView(JsonNode json, Kubectl? source = null)
 {
     public const string Resource = "kvclusters.kvoperator.io";
     public const string Snapshots = "kvsnapshots.kvoperator.io";
@@ -16,8 +17,11 @@ internal sealed class ClusterView(JsonNode json)
 
     public string Namespace => json.Text("metadata.namespace");
 
-    /// <summary>Names the cluster in a suggested command. Another namespace may have a cluster of this name.</summary>
-    public string Arguments => $"{Name} -n {Namespace}";
+    /// <summary>The flags of a suggested command. Another namespace or site may have a cluster of this name.</summary>
+    public string Scope => string.Join(' ', ["-n", Namespace, .. source?.QuotedFlags ?? []]);
+
+    /// <summary>Names the cluster in a suggested command.</summary>
+    public string Arguments => $"{Name} {Scope}";
 
     public string WakeCommand => $"kubectl kv wake {Arguments}";
 
@@ -54,7 +58,7 @@ internal sealed class ClusterView(JsonNode json)
         : Spec.At("tls.client") is not null;
 
     public static async Task<ClusterView> ReadAsync(Kubectl kubectl, string name) =>
-        new(await kubectl.GetAsync($"{Resource}/{name}"));
+        new(await kubectl.GetAsync($"{Resource}/{name}"), kubectl);
 
     /// <summary>The selector of the members' pods.</summary>
     public static string PodsOf(string name) => $"app.kubernetes.io/name=kv-node,kvoperator.io/cluster={name}";

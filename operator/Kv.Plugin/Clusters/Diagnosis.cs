@@ -134,7 +134,7 @@ internal static partial class Diagnosis
                 string title = isFault ? reason : $"{type}={status} ({reason})";
                 var finding = new Finding(title, entry.Text("message"), AdviceOn(cluster, reason, advice), isFault)
                 {
-                    Command = NextCommands.For(reason, cluster.Name, cluster.Namespace),
+                    Command = NextCommands.For(reason, cluster.Name, cluster.Scope),
                 };
                 yield return AwaitsResume(cluster, reason) ? WithResume(finding, cluster) : finding;
             }

@@ -4,11 +4,12 @@ namespace Kv.Plugin.Clusters;
 /// the cluster, or needs a person's judgement first, it shows what that person must see.</summary>
 internal static class NextCommands
 {
+    /// <param name="scope">See <see cref="ClusterView.Scope"/>.</param>
     /// <returns>Null for a reason that is not known, as from a later operator.</returns>
-    public static string? For(string reason, string name, string @namespace)
+    public static string? For(string reason, string name, string scope)
     {
-        string cluster = $"{name} -n {@namespace}";
-        string pods = $"-l kvoperator.io/cluster={name} -n {@namespace}";
+        string cluster = $"{name} {scope}";
+        string pods = $"-l kvoperator.io/cluster={name} {scope}";
         return reason switch
         {
             _ when IsCuredInSpec(reason) => $"kubectl edit kvcluster {cluster}",
@@ -22,8 +23,8 @@ internal static class NextCommands
                 $"kubectl logs {pods} --all-containers --prefix --ignore-errors --tail=20",
             "Corrupt" or "UnexpectedMembers" or "MembersChanged" => $"kubectl kv ctl {cluster} member list",
             "AccessDenied" => $"kubectl kv ctl {cluster} user list",
-            "NotAllowed" => $"kubectl describe resourcequota,limitrange -n {@namespace}",
-            "ForeignObject" => $"kubectl get secrets,services,pods,pvc -n {@namespace}",
+            "NotAllowed" => $"kubectl describe resourcequota,limitrange {scope}",
+            "ForeignObject" => $"kubectl get secrets,services,pods,pvc {scope}",
             _ => null,
         };
     }

@@ -52,7 +52,7 @@ internal static class ReadingCommands
         // Snapshots outlive their cluster.
         JsonNode list = await run.Kubectl.GetAsync(ClusterView.Snapshots);
         JsonNode? found = await run.Kubectl.FindAsync($"{ClusterView.Resource}/{run.Name}");
-        var cluster = new ClusterView(found ?? JsonPaths.Nest("metadata.name", run.Name));
+        var cluster = new ClusterView(found ?? JsonPaths.Nest("metadata.name", run.Name), run.Kubectl);
         JsonNode[] snapshots = cluster.SnapshotsIn(list);
         if (found is null && snapshots.Length == 0)
             throw new PluginException($"found neither a KvCluster {run.Name} nor snapshots of one");

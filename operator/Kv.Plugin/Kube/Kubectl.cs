@@ -22,6 +22,10 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
         $" {Flags.LastOrDefault(each => each.StartsWith("--context", StringComparison.Ordinal))}".TrimEnd() +
         (Namespace is null ? "" : $" -n {Namespace}");
 
+    /// <summary>The flags as a shell needs them. If one is repeated, the last counts, as in kubectl.</summary>
+    public IEnumerable<string> QuotedFlags =>
+        Flags.GroupBy(flag => flag.Split('=')[0]).Select(repeated => Quote(repeated.Last()));
+
     public Process Start(params string[] arguments)
     {
         string[] space = Namespace is null ? [] : [$"--namespace={Namespace}"];
@@ -119,4 +123,9 @@ internal sealed record Kubectl(string[] Flags, string? Namespace, CancellationTo
     // kubectl logs each retry before it prints the error.
     private static string WithoutRetries(string error) => string.Join('\n', error.Trim().Split('\n')
         .Where(line => line is not ['E', >= '0' and <= '9', ..]).DefaultIfEmpty(error.Trim()));
+
+    private static string Quote(string word) =>
+        word.All(each => char.IsAsciiLetterOrDigit(each) || "-_=./:@".Contains(each))
+            ? word
+            : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 }

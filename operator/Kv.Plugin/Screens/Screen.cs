@@ -46,7 +46,9 @@ internal sealed class Screen(TextWriter output, TextReader input, int width, boo
         string line = Indent;
         foreach (string word in Clean(command).Split(' '))
         {
-            if (line != Indent && line.Length + 1 + word.Length + GoesOn.Length > width)
+            // Within quotes, a backslash would not continue the line.
+            bool mayBreak = line != Indent && !line.Contains('\'');
+            if (mayBreak && line.Length + 1 + word.Length + GoesOn.Length > width)
             {
                 output.WriteLine(line + GoesOn);
                 line = Indent;

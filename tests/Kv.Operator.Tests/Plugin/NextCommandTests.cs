@@ -1,5 +1,8 @@
+using System.Text.Json.Nodes;
 using Kv.Operator.Planning;
 using Kv.Plugin.Clusters;
+using Kv.Plugin.Kube;
+using Kv.Plugin.Screens;
 using Kv.Testing;
 
 namespace Kv.Operator.Tests.Plugin;
@@ -20,7 +23,25 @@ public sealed class NextCommandTests
         Assert.All(reasons, reason =>
         {
             Assert.NotNull(Diagnosis.AdviceFor(reason));
-            Assert.Matches("^kubectl .* -n shop( |$)", NextCommands.For(reason, "demo", "shop") ?? reason);
+            Assert.Matches("^kubectl .* -n shop( |$)", NextCommands.For(reason, "demo", "-n shop") ?? reason);
         });
+    }
+
+    [Theory]
+    [InlineData("--context=east", "--context=east")]
+    [InlineData("--kubeconfig=/all my old sites/east", "'--kubeconfig=/all my old sites/east'")]
+    public void A_command_reaches_the_site_whose_status_is_shown(string flag, string printed)
+    {
+        JsonNode json = JsonNode.Parse("""
+            { "metadata": { "name": "demo", "namespace": "shop" },
+              "status": { "conditions": [{ "type": "Degraded", "status": "True", "reason": "Replaced" }] } }
+            """)!;
+        var cluster = new ClusterView(json, new Kubectl([flag], "shop", CancellationToken.None));
+        using var text = new StringWriter();
+
+        new StatusScreen(new Screen(text, TextReader.Null, 60, hasColor: false), cluster, DateTimeOffset.UtcNow)
+            .Write(pods: null, snapshots: null);
+
+        Assert.Contains($"kubectl kv hibernate demo -n shop {printed}\n", text.ToString(), StringComparison.Ordinal);
     }
 }
