@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Members;
 
 namespace Kv.Operator.Users;
 
@@ -15,6 +16,10 @@ internal sealed class AuthMemory
 
     /// <summary>Since when all Secrets have been read; null if the last pass has left work.</summary>
     public DateTimeOffset? CheckedSince { get; set; }
+
+    /// <summary>What the operator connected with in that pass. The users' Secrets get its CA bundle, and the store
+    /// gets its password.</summary>
+    public (TlsCredentials? Trust, MemberLogin? Login) CheckedWith { get; set; }
 
     public OwnUsers? Own { get; set; }
 

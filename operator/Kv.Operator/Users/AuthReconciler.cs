@@ -95,6 +95,8 @@ public sealed class AuthReconciler(
             return false;
         if (!layout.Cluster.IsSettled() || clusters.VoterOf(layout.Cluster) is not { } member)
             return false;
+        if (memory.CheckedWith != (member.Trust, member.Login))
+            return false;
         try
         {
             AuthStatusResponse now = await new AuthStoreClient(calls, member, cancellationToken).StatusAsync();
@@ -152,6 +154,7 @@ public sealed class AuthReconciler(
         if (layout.Spec.Auth?.Enabled is not { } isOn || isOn == before.Enabled)
         {
             memory.CheckedSince = memory.OldestCheck(clock.GetUtcNow());
+            memory.CheckedWith = (member.Trust, member.Login);
             return IsRereadDue(layout, memory) ? Heartbeat : defaults.Pace.BetweenPolls(Heartbeat);
         }
 

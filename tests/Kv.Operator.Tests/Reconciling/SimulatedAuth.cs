@@ -33,16 +33,20 @@ internal sealed class SimulatedAuth : CallInvoker, IMemberCalls
         });
     }
 
+    public OperatorDefaults Defaults { get; init; } = new();
+
     /// <summary>Whether authentication is on, and the store accepts what the KvUser's Secret holds.</summary>
     public bool IsSettled => _world.Members.NeedsLogin && _discards == _world.Members.Discards &&
         _world.Api.All<V1Secret>().SingleOrDefault(each => each.Name() == "shop") is { } secret &&
         _users.TryGetValue("shop", out var user) && user.Password == secret.Text("password") && user.Roles.Count == 1;
 
+    public string PasswordOf(string user) => _users[user].Password;
+
     /// <summary>The controller forgets what it knows whenever the operator restarts.</summary>
     public Task PassAsync(ClusterReconciler clusters, ISnapshotEvents events)
     {
         if (_controller?.Of != clusters)
-            _controller = (clusters, new(_world.Api, clusters, this, events, new OperatorDefaults(), _world.Clock));
+            _controller = (clusters, new(_world.Api, clusters, this, events, Defaults, _world.Clock));
         return _controller.Value.It.ReconcileAsync(
             _world.Api.CopyOf(_world.Cluster!), _world.Api.All<V1KvUser>(), CancellationToken.None);
     }
