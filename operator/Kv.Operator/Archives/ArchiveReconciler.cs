@@ -112,6 +112,10 @@ public sealed class ArchiveReconciler(
         if (clock.GetUtcNow() >= defaults.Pace.NextRead(layout.Uid, known.ReadAt, Heartbeat))
             return false;
 
+        // A corrected Secret may be the cure.
+        if (StatusWriter.ConditionOf(cluster, ArchiveJobs.ConditionType)?.Status == "False")
+            return false;
+
         // The end of a rollout changes the archiver's settings, but not the spec.
         return ArchiverPod.Build(layout).GetAnnotation(Names.TemplateHash) == known.Template;
     }

@@ -87,6 +87,19 @@ public sealed class FleetPaceTests : IDisposable
         Assert.NotEqual(before, Archiver.Uid());
     }
 
+    [Fact]
+    public async Task A_corrected_identity_is_noticed_at_the_next_poll()
+    {
+        _world.Hold(1);
+        await SettleAsync();
+        Assert.Equal("IdentityMismatch", _world.ReasonOf(ArchiveJobs.ConditionType));
+
+        _world.Hold(0);
+        await PollAsync(minutes: 1);
+
+        Assert.Equal("Checking", _world.ReasonOf(ArchiveJobs.ConditionType));
+    }
+
     private async Task SettleAsync()
     {
         await _world.StepAsync(30);
