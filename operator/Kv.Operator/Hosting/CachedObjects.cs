@@ -72,10 +72,14 @@ public sealed class CachedObjects : IClusterObjects
 
     public int CountClusters() => _clusters.Count;
 
-    /// <summary>Whether the status or the pods show that something is wrong.</summary>
+    /// <summary>Whether the status or the pods show that something is wrong, or a restore is under way.</summary>
     public bool NeedsRepair(V1KvCluster cluster)
     {
-        int ready = _pods.ByIndex(ByCluster, KeyOf(cluster.Namespace() ?? "", cluster.Name())).Count(pod =>
+        string key = KeyOf(cluster.Namespace() ?? "", cluster.Name());
+        if (!_restores.ByIndex(ByCluster, key).All(RestoreReader.IsOver))
+            return true;
+
+        int ready = _pods.ByIndex(ByCluster, key).Count(pod =>
             pod.Status.Conditions?.Any(each => each is { Type: "Ready", Status: "True" }) == true);
         bool isIdleOnPurpose = cluster.Status is { Phase: "Standby" or "Hibernated" or "Paused", Problems: null } &&
             cluster.Status.ObservedGeneration == cluster.Generation();
