@@ -81,6 +81,16 @@ public sealed class SnapshotTakerTests : IAsyncLifetime
     }
 
     [Fact]
+    public void Take_without_endpoints_reports_a_missing_file_to_operators_of_all_releases()
+    {
+        NodeCommandsTests.Run(
+            "snapshot", "take", "--endpoints=,", "--to", $"file://{Target}", "--owner", "me",
+            "--message-file", _folder["message"]);
+
+        Assert.Matches("no member responded.*\"reason\":\"FileMissing\"", File.ReadAllText(_folder["message"]));
+    }
+
+    [Fact]
     public void A_file_that_reads_back_differently_is_not_verified()
     {
         Take("me");

@@ -39,6 +39,14 @@ public sealed class SnapshotTaker(SnapshotStorage storage, TakeOptions options)
 
     private async Task<(StoredSnapshotInfo, Uri?)> TakeAsync(CancellationToken cancellationToken)
     {
+        // The operator verifies a file this way if the image's tag names no release. Operators before 10.5.0 always
+        // do, and look for "no member responded".
+        if (options.Endpoints.Count == 0)
+        {
+            throw new MissingSnapshotException(
+                storage.Location, "no such object, and no member responded because --endpoints is empty");
+        }
+
         for (int attempt = 1; ; attempt++)
         {
             using SnapshotSourceSelector choice = await SnapshotSourceSelector.AskAsync(options, cancellationToken);
