@@ -25,8 +25,13 @@ public sealed class ArchiveController(ArchiveReconciler reconciler) : ClusterPar
         return base.DeletedAsync(entity, cancellationToken);
     }
 
-    protected override Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token) =>
-        RoutineWork.IsCurrent
-            ? reconciler.PollAsync(cached, token)
-            : reconciler.ReconcileAsync(cached.Namespace() ?? "", cached.Name(), token);
+    protected override async Task<TimeSpan?> ReconcilePartAsync(V1KvCluster cached, CancellationToken token)
+    {
+        if (RoutineWork.IsCurrent)
+            return await reconciler.PollAsync(cached, token);
+
+        // One bucket can fail for a whole fleet. Those archives lead their queue, but their requests yield to repairs.
+        RoutineWork.IsCurrent = IsFailing(cached);
+        return await reconciler.ReconcileAsync(cached.Namespace() ?? "", cached.Name(), token);
+    }
 }

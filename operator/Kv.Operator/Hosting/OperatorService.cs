@@ -87,6 +87,12 @@ internal sealed class OperatorService(
             .Watches<V1PersistentVolumeClaim>(cached.Parts, CachedObjects.ClusterOf)
             .Watches<V1Service>(cached.PresentParts, CachedObjects.ClusterOf)
             .Watches<V1PodDisruptionBudget>(cached.PresentParts, CachedObjects.ClusterOf)
+
+            // A revocation needs a member, so after the operator's start it must not wait for its cluster's turn.
+            .Watches<V1KvUser>(
+                _followed with { IsOptional = true },
+                user => [new ObjectKey(user.Namespace(), user.Spec.Cluster)],
+                ChangeFilters.ByIntent)
             .Watches<V1KvRestore>(
                 cached.Restores,
                 restore => [new ObjectKey(restore.Namespace(), restore.Spec.Cluster)],
