@@ -9,8 +9,8 @@ using Kv.Operator.Objects;
 namespace Kv.Operator.ToolPods;
 
 /// <summary>Builds the pods that run beside the members: those of all Jobs, the archiver, the standby and the
-/// trials. The plugin's Jobs copy the archiver's pod, and a tool on a member's volume copies that member's. Each of
-/// them ends with <see cref="ToolPodRules"/>.</summary>
+/// trials. The plugin's Jobs copy the archiver's pod, and a tool on a member's volume copies that member's. All of
+/// them follow <see cref="ToolPodRules"/>.</summary>
 /// <remarks>Such a pod runs the kv-node image on a node that could run a member, and meets the restricted Pod Security
 /// Standard.</remarks>
 internal static class ToolPod

@@ -5,7 +5,8 @@ namespace Kv.Operator.ToolPods;
 /// <summary>What holds for every pod that the operator or the plugin runs, except the members. Add a rule for all of
 /// them here, and its test to ToolPodTests.</summary>
 /// <remarks>The plugin compiles this file too, and has no Kubernetes types, so the rules work on JSON. A pod may be a
-/// copy of one that already follows them.</remarks>
+/// copy of one that already follows them. The rules are for the pod as a whole: each tool sets its containers later.
+/// A new rule replaces each running archiver and standby once, and restarts no member.</remarks>
 internal static class ToolPodRules
 {
     /// <summary>The label that keeps an object from Velero. A restored tool would run again.</summary>

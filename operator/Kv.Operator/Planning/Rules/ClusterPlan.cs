@@ -148,7 +148,7 @@ public static class ClusterPlan
         // The report must come before the first member is upgraded.
         new("skip upgrade snapshot", ProgressReason.Rolling, UpgradeRules.SkipSnapshot),
 
-        // All other members are now healthy and stable. An earlier release would let a person disarm a seal.
+        // A seal suspends every rollout, because the new image might be a release that lets a person disarm it.
         new("rolling update", ProgressReason.Rolling, context =>
             context.Desired.Seal is null ? RollingUpdateRules.Roll(context) : null),
 

@@ -34,6 +34,7 @@ public static class RollingUpdateRules
         return before.Length > 0 && (isOfAnother || isDone);
     }
 
+    /// <remarks>All members are healthy here, because the rules for repairs come first in the plan.</remarks>
     public static ClusterAction? Roll(PlanContext context)
     {
         MemberContext[] outdated = [.. context.Ready.Where(member => member.IsOutdated)];
@@ -41,7 +42,8 @@ public static class RollingUpdateRules
             return null;
         if (!context.DoViewsAgree)
             return context.Wait("all voters to agree on the member list");
-        if (context.Ready.FirstOrDefault(member => !IsStable(context, member)) is { } young)
+        IEnumerable<MemberContext> rolled = context.Ready.Where(member => !member.IsOutdated);
+        if (rolled.FirstOrDefault(member => !IsStable(context, member)) is { } young)
             return Settle(context, young);
 
         MemberContext next = outdated
@@ -73,14 +75,10 @@ public static class RollingUpdateRules
             };
     }
 
-    private static bool IsStable(PlanContext context, MemberContext member)
-    {
-        if (member.IsOutdated)
-            return true;
-        return member.Pod is { IsTerminating: false, ReadySince: { } since } &&
-            context.Now - since >= context.Desired.Times.StableBeforeNext &&
-            LoweredLimits.ExceededBy(context, member) is null;
-    }
+    private static bool IsStable(PlanContext context, MemberContext member) =>
+        member.Pod is { IsTerminating: false, ReadySince: { } since } &&
+        context.Now - since >= context.Desired.Times.StableBeforeNext &&
+        LoweredLimits.ExceededBy(context, member) is null;
 
     private static ClusterAction Settle(PlanContext context, MemberContext member)
     {

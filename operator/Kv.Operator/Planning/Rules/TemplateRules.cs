@@ -139,23 +139,37 @@ public static class TemplateRules
         return pod.IsFinished || (!pod.IsAdvancing && member.FailingFor >= PatienceWith(context, pod));
     }
 
+    /// <summary>How long a member may fail with new settings before it gets its old ones back.</summary>
     private static TimeSpan PatienceWith(PlanContext context, ObservedPod pod)
     {
         (ClusterRecord record, PlanTimeouts times) = (context.Observed.Record, context.Desired.Times);
 
         // If a rollout has stopped the member, its old settings are known to work. Otherwise a slow start may finish.
         bool wasServing = record.MembersBeforeRoll.Length > 0;
-        if (pod is { AwaitsStart: false, Trouble: PodProblem.None })
+        bool runsWithoutError = pod is { AwaitsStart: false, Trouble: PodProblem.None };
+        if (runsWithoutError)
             return wasServing || context.Quorum.Holds ? times.RollDeadline : times.LearnerDeadline;
-        if (context.Quorum.Holds || context.Members.Count < 3)
-            return Exits(pod) ? times.FailingBeforeChange : times.RollDeadline;
 
-        // The others wait for this member's vote.
-        if (Exits(pod) || pod.Trouble == PodProblem.Unschedulable)
-            return wasServing ? TimeSpan.Zero : times.FailingBeforeChange;
+        bool othersNeedItsVote = !context.Quorum.Holds && context.Members.Count >= 3;
+        if (othersNeedItsVote)
+            return PatienceInOutage(context, pod, wasServing);
 
-        // A slow pull or mount must not defeat every attempt.
-        return times.FailingBeforeChange * (wasServing ? 1 : 2 * (1 + (record.FailedRollout?.Attempts ?? 0)));
+        // The usual case: an exit is an error, but a pull, a mount or a free node may only take time.
+        return Exits(pod) ? times.FailingBeforeChange : times.RollDeadline;
+    }
+
+    private static TimeSpan PatienceInOutage(PlanContext context, ObservedPod pod, bool wasServing)
+    {
+        TimeSpan brief = context.Desired.Times.FailingBeforeChange;
+        bool cannotRun = Exits(pod) || pod.Trouble == PodProblem.Unschedulable;
+        if (cannotRun)
+            return wasServing ? TimeSpan.Zero : brief;
+        if (wasServing)
+            return brief;
+
+        // A slow pull or mount must not defeat every attempt, so each attempt gets longer.
+        int attempt = 1 + (context.Observed.Record.FailedRollout?.Attempts ?? 0);
+        return brief * 2 * attempt;
     }
 
     private static bool IsStuck(PlanContext context, MemberContext member, ObservedPod pod, PodTemplate own)
