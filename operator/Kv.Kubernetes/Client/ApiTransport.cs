@@ -20,6 +20,10 @@ internal sealed class ApiTransport(
     TimeProvider time,
     Jitter jitter) : IDisposable
 {
+    /// <summary>How many routine requests reserve a token at once. An urgent request waits for no more than these. With
+    /// fewer, routine passes would time out while every worker has urgent requests.</summary>
+    private const int RoutineWaitingMax = 4;
+
     private const int BusyTriesMax = 10;
     private const int ReadTriesMax = 3;
     private static readonly TimeSpan BusyPauseMax = TimeSpan.FromMinutes(2);
@@ -27,7 +31,7 @@ internal sealed class ApiTransport(
 
     private readonly ApiConnections _connections = new(config);
     private readonly TokenBucket _pace = new(config.QueriesPerSecond, config.Burst, time);
-    private readonly SemaphoreSlim _routineTurn = new(1);
+    private readonly SemaphoreSlim _routineTurn = new(RoutineWaitingMax);
     private readonly string _host = config.Host.Authority;
 
     /// <summary>Sends a request whose response is a single object.</summary>
@@ -79,7 +83,6 @@ internal sealed class ApiTransport(
         }
     }
 
-    // Routine requests reserve their tokens one at a time. So an urgent request waits for at most one of them.
     private async Task PaceAsync(ApiRequest request, CancellationToken cancellationToken)
     {
         if (!RoutineWork.IsCurrent)

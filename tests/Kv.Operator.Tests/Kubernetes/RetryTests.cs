@@ -147,7 +147,7 @@ public sealed class RetryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_urgent_request_waits_for_only_one_routine_request()
+    public async Task An_urgent_request_waits_for_only_four_routine_requests()
     {
         using var client = Client(
             new KubernetesClientConfiguration { Host = _server.Url, QueriesPerSecond = 1, Burst = 1 });
@@ -156,14 +156,14 @@ public sealed class RetryTests : IAsyncLifetime
         using var stop = new CancellationTokenSource();
 
         RoutineWork.IsCurrent = true;
-        Task routine = Task.WhenAll(Enumerable.Range(0, 20).Select(_ => client.GetAsync<V1Pod>("a", "n", stop.Token)));
+        Task[] routine = [.. Enumerable.Range(0, 20).Select(_ => client.GetAsync<V1Pod>("a", "n", stop.Token))];
         RoutineWork.IsCurrent = false;
         Task urgent = client.GetAsync<V1Pod>("a", "n");
-        _time.Advance(TimeSpan.FromSeconds(2.1));
+        _time.Advance(TimeSpan.FromSeconds(5.1));
 
-        await urgent.WaitAsync(TimeSpan.FromMinutes(2));
+        await Task.WhenAll([urgent, .. routine[..4]]).WaitAsync(TimeSpan.FromMinutes(2));
         await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => routine);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(routine));
     }
 
     private KubernetesApiClient Client(KubernetesClientConfiguration? config = null) =>
