@@ -8,25 +8,23 @@ internal static class PodQuotaUsage
 {
     /// <summary>Whether each quota of the namespace has room for a pod once the pod that it replaces is gone. A refusal
     /// does not tell that, because it names only the first full quota.</summary>
+    /// <exception cref="KubernetesException">The operator may not list quotas. The message names that right.
+    /// </exception>
     public static async Task<bool> FitsInPlaceOfAsync(
         IKubernetesClient client, V1Pod pod, V1Pod old, CancellationToken token)
     {
-        Dictionary<string, decimal> freed = SumOf(old);
-        var growth = SumOf(pod)
+        // A container that only the old pod has may be an injected sidecar, which the new pod will get too.
+        V1Container[] wanted = LastingContainersOf(pod);
+        Dictionary<string, decimal> freed =
+            SumOf(LastingContainersOf(old).IntersectBy(wanted.Select(each => each.Name), each => each.Name));
+        var growth = SumOf(wanted)
             .Where(need => need.Value > freed.GetValueOrDefault(need.Key))
             .ToDictionary(need => need.Key, need => need.Value - freed.GetValueOrDefault(need.Key));
         if (growth.Count == 0)
             return true;
 
-        try
-        {
-            IList<V1ResourceQuota> quotas = await client.ListAsync<V1ResourceQuota>(old.Namespace(), null, token);
-            return quotas.Count > 0 && quotas.All(quota => HasRoom(quota.Status, growth));
-        }
-        catch (KubernetesException denied) when (denied.IsForbidden)
-        {
-            return false; // A role that was written for an earlier release lacks this right.
-        }
+        IList<V1ResourceQuota> quotas = await client.ListAsync<V1ResourceQuota>(old.Namespace(), null, token);
+        return quotas.Count > 0 && quotas.All(quota => HasRoom(quota.Status, growth));
     }
 
     // Scopes are ignored. A quota for other pods can then hold up a change, but it never costs a running pod.
@@ -48,15 +46,13 @@ internal static class PodQuotaUsage
     private static string FullNameOf(string resource) =>
         resource.Contains('.', StringComparison.Ordinal) ? resource : $"requests.{resource}";
 
-    private static Dictionary<string, decimal> SumOf(V1Pod pod)
-    {
-        IEnumerable<V1Container> sidecars =
-            (pod.Spec.InitContainers ?? []).Where(each => each.RestartPolicy == "Always");
-        return (pod.Spec.Containers ?? []).Concat(sidecars)
-            .SelectMany(container => NeedsOf(container.Resources))
-            .GroupBy(need => need.Name)
-            .ToDictionary(needs => needs.Key, needs => needs.Sum(need => need.Amount.ToDecimal()));
-    }
+    private static V1Container[] LastingContainersOf(V1Pod pod) =>
+        [.. pod.Spec.Containers ?? [], .. pod.Spec.InitContainers?.Where(each => each.RestartPolicy == "Always") ?? []];
+
+    private static Dictionary<string, decimal> SumOf(IEnumerable<V1Container> containers) => containers
+        .SelectMany(container => NeedsOf(container.Resources))
+        .GroupBy(need => need.Name)
+        .ToDictionary(needs => needs.Key, needs => needs.Sum(need => need.Amount.ToDecimal()));
 
     private static IEnumerable<(string Name, ResourceQuantity Amount)> NeedsOf(V1ResourceRequirements? needs)
     {

@@ -17,6 +17,8 @@ namespace Kv.Operator.Reconciling;
 /// "not found" count as success. Preconditions ensure that only the observed objects are modified.</summary>
 public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient calls)
 {
+    private static readonly WriteOptions DryRun = new() { DryRun = true, FieldManager = Names.FieldManager };
+
     private readonly DefaultMemory _memory = new(client);
     private readonly LogClaims _logs = new(client);
     private readonly PodPlacer _placer = new(client);
@@ -73,6 +75,22 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
                 cancellationToken),
             _ => AskClusterAsync(layout, observation, state, action, cancellationToken),
         };
+
+    /// <summary>Whether the API server would accept a member's pod with the settings of the spec.</summary>
+    public async Task<bool> AdmitsSpecAsync(
+        ClusterLayout layout, Observation observation, string member, CancellationToken cancellationToken)
+    {
+        try
+        {
+            V1Pod trial = await BuildTrialAsync(layout, observation, member, cancellationToken);
+            await client.CreateAsync(trial, DryRun, cancellationToken);
+            return true;
+        }
+        catch (KubernetesException refused) when (refused.IsRefusal)
+        {
+            return false;
+        }
+    }
 
     /// <summary>The layout that builds the member's next pod.</summary>
     private static ClusterLayout NextFor(string member, ClusterLayout layout, ReconcileState state) =>
@@ -236,14 +254,11 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         ClusterAction.RestartPod restart,
         CancellationToken cancellationToken)
     {
-        V1Pod trial = MemberPod.Build(layout, restart.Member, PodStart.Resume, "", isServing: true);
-        trial.Metadata.Name = $"{layout.Name}-trial"; // A refusal quotes it, and must read the same in each pass.
-        trial = await _memory.AddAsync(trial, layout, observation.Observed.Volumes, cancellationToken);
+        V1Pod trial = await BuildTrialAsync(layout, observation, restart.Member, cancellationToken);
         V1Pod? old = observation.Pods.FirstOrDefault(pod => pod.Uid() == restart.Uid);
         try
         {
-            var dryRun = new WriteOptions { DryRun = true, FieldManager = Names.FieldManager };
-            await client.CreateAsync(trial, dryRun, cancellationToken);
+            await client.CreateAsync(trial, DryRun, cancellationToken);
         }
         catch (KubernetesException full) when (old is not null && full.IsOverQuota)
         {
@@ -253,6 +268,14 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
 
         await client.DeleteAsync<V1Pod>(
             restart.Member, layout.Namespace, Exactly(restart.Uid, restart.Version), cancellationToken);
+    }
+
+    private Task<V1Pod> BuildTrialAsync(
+        ClusterLayout layout, Observation observation, string member, CancellationToken cancellationToken)
+    {
+        V1Pod trial = MemberPod.Build(layout, member, PodStart.Resume, "", isServing: true);
+        trial.Metadata.Name = $"{layout.Name}-trial"; // A refusal quotes it, and must read the same in each pass.
+        return _memory.AddAsync(trial, layout, observation.Observed.Volumes, cancellationToken);
     }
 
     private Task<V1Pod?> OpenAsync(

@@ -271,7 +271,13 @@ public sealed class ClusterReconciler(
         {
             state.Refused = step.Action;
             if (step.Action is ClusterAction.CreatePod create && refused is KubernetesException api)
-                record = TemplateRules.OnRefusal(state.View!, create.Member, api.Status.Message ?? "", api.IsOverQuota);
+            {
+                // A quota refuses briefly after each deletion, and says nothing about the settings.
+                bool wouldSpecCure = !api.IsOverQuota &&
+                    await _executor.AdmitsSpecAsync(layout, observation, create.Member, cancellationToken);
+                record = TemplateRules.OnRefusal(state.View!, create.Member, api.Status.Message ?? "", wouldSpecCure);
+            }
+
             step = BlockedBy(step.Desired, BlockOf(refused)) with { IsProtected = step.IsProtected };
             layout = await ReportAsync(layout, observation, record, step, cancellationToken);
             PublishEvent(layout.Cluster, state, step);

@@ -129,6 +129,47 @@ public sealed class LoweredLimitTests
         Assert.Equal((untouched, 3), (before.Intersect(UidsOf(world)).Count(), world.Cluster!.Status.ReadyReplicas));
     }
 
+    [Fact]
+    public async Task An_injected_sidecar_does_not_count_as_room_for_a_larger_member()
+    {
+        using var world = new Harness();
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("250Mi", "1Gi"));
+        await world.SettleAsync();
+        string[] before = UidsOf(world);
+        var sidecar = new V1Container
+        {
+            Name = "proxy",
+            Resources = new() { Requests = new Dictionary<string, ResourceQuantity> { ["memory"] = "128Mi" } },
+        };
+        foreach (V1Pod pod in world.Api.All<V1Pod>())
+            world.Api.Change<V1Pod>(pod.Name(), stored => stored.Spec.Containers.Add(sidecar));
+        AddQuota(world, "requests.memory", used: "1134Mi", hard: "1300Mi");
+        world.Api.Forbids = made => made is V1Pod ? "exceeded quota: memory" : null;
+
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("450Mi", "1Gi"));
+        await world.RunAsync(minutes: 4);
+
+        Assert.Equal(before, UidsOf(world));
+        Assert.Contains("exceeded quota", world.Cluster!.Status.Message, Ordinal);
+    }
+
+    [Fact]
+    public async Task If_the_operator_may_not_list_quotas_the_status_names_that_right()
+    {
+        using var world = new Harness();
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("250Mi", "1Gi"));
+        await world.SettleAsync();
+        string[] before = UidsOf(world);
+        world.Api.Forbids = made => made is V1Pod pod ? ExceededQuota(world, pod, limit: 900) : null;
+        world.Api.Unlistable = typeof(V1ResourceQuota);
+
+        world.Change(cluster => cluster.Spec.Resources = Mistakes.Memory("280Mi", "1Gi"));
+        await world.RunAsync(minutes: 4);
+
+        Assert.Equal(before, UidsOf(world));
+        Assert.Contains("cannot list V1ResourceQuota", world.Cluster!.Status.Message, Ordinal);
+    }
+
     private static void AddQuota(Harness world, string resource, string used, string hard) =>
         world.Api.Add(new V1ResourceQuota
         {

@@ -32,6 +32,9 @@ public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IK
     /// <summary>A kind whose CRD is not installed.</summary>
     public Type? Unknown { get; set; }
 
+    /// <summary>A kind that the operator may not list.</summary>
+    public Type? Unlistable { get; set; }
+
     /// <summary>A namespace in which the operator may get no object.</summary>
     public string? UnreadableNamespace { get; set; }
 
@@ -92,6 +95,8 @@ public sealed class MemoryApi(CallFaultInjector faults, TimeProvider clock) : IK
         where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta> =>
         Answer(() => faults.Read(Call<TEntity>("list"), () =>
     {
+        if (Unlistable == typeof(TEntity))
+            throw Refusal(HttpStatusCode.Forbidden, StatusReason.Forbidden, $"cannot list {typeof(TEntity).Name}");
         var list = new KubernetesList<TEntity>([], metadata: new V1ListMeta());
         foreach (TEntity entity in All<TEntity>())
         {

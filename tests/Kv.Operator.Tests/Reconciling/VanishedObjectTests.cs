@@ -62,6 +62,25 @@ public sealed class VanishedObjectTests
         Assert.Equal(givesWay, world.Api.All<V1Pod>().Any(pod => pod.Name() == "demo-1"));
     }
 
+    [Fact]
+    public async Task A_brief_refusal_of_all_pods_takes_no_change_out_of_its_window()
+    {
+        const string Refusal = "status unknown for quota: compute";
+        using var world = new Harness();
+        world.Change(cluster => cluster.Spec.Image = OldImage);
+        await world.SettleAsync();
+        world.Change(cluster => cluster.Spec.RolloutWindows = Mistakes.Window());
+        world.Change(cluster => cluster.Spec.Image = $"mirror/{OldImage}");
+        world.Api.Forbids = made => made is V1Pod ? Refusal : null;
+
+        world.Api.MarkDeleted<V1Pod>("demo-1");
+        await world.StepUntilAsync(() => world.Events.Any(each => each.Contains(Refusal, StringComparison.Ordinal)), 5);
+        world.Api.Forbids = _ => null;
+        await world.RunAsync(minutes: 1);
+
+        Assert.Equal(3, world.Api.All<V1Pod>().Count(pod => pod.Spec.Containers[0].Image == OldImage));
+    }
+
     [Theory]
     [InlineData("demo-1", "", "Verified")]
     [InlineData("demo-1", "Its pod cannot start (ErrImagePull).", "Skipped")]

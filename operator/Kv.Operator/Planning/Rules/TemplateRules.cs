@@ -22,10 +22,11 @@ public static class TemplateRules
             $"the settings with which it last served. Fix or revert the change. {retry}");
     }
 
-    /// <summary>The record after the API server has refused a member's pod. Refused old settings give way to the spec
-    /// at once. New ones are taken back if the refusal lasts.</summary>
-    /// <param name="isOverQuota">A quota refuses briefly after each deletion, so its refusal must last too.</param>
-    public static ClusterRecord OnRefusal(PlanContext context, string name, string error, bool isOverQuota)
+    /// <summary>The record after the API server has refused a member's pod. If that lasts, the other template is tried.
+    /// </summary>
+    /// <param name="wouldSpecCure">Whether the settings of the spec are known to be accepted. Old ones then give way
+    /// at once. Any other refusal may pass, and must not take a change out of its window.</param>
+    public static ClusterRecord OnRefusal(PlanContext context, string name, string error, bool wouldSpecCure)
     {
         ClusterRecord record = context.Observed.Record;
         MemberContext? member = context.Members.FirstOrDefault(each => each.Name == name);
@@ -42,8 +43,8 @@ public static class TemplateRules
                 : record;
         }
 
-        bool mayPass = isOverQuota && !hasLasted;
-        return context.Rollout.MayTry && !mayPass ? record.Rolling(name, context.Desired.Template) : record;
+        bool givesWay = wouldSpecCure || hasLasted;
+        return givesWay && context.Rollout.MayTry ? record.Rolling(name, context.Desired.Template) : record;
     }
 
     internal static ClusterAction? Change(PlanContext context, MemberContext member, ObservedPod pod)
