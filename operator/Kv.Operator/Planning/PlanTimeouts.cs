@@ -43,6 +43,9 @@ public sealed record PlanTimeouts
     /// passes, so that the rules behind the rollout get their turn.</summary>
     public TimeSpan BetweenRefusals { get; init; } = TimeSpan.FromSeconds(25);
 
+    /// <summary>The pause before a member whose old settings cannot work tries the failed new ones again.</summary>
+    public TimeSpan BetweenTriesWithoutWayBack { get; init; } = TimeSpan.FromMinutes(1);
+
     /// <summary>How long a restarted member must be ready before the next one is restarted.</summary>
     public TimeSpan StableBeforeNext { get; init; } = TimeSpan.FromSeconds(5);
 

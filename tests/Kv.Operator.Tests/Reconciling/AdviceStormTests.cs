@@ -1,5 +1,6 @@
 using k8s.Models;
 using Kv.Operator.Api;
+using Kv.Operator.Objects;
 using Kv.Operator.Tests.Planning;
 using Kv.Testing;
 
@@ -25,6 +26,7 @@ public sealed class AdviceStormTests
     [InlineData(42)] // a member must go back while the pod of another is terminating
     [InlineData(910169)] // a change fails seconds after an upgrade has reached the last member
     [InlineData(910261)]
+    [InlineData(941506)] // both images are gone, while the one that would cure that awaits its snapshot
     public async Task Following_the_status_ends_every_outage(int seed)
     {
         var random = new Random(seed);
@@ -147,10 +149,11 @@ public sealed class AdviceStormTests
             return what;
         }
 
-        /// <summary>A cluster that runs a sound spec gets a new twin with that spec.</summary>
+        /// <summary>A cluster that has been stable with a sound spec gets a new twin with that spec.</summary>
         public void RenewTwinIfSettled()
         {
-            if (_world.IsInDesiredState() && !HasLowLimit && !_names.Values.Any(_world.Kubelet.Vanished.Contains))
+            bool isSound = !HasLowLimit && !_names.Values.Any(_world.Kubelet.Vanished.Contains);
+            if (isSound && _world.IsInDesiredState() && HasServedWithSpec())
                 (_isTwinHarmed, _hasPruned) = (false, false);
         }
 
@@ -180,6 +183,12 @@ public sealed class AdviceStormTests
                 if (Says(_names[kind]) || (kind == "image" && isAboutImage))
                     Rename(kind);
             }
+        }
+
+        private bool HasServedWithSpec()
+        {
+            string template = MemberPod.HashOf(new ClusterLayout(_world.Cluster!, new OperatorDefaults()));
+            return _world.Cluster!.Status.Members!.All(member => member.Served == template);
         }
 
         private void Limit(long bytes)

@@ -63,6 +63,24 @@ public sealed class VanishedObjectTests
     }
 
     [Fact]
+    public async Task If_the_new_settings_have_failed_too_their_cure_soon_brings_the_member_back()
+    {
+        using var world = new Harness();
+        world.Change(cluster => cluster.Spec.Pod = Mounting("v1"));
+        await world.SettleAsync();
+        world.Change(cluster => cluster.Spec.Pod = Mounting("v2"));
+        world.Kubelet.Vanished.UnionWith(["v1", "v2"]);
+        await world.StepUntilAsync(() => SitePair.ReasonOf(world, "Degraded") == "RolloutStalled");
+        await world.StepAsync();
+        Assert.False(world.Members.IsUp("demo-2") && world.Members.IsUp("demo-1"), world.Tell());
+
+        world.Kubelet.Vanished.Remove("v2");
+
+        await world.StepUntilAsync(() => world.Members.IsUp("demo-2") && world.Members.IsUp("demo-1"), 2 * Soon);
+        await world.SettleAsync();
+    }
+
+    [Fact]
     public async Task A_brief_refusal_of_all_pods_takes_no_change_out_of_its_window()
     {
         const string Refusal = "status unknown for quota: compute";

@@ -113,7 +113,13 @@ public static class TemplateRules
         PodTemplate? own = context.Rollout.NextFor(member.Name);
         if (own is null || (pod.Template != own.Hash && pod.Template != own.BuildsAs))
             return Delete(pod, "The pod is not running, and its settings are outdated.");
-        if (!context.Rollout.MayTry || !IsStuck(context, member, pod, own))
+
+        // The usual delay protects members that serve. This one cannot serve with its old settings. While an upgrade
+        // awaits its snapshot, the new image is held back, and new pods would only keep that snapshot from hurrying.
+        bool retriesEarly = pod.AwaitsDroppedObject && UpgradeRules.AwaitingSnapshot(context) is null &&
+            context.Now - context.Rollout.Failure?.At >= context.Desired.Times.BetweenTriesWithoutWayBack;
+        bool mayTry = context.Rollout.MayTry || retriesEarly;
+        if (!mayTry || !IsStuck(context, member, pod, own))
             return null;
         string why = pod.AwaitsDroppedObject
             ? "Its old settings name something that no longer exists, so it gets the new ones."
