@@ -12,12 +12,25 @@ internal static class RolloutProgress
     {
         bool awaitsSnapshot = UpgradeRules.AwaitingSnapshot(context) is not null;
         string[] outdated =
-            [.. context.Members.Where(member => member.IsOutdated || awaitsSnapshot).Select(member => member.Name)];
+        [
+            .. context.Members
+                .Where(member => member.IsOutdated || awaitsSnapshot || IsOnItsWay(context, member))
+                .Select(member => member.Name),
+        ];
         if (outdated.Length == 0)
             return Verdict.True("AllUpdated", "");
 
         string text = $"These members still have outdated settings: {string.Join(", ", outdated)}.";
         return Verdict.False("Outdated", HoldOf(context) is { } hold ? $"{text} The rollout waits {hold}." : text);
+    }
+
+    /// <summary>Whether it last served with other settings, and is still without a working pod that has the new ones.
+    /// </summary>
+    private static bool IsOnItsWay(PlanContext context, MemberContext member)
+    {
+        if (member is { IsUpdated: true, IsHealthy: true } || StatusReport.SleepOf(context) is not null)
+            return false;
+        return member.Record.Served.Length > 0 && member.Record.Served != context.Desired.Template;
     }
 
     private static string? HoldOf(PlanContext context)

@@ -67,6 +67,23 @@ public sealed class ProblemListTests
         Assert.Contains(hold, updated?.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task The_members_count_as_updated_only_when_the_last_one_runs_with_the_change(int replicas)
+    {
+        using var world = new Harness(replicas);
+        await world.SettleAsync();
+        string[] before = [.. world.Api.All<V1Pod>().Select(pod => pod.Uid())];
+
+        world.Change(cluster => cluster.Spec.Options = new() { MaxTxnOps = 7 });
+        await world.StepUntilAsync(() => SitePair.ReasonOf(world, "MembersUpdated") == "Outdated");
+        await world.StepUntilAsync(() => SitePair.ReasonOf(world, "MembersUpdated") == "AllUpdated");
+
+        IEnumerable<V1Pod> renewed = world.Api.All<V1Pod>().ExceptBy(before, pod => pod.Uid());
+        Assert.Equal(replicas, renewed.Count(pod => world.Members.IsUp(pod.Name())));
+    }
+
     private static void Hold(Harness world, KvClusterSpec spec, string hold)
     {
         if (hold == "snapshot before the upgrade")
