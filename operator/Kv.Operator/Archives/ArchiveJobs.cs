@@ -77,9 +77,10 @@ internal sealed class ArchiveJobs(IKubernetesClient client, TimeProvider clock)
 
         if (JobResult.Parse<Moment>(outcome.Output) is not { } reached)
         {
+            string doing = outcome.Delay is { } why ? $"The trial restore waits: {why}" : "A trial restore runs.";
             FolderStep waiting = known is { Status: not "Unknown" }
                 ? new(known)
-                : Report(layout, "Unknown", "Checking", "A trial restore runs.");
+                : Report(layout, "Unknown", "Checking", doing);
             return waiting with { Recheck = outcome.Recheck };
         }
 

@@ -74,7 +74,10 @@ internal sealed class DestinationAccess(IKubernetesClient client, TimeProvider c
         }
 
         if (JobResult.Parse<MissingRights>(outcome.Output) is not { } missing)
-            return Report("Unknown", "Checking", "is being tested.") with { Recheck = outcome.Recheck };
+        {
+            string doing = outcome.Delay is { } why ? $"waits for the Job that tests it: {why}" : "is being tested.";
+            return Report("Unknown", "Checking", doing) with { Recheck = outcome.Recheck };
+        }
 
         static string Lack(string? right, string purpose) =>
             right is null ? "" : $" The credentials lack {right}, to {purpose}.";

@@ -57,7 +57,11 @@ internal sealed class FolderJobs(IKubernetesClient client, TimeProvider clock)
             return new FolderOutcome();
         V1JobCondition? failed = await _jobs.FailIfIdleAsync(job, answer, JobDeadline.IdleMax, cancellationToken);
         if (answer.Output is not null || (failed is null && !SnapshotJob.IsComplete(job) && !answer.HasEnded))
-            return new FolderOutcome { Job = job, Output = answer.Output, Age = AgeOf(job) };
+        {
+            string? delay = answer.HasStarted ? null : answer.Trouble;
+            return new FolderOutcome { Job = job, Output = answer.Output, Age = AgeOf(job), Delay = delay };
+        }
+
         string cause = answer.Trouble ?? failed?.Message ?? "The Job's result was lost.";
 
         // Earlier images print their usage instead of an error in JSON.
@@ -85,6 +89,9 @@ internal sealed record FolderOutcome
     public string? Output { get; init; }
 
     public Problem? Failure { get; init; }
+
+    /// <summary>Why the Job has not started yet, as a clause; null if nothing is known to hold it up.</summary>
+    public string? Delay { get; init; }
 
     /// <summary>For how long the Job has existed.</summary>
     public TimeSpan Age { get; init; }

@@ -1,6 +1,7 @@
 using System.Net;
 using k8s.Models;
 using Kv.Kubernetes;
+using Kv.Kubernetes.Json;
 using Kv.Operator.Api;
 using Kv.Operator.EarlierReleases;
 using Kv.Operator.Objects;
@@ -33,6 +34,13 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     public Task StartAsync(V1Job job, ClusterLayout layout, CancellationToken cancellationToken) =>
         CreateAsync(job, layout, given: null, cancellationToken);
 
+    /// <summary>Covers what a Job takes from the spec, also the resources from which its own are derived.</summary>
+    private static string SettingsOf(ClusterLayout layout)
+    {
+        V1ResourceRequirements?[] resources = [layout.Working.Spec.Resources, layout.Spec.Snapshots?.Resources];
+        return ShortHash.Of(ToolPod.SettingsOf(layout) + KubernetesJson.Serialize(resources));
+    }
+
     private static V1ResourceRequirements[] DefaultsOf(V1Container container, ClusterLayout layout) =>
         container.Args is ["snapshot", not "restore", ..] && JobImages.Streams(container.Image)
             ? JobResources.ForStreaming(layout.Working.Spec.Resources)
@@ -54,7 +62,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     private async Task CreateAsync(
         V1Job job, ClusterLayout layout, V1ResourceRequirements? given, CancellationToken cancellationToken)
     {
-        job.SetAnnotation(Settings, ToolPod.SettingsOf(layout));
+        job.SetAnnotation(Settings, SettingsOf(layout));
         V1Container container = job.Spec.Template.Spec.Containers[0];
         given ??= layout.Spec.Snapshots?.Resources;
         V1ResourceRequirements[] choices = given is null ? DefaultsOf(container, layout) : [given];
@@ -107,7 +115,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
     public async Task<bool> DropIfStuckAsync(V1Job job, JobResult answer, ClusterLayout layout, CancellationToken token)
     {
         bool isStuck = answer is { Trouble: not null, HasStarted: false } &&
-            job.GetAnnotation(Settings) is { } used && used != ToolPod.SettingsOf(layout);
+            job.GetAnnotation(Settings) is { } used && used != SettingsOf(layout);
         if (isStuck)
             await client.DeleteAsync(job, "Background", token);
         return isStuck;

@@ -103,13 +103,29 @@ public sealed class BackupEvidenceTests : IAsyncLifetime
         UseProxy("typo");
         await _world.StepAsync();
         Assert.Equal(("SettingsChanged", "Checking"), Reasons);
-        Assert.Contains("cannot start", Site.ConditionOf("BackupReady")!.Message, StringComparison.Ordinal);
+        foreach (string type in new[] { "BackupReady", "DestinationReady", "ArchiveVerified" })
+            Assert.Contains("cannot start", Site.ConditionOf(type)!.Message, StringComparison.Ordinal);
 
         _world.Set("proxy", "url", "http://proxy");
         UseProxy("proxy");
         await _world.StepAsync();
 
         Assert.Equal(("Recent", "HashMatches"), Reasons);
+    }
+
+    [Fact]
+    public async Task Other_resources_replace_a_job_that_cannot_start_with_its_own()
+    {
+        void Limit(string memory) => _world.Edit(spec => spec.Resources = Mistakes.Memory("64Mi", memory));
+        Site.CannotStart = pod => pod.Containers[0].Resources?.Limits?["memory"].ToInt64() > 1L << 30;
+        Limit("2Gi");
+        await _world.StepAsync(after: Day);
+        Assert.Contains(Site.Snapshots, snapshot => snapshot.Status.Phase == "Running");
+
+        Limit("512Mi");
+        await _world.StepAsync();
+
+        Assert.All(Site.Snapshots, snapshot => Assert.Equal("Done", snapshot.Status.Phase));
     }
 
     [Fact]
