@@ -72,7 +72,9 @@ public sealed class Rollout(PlanContext context)
     private ClusterAction.Blocked? Refusal =>
         context.Observed.RefusedRollout is { } refused && refused.Restart.RollsTo == Desired &&
         context.Ready.Any(member => member.IsOutdated)
-            ? new ClusterAction.Blocked(Obstacle.NotAllowed, refused.Error)
+            ? new ClusterAction.Blocked(
+                Obstacle.NotAllowed,
+                $"The rollout waits, because a trial of the new pod of {refused.Restart.Member} fails. {refused.Error}")
             : null;
 
     /// <summary>The template for the next pod of this name; null for the desired one.</summary>

@@ -55,7 +55,10 @@ internal static class ClusterProblems
         if (StatusReport.SleepOf(context) is null && !step.IsLockedOut && !lacksCertificates)
         {
             foreach (MemberContext member in context.Ready.Where(IsSilent))
-                yield return new Problem("MemberDown", $"{member.Name} is unhealthy. Check its pod and its log.");
+            {
+                string state = member.Pod is null ? "has no pod." : "is unhealthy. Check its pod and its log.";
+                yield return new Problem("MemberDown", $"{member.Name} {state}");
+            }
         }
 
         if (context.IsReplacing)

@@ -24,6 +24,8 @@ internal sealed class StatusScreen(Screen screen, ClusterView cluster, DateTimeO
             !isWell ? Tone.Bad : Diagnosis.DoubtsBackups(cluster) ? Tone.Warning : Tone.Good);
         if (!isOutdated && cluster.Status.Text("message") is var doing && findings.All(each => each.Message != doing))
             screen.Line(doing);
+        if (isWell && Diagnosis.DoubtsBackups(cluster) && findings.Count > 0)
+            screen.Line("Do not rely on its backups before you have read the warnings below.", Tone.Warning);
         WriteFindings(findings.Where(each => each.IsFault));
         screen.Line();
         WriteMembers(present);

@@ -105,6 +105,15 @@ public sealed class PluginTests
     }
 
     [Fact]
+    public void A_healthy_cluster_with_broken_backups_says_so_at_the_top()
+    {
+        V1KvCluster cluster = PageSamples.Healthy("demo");
+        cluster.Status.Conditions = [new() { Type = "BackupReady", Status = "False", Reason = "TooOld" }];
+
+        Assert.Matches("(?s)Do not rely on its backups.*MEMBER.*TooOld", StatusOf(cluster, DateTimeOffset.UtcNow));
+    }
+
+    [Fact]
     public void Authentication_that_cannot_be_turned_on_is_a_fault()
     {
         V1KvCluster cluster = PageSamples.Healthy("demo");
