@@ -99,6 +99,9 @@ public sealed class UninstallTests : IAsyncLifetime
             await RealCluster.ReportAsync("default");
             await DeleteAsync("uninstall.yaml");
             await RunAsync("delete jobs,pods,pvc --all");
+            await RunAsync(
+                "delete validatingadmissionpolicybinding,validatingadmissionpolicy " +
+                "-l app.kubernetes.io/name=kv-operator");
             await RunAsync("wait --for=delete pods --all -n kv-operator --timeout=55s");
         }
 
