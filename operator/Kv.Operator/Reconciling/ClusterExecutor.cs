@@ -17,8 +17,6 @@ namespace Kv.Operator.Reconciling;
 /// "not found" count as success. Preconditions ensure that only the observed objects are modified.</summary>
 public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient calls)
 {
-    private static readonly WriteOptions DryRun = new() { DryRun = true, FieldManager = Names.FieldManager };
-
     private readonly DefaultMemory _memory = new(client);
     private readonly LogClaims _logs = new(client);
     private readonly PodPlacer _placer = new(client);
@@ -83,7 +81,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         try
         {
             V1Pod trial = await BuildTrialAsync(layout, observation, member, cancellationToken);
-            await client.CreateAsync(trial, DryRun, cancellationToken);
+            await client.CreateAsync(trial, OwnWrites.DryRun, cancellationToken);
             return true;
         }
         catch (KubernetesException refused) when (refused.IsRefusal)
@@ -258,7 +256,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
         V1Pod? old = observation.Pods.FirstOrDefault(pod => pod.Uid() == restart.Uid);
         try
         {
-            await client.CreateAsync(trial, DryRun, cancellationToken);
+            await client.CreateAsync(trial, OwnWrites.DryRun, cancellationToken);
         }
         catch (KubernetesException full) when (old is not null && full.IsOverQuota)
         {
@@ -437,7 +435,7 @@ public sealed class ClusterExecutor(IKubernetesClient client, IMemberClient call
     {
         try
         {
-            await client.CreateAsync(entity, new WriteOptions { FieldManager = Names.FieldManager }, cancellationToken);
+            await client.CreateAsync(entity, OwnWrites.Real, cancellationToken);
         }
         catch (KubernetesException there) when (there.IsAlreadyExists)
         {

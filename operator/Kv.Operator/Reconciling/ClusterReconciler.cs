@@ -270,7 +270,8 @@ public sealed class ClusterReconciler(
         catch (Exception refused) when (refused is KubernetesException { IsRefusal: true } or ObstacleException)
         {
             state.Refused = step.Action;
-            if (step.Action is ClusterAction.CreatePod create && refused is KubernetesException api)
+            if (step.Action is ClusterAction.CreatePod create && refused is KubernetesException api &&
+                TemplateRules.HasOtherTemplate(state.View!, create.Member))
             {
                 // A quota refuses briefly after each deletion, and says nothing about the settings.
                 bool wouldSpecCure = !api.IsOverQuota &&

@@ -53,8 +53,7 @@ internal sealed class SpecCheck(IKubernetesClient client, OperatorDefaults defau
         try
         {
             V1Pod pod = MemberPod.Build(layout, $"{layout.Name}-trial", PodStart.Resume, "", isServing: false);
-            await client.CreateAsync(
-                pod, new WriteOptions { DryRun = true, FieldManager = Names.FieldManager }, cancellationToken);
+            await client.CreateAsync(pod, OwnWrites.DryRun, cancellationToken);
             return null;
         }
         catch (KubernetesException refused)

@@ -125,7 +125,7 @@ internal sealed class RecoverAnnotation(IKubernetesClient client, ISnapshotEvent
         restore.SetAnnotation(Names.Recover, request.Text);
         try
         {
-            await client.CreateAsync(restore, new WriteOptions { FieldManager = Names.FieldManager }, token);
+            await client.CreateAsync(restore, OwnWrites.Real, token);
             return null;
         }
         catch (KubernetesException refused) when (refused.IsRefusal || refused.IsNotFound || refused.IsAlreadyExists)

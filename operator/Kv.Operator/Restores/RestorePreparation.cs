@@ -57,8 +57,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         {
             IReadOnlyList<ObservedVolume> volumes = view.Observed.Volumes;
             trial = await new DefaultMemory(client).AddAsync(trial, layout, volumes, token);
-            await client.CreateAsync(
-                trial, new WriteOptions { DryRun = true, FieldManager = Names.FieldManager }, token);
+            await client.CreateAsync(trial, OwnWrites.DryRun, token);
             return null;
         }
         catch (KubernetesException refused) when (refused.IsRefusal)
@@ -168,7 +167,7 @@ internal sealed class RestorePreparation(IKubernetesClient client, TimeProvider 
         claim.SetAnnotation(Names.PreparedFor, context.Restore.Uid());
         V1PersistentVolumeClaim found =
             await client.GetAsync<V1PersistentVolumeClaim>(claim.Name(), context.Layout.Namespace, token) ??
-            await client.CreateAsync(claim, new WriteOptions { FieldManager = Names.FieldManager }, token);
+            await client.CreateAsync(claim, OwnWrites.Real, token);
         if (found.GetAnnotation(Names.PreparedFor) != context.Restore.Uid() || found.DeletionTimestamp() is not null)
         {
             throw new ObstacleException(

@@ -53,7 +53,7 @@ internal sealed class MemberTrial(IKubernetesClient client, TimeProvider clock)
 
         string? cause = trial is null
             ? await JobRunner.RefusalOfAsync(client.CreateAsync(
-                Build(layout, member, hash), new WriteOptions { FieldManager = Names.FieldManager }, token))
+                Build(layout, member, hash), OwnWrites.Real, token))
             : PullError.Of(trial) ?? CauseOf(trial.Status);
         return $"The pod {NameOf(layout)} tries the members' images, volumes and variables, and has not started: " +
             $"{cause?.TrimEnd('.') ?? "if that lasts, read its events"}. To do without it, set the annotation " +

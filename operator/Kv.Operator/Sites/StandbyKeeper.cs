@@ -15,8 +15,6 @@ namespace Kv.Operator.Sites;
 /// <summary>Keeps a standby's volume and its pod. It never deletes the volume.</summary>
 internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock)
 {
-    private static readonly WriteOptions Own = new() { FieldManager = Names.FieldManager };
-
     private readonly ToolPodKeeper _pods = new(client, clock);
 
     /// <summary>The claim is fenced, so no rule starts a member on it. It is also marked as having data, which keeps
@@ -29,7 +27,7 @@ internal sealed class StandbyKeeper(IKubernetesClient client, TimeProvider clock
         claim.SetAnnotation(Names.Fenced, "0");
         claim.SetAnnotation(Names.InitializedFor, "1");
         claim.SetAnnotation(Names.Standby, "true");
-        return client.CreateAsync(claim, Own, cancellationToken);
+        return client.CreateAsync(claim, OwnWrites.Real, cancellationToken);
     }
 
     public async Task<KeptPod> KeepAsync(ClusterLayout layout, string member, CancellationToken token)

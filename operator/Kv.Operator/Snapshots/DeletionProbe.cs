@@ -1,7 +1,7 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Api;
+using Kv.Operator.Objects;
 
 namespace Kv.Operator.Snapshots;
 
@@ -36,8 +36,7 @@ internal static class DeletionProbe
         };
         try
         {
-            await client.CreateAsync(
-                copy, new WriteOptions { FieldManager = Names.FieldManager, DryRun = true }, cancellationToken);
+            await client.CreateAsync(copy, OwnWrites.DryRun, cancellationToken);
             return DeletionScope.Itself;
         }
         catch (KubernetesException refused) when (ScopeOf(refused) is { } scope)

@@ -74,7 +74,7 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             : await ChooseResourcesAsync(job, choices, cancellationToken);
         try
         {
-            await client.CreateAsync(job, new WriteOptions { FieldManager = Names.FieldManager }, cancellationToken);
+            await client.CreateAsync(job, OwnWrites.Real, cancellationToken);
         }
         catch (KubernetesException there) when (there.IsAlreadyExists)
         {
@@ -176,13 +176,12 @@ internal sealed class JobRunner(IKubernetesClient client, TimeProvider clock)
             },
             Spec = job.Spec.Template.Spec!,
         };
-        var trial = new WriteOptions { FieldManager = Names.FieldManager, DryRun = true };
         foreach (V1ResourceRequirements choice in choices)
         {
             pod.Spec.Containers![0].Resources = choice;
             try
             {
-                await client.CreateAsync(pod, trial, cancellationToken);
+                await client.CreateAsync(pod, OwnWrites.DryRun, cancellationToken);
                 return choice;
             }
             catch (KubernetesException refused) when (!refused.IsServerFault)

@@ -181,8 +181,7 @@ public sealed class ScheduleReconciler(
     {
         try
         {
-            await client.CreateAsync(
-                snapshot, new WriteOptions { FieldManager = Names.FieldManager }, cancellationToken);
+            await client.CreateAsync(snapshot, OwnWrites.Real, cancellationToken);
             events.Publish(
                 cluster, isWarning: false, "SnapshotScheduled", $"Created the KvSnapshot {snapshot.Name()}.");
         }

@@ -134,8 +134,7 @@ internal sealed class SnapshotImport(IKubernetesClient client, TimeProvider cloc
     {
         try
         {
-            await client.CreateAsync(
-                snapshot, new WriteOptions { FieldManager = Names.FieldManager }, cancellationToken);
+            await client.CreateAsync(snapshot, OwnWrites.Real, cancellationToken);
         }
         catch (KubernetesException there) when (there.IsAlreadyExists)
         {

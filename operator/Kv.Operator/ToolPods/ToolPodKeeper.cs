@@ -1,7 +1,6 @@
 using k8s.Models;
 using Kv.Kubernetes;
 using Kv.Kubernetes.Json;
-using Kv.Operator.Api;
 using Kv.Operator.Objects;
 
 namespace Kv.Operator.ToolPods;
@@ -89,7 +88,7 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
         // A pod on a dead node keeps its name.
         if (pods.Any(pod => pod.Name() == wanted.Pod.Name()))
             wanted.Pod.Metadata.Name = null;
-        V1Pod created = await client.CreateAsync(wanted.Pod, new() { FieldManager = Names.FieldManager }, token);
+        V1Pod created = await client.CreateAsync(wanted.Pod, OwnWrites.Real, token);
         return new KeptPod { Current = created, Predecessor = predecessor };
     }
 
@@ -98,7 +97,6 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
     /// <exception cref="KubernetesException">It admits none.</exception>
     private async Task<bool> ChooseResourcesAsync(WantedPod wanted, V1Pod? predecessor, CancellationToken token)
     {
-        var dryRun = new WriteOptions { FieldManager = Names.FieldManager, DryRun = true };
         var choices = new Queue<V1ResourceRequirements?>(wanted.Resources);
         while (true)
         {
@@ -107,7 +105,7 @@ internal sealed class ToolPodKeeper(IKubernetesClient client, TimeProvider clock
             trial.Metadata.Name = $"{trial.Metadata.GenerateName}next"; // A refusal must read the same in each pass.
             try
             {
-                await client.CreateAsync(trial, dryRun, token);
+                await client.CreateAsync(trial, OwnWrites.DryRun, token);
                 return true;
             }
             catch (KubernetesException refused) when (!refused.IsServerFault)

@@ -65,8 +65,7 @@ internal sealed class DefaultMemory(IKubernetesClient client)
     {
         try
         {
-            var options = new WriteOptions { DryRun = true, FieldManager = Names.FieldManager };
-            return (await client.CreateAsync(pod, options, cancellationToken), false);
+            return (await client.CreateAsync(pod, OwnWrites.DryRun, cancellationToken), false);
         }
         catch (KubernetesException refused) when (
             refused.IsForbidden || refused.IsInvalid || refused.IsAlreadyExists ||

@@ -24,8 +24,7 @@ internal sealed class LogClaims(IKubernetesClient client)
         claim.Spec.StorageClassName = spec.StorageClassName ?? claim.Spec.StorageClassName;
         claim.Spec.Resources!.Requests!["storage"] = new ExactQuantity(spec.Size);
         V1PersistentVolumeClaim found = await FindAsync(layout, member, [], cancellationToken)
-            ?? await client.CreateAsync(
-                claim, new WriteOptions { FieldManager = Names.FieldManager }, cancellationToken);
+            ?? await client.CreateAsync(claim, OwnWrites.Real, cancellationToken);
         if (found.GetAnnotation(Names.ClusterUid) != layout.Uid || found.DeletionTimestamp() is not null)
         {
             throw new ObstacleException(

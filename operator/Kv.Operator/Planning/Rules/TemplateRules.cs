@@ -22,17 +22,18 @@ public static class TemplateRules
             $"the settings with which it last served. Fix or revert the change. {retry}");
     }
 
-    /// <summary>The record after the API server has refused a member's pod. If that lasts, the other template is tried.
-    /// </summary>
+    /// <summary>Whether the member's old settings differ from those of the spec, so that there is a choice.</summary>
+    public static bool HasOtherTemplate(PlanContext context, string name) =>
+        context.Members.Any(member => member.Name == name && context.Rollout.WayBackOf(member) is not null);
+
+    /// <summary>The record after the API server has refused the pod of a member that
+    /// <see cref="HasOtherTemplate"/>. If the refusal lasts, that template is tried.</summary>
     /// <param name="wouldSpecCure">Whether the settings of the spec are known to be accepted. Old ones then give way
     /// at once. Any other refusal may pass, and must not take a change out of its window.</param>
     public static ClusterRecord OnRefusal(PlanContext context, string name, string error, bool wouldSpecCure)
     {
         ClusterRecord record = context.Observed.Record;
-        MemberContext? member = context.Members.FirstOrDefault(each => each.Name == name);
-        if (member is null || context.Rollout.WayBackOf(member) is null)
-            return record;
-
+        MemberContext member = context.Members.First(each => each.Name == name);
         TimeSpan? down = context.Now - (member.Record.SilentSince ?? member.Record.Since);
         bool hasLasted = down >= context.Desired.Times.FailingBeforeChange;
         bool hadNewSettings = context.Rollout.NextFor(name) is null;
