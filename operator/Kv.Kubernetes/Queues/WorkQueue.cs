@@ -24,10 +24,12 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
     private readonly Dictionary<TKey, int> _failures = [];
     private readonly DelayedKeys<TKey> _delayed;
     private readonly SemaphoreSlim _available = new(0);
+    private readonly ITimer _busyEnd;
     private readonly WorkQueueOptions _options;
     private readonly WorkQueueMetrics _metrics;
     private readonly TimeProvider _time;
     private int _routineWorking;
+    private bool _isDisposed;
 
     public WorkQueue(string name, WorkQueueOptions options, RuntimeMetrics metrics, TimeProvider? time = null)
     {
@@ -36,6 +38,7 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         _metrics = metrics.Queues;
         _time = time ?? TimeProvider.System;
         _delayed = new DelayedKeys<TKey>(OnDue, _time);
+        _busyEnd = _time.CreateTimer(_ => Wake(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _metrics.Track(name, this);
     }
 
@@ -152,15 +155,27 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
             if (!done.IsRoutine)
                 return;
             _routineWorking--;
-            if (_routine.Count > 0)
-                _available.Release(); // A worker may have passed that key over.
+            Wake();
         }
     }
 
     public void Dispose()
     {
+        lock (_lock)
+            _isDisposed = true;
+        _busyEnd.Dispose();
         _delayed.Dispose();
         _available.Dispose();
+    }
+
+    /// <summary>A worker may have passed a routine key over.</summary>
+    private void Wake()
+    {
+        lock (_lock)
+        {
+            if (_routine.Count > 0 && !_isDisposed)
+                _available.Release();
+        }
     }
 
     private void OnDue(TKey key)
@@ -201,10 +216,22 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
 
     private LinkedListNode<Entry>? ChooseNext()
     {
-        LinkedListNode<Entry>? routine = _routineWorking < _options.RoutineMax ? _routine.First : null;
+        LinkedListNode<Entry>? routine = _routine.Count > 0 && HasRoomForRoutine() ? _routine.First : null;
         if (routine is not null && _routineWorking == 0 && AgeOf(routine.Value) > _options.RoutinePatience)
             return routine;
         return _urgent.First ?? routine;
+    }
+
+    private bool HasRoomForRoutine()
+    {
+        if (_routineWorking >= _options.RoutineMax)
+            return false;
+        TimeSpan[] busy =
+            [.. _working.Values.Where(each => each.IsRoutine).Select(AgeOf).Where(age => age < _options.BusyFor)];
+        if (busy.Length < _options.BusyRoutineMax)
+            return true;
+        _busyEnd.Change(_options.BusyFor - busy.Max(), Timeout.InfiniteTimeSpan);
+        return false;
     }
 
     private TKey Begin(LinkedListNode<Entry> node)
@@ -215,6 +242,8 @@ public sealed class WorkQueue<TKey> : IDisposable, IQueueGauges
         _working[entry.Key] = entry with { Since = _time.GetTimestamp() };
         _routineWorking += entry.IsRoutine ? 1 : 0;
         _metrics.CountWait(Name, AgeOf(entry));
+        if (entry.IsRoutine)
+            Wake();
         return entry.Key;
     }
 

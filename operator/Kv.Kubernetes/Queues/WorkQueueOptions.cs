@@ -14,6 +14,12 @@ public sealed record WorkQueueOptions
     /// <summary>How many routine keys are handed out at once. Further workers stay free for urgent ones.</summary>
     public int RoutineMax { get; init; } = int.MaxValue;
 
+    /// <summary>How many routine keys may have begun within <see cref="BusyFor"/>, and not ended. Urgent work shares
+    /// the CPU with them. Work that takes longer probably waits for something, so it no longer counts.</summary>
+    public int BusyRoutineMax { get; init; } = int.MaxValue;
+
+    public TimeSpan BusyFor { get; init; } = TimeSpan.FromSeconds(5);
+
     /// <summary>After this wait, one routine key at a time goes first, so that urgent keys cannot starve the rest.
     /// </summary>
     public TimeSpan RoutinePatience { get; init; } = TimeSpan.FromMinutes(1);

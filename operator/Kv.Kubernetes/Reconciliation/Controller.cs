@@ -11,6 +11,9 @@ namespace Kv.Kubernetes.Reconciliation;
 public sealed class Controller<TEntity> : IController, IDisposable
     where TEntity : class, k8s.IKubernetesObject<V1ObjectMeta>
 {
+    /// <summary>Enough to keep two cores busy, together with the other controllers.</summary>
+    private const int BusyRoutineMax = 3;
+
     private readonly ControllerOptions _options;
     private readonly Reconciler<TEntity> _reconciler;
     private readonly WorkQueue<ObjectKey> _queue;
@@ -28,7 +31,11 @@ public sealed class Controller<TEntity> : IController, IDisposable
     {
         _options = options;
         _reconciler = reconciler;
-        WorkQueueOptions queue = options.Queue with { RoutineMax = Math.Max(1, options.Workers * 3 / 4) };
+        WorkQueueOptions queue = options.Queue with
+        {
+            RoutineMax = Math.Max(1, options.Workers * 3 / 4),
+            BusyRoutineMax = BusyRoutineMax,
+        };
         _queue = new WorkQueue<ObjectKey>(options.Name, queue, metrics, time);
         _metrics = metrics.Controllers;
         _logger = logger;

@@ -5,12 +5,13 @@ namespace Kv.Operator.Objects;
 /// these times.</summary>
 public sealed class FleetPace(Func<int> countClusters)
 {
-    // Each time is per cluster. With 1,000 clusters they come to 1, 2 and 33 minutes.
-    private static readonly TimeSpan PollShare = TimeSpan.FromMilliseconds(60);
+    // Each time is per cluster. With 1,000 clusters they come to 3, 2 and 33 minutes. A poll of three members
+    // with TLS costs about 100 ms of CPU time, so all polls together take half a core.
+    private static readonly TimeSpan PollShare = TimeSpan.FromMilliseconds(180);
     private static readonly TimeSpan ReportShare = TimeSpan.FromMilliseconds(120);
     private static readonly TimeSpan RereadShare = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan PollMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PollMax = TimeSpan.FromMinutes(3);
 
     public static FleetPace Usual { get; } = new(() => 0);
 

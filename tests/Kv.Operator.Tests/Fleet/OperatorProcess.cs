@@ -34,6 +34,11 @@ internal sealed partial class OperatorProcess : IAsyncDisposable
         // tests/run.sh sets these, and production does not.
         start.Environment.Remove("DOTNET_EnableWriteXorExecute");
         start.Environment.Remove("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit");
+
+        // As in Dockerfile.operator.
+        start.Environment["DOTNET_JitHostMaxSlabCache"] = "0";
+        start.Environment["MALLOC_ARENA_MAX"] = "1";
+        start.Environment["MALLOC_MMAP_THRESHOLD_"] = "32768";
         start.Environment["DOTNET_GCHeapHardLimit"] = $"{memoryLimitBytes / 4 * 3:x}";
         _process = Process.Start(start)!;
         _process.OutputDataReceived += (_, line) => Keep(line.Data);

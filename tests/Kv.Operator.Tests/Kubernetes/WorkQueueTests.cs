@@ -75,6 +75,20 @@ public sealed class WorkQueueTests : IDisposable
     }
 
     [Fact]
+    public async Task Few_routine_keys_are_busy_at_once_but_slow_ones_do_not_hold_up_the_rest()
+    {
+        using var queue = new WorkQueue<string>("few", new WorkQueueOptions { BusyRoutineMax = 2 }, _metrics, _time);
+        Array.ForEach(["a", "b", "c", "d"], queue.AddRoutine);
+        Assert.Equal(["a", "b"], [await queue.TakeAsync(default), await queue.TakeAsync(default)]);
+
+        Task<string>[] next = [queue.TakeAsync(default), queue.TakeAsync(default)];
+        Assert.DoesNotContain(next, each => each.IsCompleted);
+        _time.Advance(TimeSpan.FromSeconds(5));
+
+        Assert.Equal(["c", "d"], (await Task.WhenAll(next).WaitAsync(TimeSpan.FromMinutes(2))).Order());
+    }
+
+    [Fact]
     public async Task Urgent_keys_cannot_starve_routine_ones()
     {
         _queue.AddRoutine("first");
