@@ -21,6 +21,10 @@ public static class Seals
 
     public static bool IsId(string? text) => text is { Length: 8 } && text.All(char.IsAsciiHexDigitLower);
 
+    /// <summary>The seal under which a promoted standby waits for its second member. It follows from the new cluster's
+    /// ID, so an operator without any record can tell it from the seal of a source, which only its key lifts.</summary>
+    public static string OfPromotion(ulong clusterId) => $"{clusterId & uint.MaxValue:x8}";
+
     /// <returns>Null if the alarm is not a seal.</returns>
     public static string? IdOf(AlarmMember alarm) =>
         alarm.Alarm == AlarmType.Corrupt && alarm.MemberID >> 32 == Prefix

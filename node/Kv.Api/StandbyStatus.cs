@@ -66,6 +66,12 @@ public sealed record StandbyStatus
     /// <summary>How many users an operator has created for KvUsers.</summary>
     public int KvUsers { get; init; }
 
+    /// <summary>Those users with their permissions; null if the standby's release does not report them.</summary>
+    public UserRights? Rights { get; init; }
+
+    /// <summary>Whether the source encrypts its archive; null if that is not known.</summary>
+    public bool? IsEncrypted { get; init; }
+
     /// <summary>The thumbprints of the CAs that the source's archiver trusts, separated by commas.</summary>
     public string? Authorities { get; init; }
 
